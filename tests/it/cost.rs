@@ -1,6 +1,20 @@
 //! What people see of `topology cost`. That its sums are right is a claim of the crate `topology`.
 
+use std::process::Command;
+
+use serde_json::{Value, json};
 use topology_tests::binary::{repository, run};
+use topology_tests::project::{edit, manifest};
+
+const MANIFEST: &str = "\
+topology: shop
+version: 1
+topics:
+  orders: { value: string, owner: web, traffic: { rate: 500/s, size: 300B } }
+  notes: { value: string, retention: forever, traffic: { rate: 1/s } }
+producers: { web: { topics: [orders, notes] } }
+consumers: { billing: { topics: [orders, notes] } }
+";
 
 #[test]
 fn the_shop_has_a_price_at_each_provider() {
@@ -18,4 +32,52 @@ fn what_cannot_be_estimated_is_told() {
         run(&shop, &["cost", "--region", "atlantis"]),
     ];
     insta::assert_snapshot!("cost_refused", told.map(|outcome| outcome.transcript()).join("\n"));
+}
+
+fn document(folder: &std::path::Path, words: &[&str]) -> Value {
+    let outcome = run(folder, &[&["cost", "--provider", "aws-msk", "--format", "json"], words].concat()).expect_code(0);
+    serde_json::from_str(&outcome.stdout).expect("it is JSON")
+}
+
+fn total(document: &Value) -> f64 {
+    document["estimates"][0]["total"]["least"].as_f64().expect("it has a total")
+}
+
+#[test]
+fn the_document_has_assumptions_and_owners() {
+    let document = document(manifest(MANIFEST).path(), &[]);
+    assert_eq!(document["load"]["topics"][1]["assumptions"], json!(["record-size", "kept-for-a-year"]));
+    let estimate = &document["estimates"][0];
+    let of = |topic: &str| &estimate["topics"][topic];
+    let owners = json!([{ "owner": null, "least": of("notes") }, { "owner": "web", "least": of("orders") }]);
+    assert_eq!(estimate["owners"], owners);
+}
+
+#[test]
+fn prices_of_a_file_replace_the_published_ones() {
+    let folder = manifest(MANIFEST);
+    let file = folder.path().join("prices.yaml");
+    let prices = "version: 1\nprices:\n  us-east-1:\n    aws.msk.m7g.large: { price: 0.1, date: 2026-12-01, source: our contract }\n";
+    std::fs::write(&file, prices).expect("the folder is writable");
+    let own = document(folder.path(), &["--prices", "prices.yaml"]);
+    assert_eq!(own["estimates"][0]["lines"][0]["price"]["source"], "our contract");
+    assert!(total(&own) < total(&document(folder.path(), &[])));
+    edit(&file, "0.1", "cheap");
+    let refused = run(folder.path(), &["cost", "--prices", "prices.yaml"]).expect_code(1);
+    assert!(refused.stderr.contains("prices.yaml:4"), "{}", refused.transcript());
+}
+
+#[test]
+fn a_change_has_a_price_beside_a_revision() {
+    let folder = manifest(MANIFEST);
+    for words in ["init --quiet", "add .", "-c user.name=a -c user.email=a@example.com commit --quiet -m first"] {
+        let status = Command::new("git").args(words.split(' ')).current_dir(folder.path()).status();
+        assert!(status.expect("git is installed").success(), "{words}");
+    }
+    let before = total(&document(folder.path(), &[]));
+    edit(&folder.path().join("topology.yaml"), "500/s", "5000/s");
+    let after = document(folder.path(), &["--diff", "HEAD"]);
+    assert!(after["earlier"]["totals"]["aws-msk"]["least"] == before && total(&after) > before, "{after:#}");
+    let text = run(folder.path(), &["cost", "--diff", "HEAD"]).expect_code(0).stdout;
+    assert!(text.split_once("DIFFERENCE").is_some_and(|(_, table)| table.contains("+$")), "{text}");
 }

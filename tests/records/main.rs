@@ -1,9 +1,10 @@
-//! Records and positions by hand: `topic`, `offsets`, `replay`, `dlq` and `console` on a cluster and a registry of their own.
+//! Records and positions by hand: `topic`, `offsets`, `replay`, `dlq`, `console` and `cost` on a cluster and a registry of their own.
 //!
 //! Snapshots hold whole runs: exit code, stdout, stderr. Times are filtered.
 
 mod apache;
 mod console;
+mod cost;
 mod dlq;
 mod offsets;
 mod replay;

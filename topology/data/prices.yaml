@@ -1,8 +1,8 @@
 # What providers ask for Apache Kafka and what it stands on, in US dollars, on demand, without taxes and discounts.
 #
 # By region, and `any` for what is the same everywhere. `date` is that of the source, `200..` is a price "from", and a price
-# that nobody publishes is not here. The units are in docs/cost.md. A file of the same form replaces single prices:
-# `topology cost --prices FILE`.
+# that nobody publishes is not here. `topology cost --list-prices` shows the units. A file of the same form replaces single
+# prices: `topology cost --prices FILE`.
 #
 # Sources:
 #   aws-sizing     github.com/aws/agent-toolkit-for-aws, managing-amazon-msk/scripts/msk_sizing.py at d6e363b (Apache-2.0), by AWS

@@ -23,6 +23,8 @@ mod services;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
+
 pub use bill::{Amount, Line, Part};
 pub use brokers::{Bottleneck, Brokers, Limit};
 pub use change::Change;
@@ -105,6 +107,16 @@ impl Estimate {
             }
         }
         costs
+    }
+
+    /// What the topics of each owner come to, as far as prices are known; `None` stands for those of nobody.
+    pub fn by_owner<'a>(&self, load: &'a Load) -> BTreeMap<Option<&'a str>, f64> {
+        let mut owners = BTreeMap::new();
+        let costs = load.topics.iter().zip(self.by_topic(load));
+        for (topic, cost) in costs.filter(|(topic, cost)| !topic.is_internal || *cost > 0.0) {
+            *owners.entry(topic.owner.as_deref()).or_default() += cost;
+        }
+        owners
     }
 
     /// When the oldest of its prices was published.

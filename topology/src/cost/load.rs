@@ -43,8 +43,8 @@ pub struct TopicLoad {
     pub groups: u32,
     /// How much of it is kept.
     pub kept: Kept,
-    /// What was assumed where the manifest says nothing.
-    pub assumption: Option<Assumption>,
+    /// What the manifest does not say, or nobody could measure; see [`Self::assumptions`].
+    unknown: BTreeSet<Assumption>,
 }
 
 /// How much of a topic is kept.
@@ -69,6 +69,21 @@ pub enum Assumption {
     Year,
     /// Nobody says how many keys a compacted topic has: what comes in during a week is counted.
     Keys,
+    /// The cluster does not have the topic, or does not tell all of it: what the manifest expects is counted.
+    Unmeasured,
+}
+
+impl Assumption {
+    /// Its name in documents.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Idle => "idle",
+            Self::Size => "record-size",
+            Self::Year => "kept-for-a-year",
+            Self::Keys => "kept-for-a-week",
+            Self::Unmeasured => "not-measured",
+        }
+    }
 }
 
 const MIB: f64 = 1_048_576.0;
@@ -107,12 +122,15 @@ impl Load {
     /// The same system with what was measured in place of what the manifest expects: the bytes a second that topics get.
     pub fn measured(mut self, written: &BTreeMap<String, f64>) -> Self {
         for topic in &mut self.topics {
-            let bytes = written.get(&topic.name).copied().unwrap_or(0.0);
+            let Some(bytes) = written.get(&topic.name) else {
+                topic.unknown.insert(Assumption::Unmeasured);
+                continue;
+            };
             topic.written = bytes / MIB;
-            if topic.assumption == Some(Assumption::Idle) {
+            topic.unknown.remove(&Assumption::Size);
+            if topic.unknown.remove(&Assumption::Idle) {
                 topic.peak = PEAK;
             }
-            topic.assumption = topic.assumption.filter(|assumption| *assumption > Assumption::Size);
         }
         self
     }
@@ -174,6 +192,12 @@ impl Load {
 }
 
 impl TopicLoad {
+    /// What was assumed of it. How long records are kept does not matter where none are counted.
+    pub fn assumptions(&self) -> impl Iterator<Item = Assumption> {
+        let is_of_records = |assumption: &Assumption| matches!(assumption, Assumption::Year | Assumption::Keys);
+        self.unknown.iter().copied().filter(move |assumption| self.written > 0.0 || !is_of_records(assumption))
+    }
+
     /// How much is read on average, in MiB a second.
     pub fn read(&self) -> f64 {
         self.written * f64::from(self.groups)
@@ -234,7 +258,7 @@ fn declared(topic: &Topic, groups: u32) -> TopicLoad {
         peak: topic.traffic.as_ref().map_or(1.0, |traffic| traffic.peak),
         groups: groups.saturating_add(topic.traffic.as_ref().map_or(0, |traffic| traffic.readers)),
         kept,
-        assumption: idle.or(assumption).or(size),
+        unknown: [idle, size, assumption].into_iter().flatten().collect(),
     }
 }
 
@@ -295,7 +319,7 @@ fn internal(topology: &Topology, service: &Service, topics: &[TopicLoad]) -> Vec
         peak: 1.0,
         groups: 0,
         kept: Kept::Hours(HOURS_OF_WEEK, None),
-        assumption: None,
+        unknown: BTreeSet::new(),
     };
     let mut own = Vec::new();
     for topic in topology.flow_topics(service) {

@@ -128,6 +128,18 @@ fn groups_that_read_a_topic_are_those_of_the_manifest_and_those_that_it_names() 
 }
 
 #[test]
+fn what_is_measured_has_its_assumptions_too() {
+    let load = load_of(
+        "topics:\n  table: { key: string, value: string, cleanup: compact }\n  \
+         absent: { value: string, traffic: { rate: 1/s, size: 1kB } }\n",
+    );
+    let measured = load.clone().measured(&[("table".to_owned(), 1000.0)].into());
+    let assumptions: Vec<Vec<_>> = measured.topics.iter().map(|topic| topic.assumptions().collect()).collect();
+    assert_eq!(assumptions, [[Assumption::Keys], [Assumption::Unmeasured]]);
+    assert!((measured.topics[1].written - load.topics[1].written).abs() < f64::EPSILON);
+}
+
+#[test]
 fn what_the_manifest_does_not_say_is_an_assumption_that_is_told() {
     let load = load_of(
         "topics:\n  idle: { value: string }\n  unsized: { value: string, traffic: { rate: 1/s } }\n  \
@@ -135,7 +147,7 @@ fn what_the_manifest_does_not_say_is_an_assumption_that_is_told() {
          table: { key: string, value: string, cleanup: compact, traffic: { rate: 1/s, size: 1kB } }\n  \
          known: { key: string, value: string, cleanup: compact, traffic: { rate: 1/s, size: 1kB, keys: 10 } }\n",
     );
-    let assumptions: Vec<_> = load.topics.iter().map(|topic| topic.assumption).collect();
+    let assumptions: Vec<_> = load.topics.iter().map(|topic| topic.assumptions().next()).collect();
     let expected = [Assumption::Idle, Assumption::Size, Assumption::Year, Assumption::Keys];
     assert_eq!(assumptions[..4], expected.map(Some));
     assert_eq!(assumptions[4], None);

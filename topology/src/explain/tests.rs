@@ -72,10 +72,11 @@ fn codes_are_unique() {
 fn texts_are_sentences() {
     for rule in rules() {
         assert!(rule.summary.ends_with('.') && rule.why.ends_with('.'), "{}", rule.code);
-        // The order of a roll-out is nothing to mend, nor is what an IDL file says to others.
+        // The order of a roll-out is nothing to mend, nor is what an IDL file says to others, nor a price that nobody publishes.
         let is_advice =
             [crate::compatibility::ROLL_OUT, "schema::idl-ignored", "schema::ignored-attribute", "schema::any-json"]
-                .contains(&rule.code);
+                .contains(&rule.code)
+                || rule.code == "cost::budget-not-assured";
         assert!(rule.severity >= Severity::Warning || is_advice, "{}", rule.code);
     }
 }

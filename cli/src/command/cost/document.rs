@@ -2,6 +2,7 @@
 
 use serde_json::{Map, Value, json};
 use topology::Topology;
+use topology::cost::load::Assumption;
 use topology::cost::{Amount, Change, Estimate, Line, Load, Part};
 
 use super::{Answer, Question, text};
@@ -43,6 +44,7 @@ fn topics(load: &Load) -> Vec<Value> {
             "written_mib_s": topic.written,
             "groups": topic.groups,
             "stored_gib": topic.stored(),
+            "assumptions": topic.assumptions().map(Assumption::as_str).collect::<Vec<_>>(),
         })
     };
     load.topics.iter().map(topic).collect()
@@ -60,6 +62,8 @@ fn one(question: &Question, estimate: &Estimate) -> Value {
     let names = question.load.topics.iter().map(|topic| topic.name.clone());
     let by_topic: Map<String, Value> =
         names.zip(estimate.by_topic(&question.load).into_iter().map(Value::from)).collect();
+    let owners =
+        estimate.by_owner(&question.load).into_iter().map(|(owner, cost)| json!({ "owner": owner, "least": cost }));
     let brokers = estimate.brokers.map(|brokers| {
         json!({
             "count": brokers.count,
@@ -78,6 +82,7 @@ fn one(question: &Question, estimate: &Estimate) -> Value {
         "brokers": brokers,
         "lines": estimate.lines.iter().map(line).collect::<Vec<_>>(),
         "topics": by_topic,
+        "owners": owners.collect::<Vec<_>>(),
         "changes": changes(question, estimate),
         "remarks": estimate.remarks,
     })

@@ -34,32 +34,53 @@ pub(super) fn load(
         let (second, seconds) = (look().await?, begin.elapsed().as_secs_f64());
         Ok(written(&first, &second, seconds))
     })?;
-    let load = load.measured(&written);
-    if load.is_idle() {
+    if written.values().all(|bytes| *bytes <= 0.0) {
         let message = "nothing was written to the topics of the manifest while they were looked at";
         return Err(
             Failure::findings(message).help("let producers run, and measure for longer, such as `--measured 5m`")
         );
     }
-    Ok(load)
+    Ok(load.measured(&written))
 }
 
-/// The bytes a second that each topic got: its new records, each as large as those that it has are on average.
+/// The bytes a second that each topic got: those of which both looks tell.
 fn written(
     first: &BTreeMap<String, TopicLog>,
     second: &BTreeMap<String, TopicLog>,
     seconds: f64,
 ) -> BTreeMap<String, f64> {
-    let of_topic = |(name, now): (&String, &TopicLog)| {
-        let before = first.get(name).copied().unwrap_or_default();
-        let records = count(now.written.saturating_sub(before.written));
-        let size = count(now.bytes) / count(now.kept).max(1.0);
-        (name.clone(), records * size / seconds.max(0.001))
-    };
-    second.iter().map(of_topic).collect()
+    let of_topic =
+        |(name, now): (&String, &TopicLog)| Some((name.clone(), added(first.get(name)?, now) / seconds.max(0.001)));
+    second.iter().filter_map(of_topic).collect()
+}
+
+/// The bytes of the new records of a topic: what it has grown by. Where old ones went meanwhile, each counts as large as those
+/// that it has are on average; that is too little where compaction has left gaps, so it is not the first choice.
+fn added(before: &TopicLog, now: &TopicLog) -> f64 {
+    let records = now.written.saturating_sub(before.written);
+    if now.kept == before.kept + records && now.bytes > before.bytes {
+        return count(now.bytes - before.bytes);
+    }
+    let size = |log: &TopicLog| count(log.bytes) / count(log.kept).max(1.0);
+    count(records) * size(before).max(size(now))
 }
 
 #[expect(clippy::cast_precision_loss, reason = "an estimate does not need the last records of a quadrillion")]
 fn count(number: u64) -> f64 {
     number as f64
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn new_records_count_with_their_own_size_whatever_became_of_old_ones() {
+        let before = TopicLog { written: 1_000_000, kept: 1_000_000, bytes: 5_000 };
+        let compacted = TopicLog { written: 1_000_010, kept: 1_000_010, bytes: 6_000 };
+        assert_eq!(added(&before, &compacted).to_string(), "1000");
+        let before = TopicLog { written: 500, kept: 500, bytes: 50_000 };
+        let expired = TopicLog { written: 510, kept: 110, bytes: 11_000 };
+        assert_eq!(added(&before, &expired).to_string(), "1000");
+    }
 }

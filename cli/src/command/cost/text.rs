@@ -79,6 +79,9 @@ fn remarks(answer: &[Estimate], load: &Load) -> String {
             Assumption::Idle => "counted as idle, for want of `traffic`",
             Assumption::Year => "kept for ever: what comes in during a year is counted",
             Assumption::Keys => "compacted: what comes in during a week is counted, for want of `keys` in `traffic`",
+            Assumption::Unmeasured => {
+                "not measured, as the cluster lacks it or tells only a part: counted as the manifest expects"
+            }
             Assumption::Size => "counted with records of 1000 B, for want of `size` in `traffic`",
         };
         lines.push(format!("{}: {what}", names.join(", ")));
@@ -90,7 +93,7 @@ fn remarks(answer: &[Estimate], load: &Load) -> String {
 fn assumptions(load: &Load) -> BTreeMap<Assumption, Vec<&str>> {
     let mut found: BTreeMap<Assumption, Vec<&str>> = BTreeMap::new();
     for topic in &load.topics {
-        if let Some(assumption) = topic.assumption {
+        for assumption in topic.assumptions() {
             found.entry(assumption).or_default().push(&topic.name);
         }
     }
@@ -150,10 +153,6 @@ fn topics(load: &Load, estimate: &Estimate) -> String {
     let costs = load.topics.iter().zip(estimate.by_topic(load));
     // Topics for records that fail are many, and carry next to nothing.
     let mut costs: Vec<_> = costs.filter(|(topic, cost)| !topic.is_internal || *cost > 0.0).collect();
-    let mut owners: BTreeMap<&str, f64> = BTreeMap::new();
-    for (topic, cost) in &costs {
-        *owners.entry(topic.owner.as_deref().unwrap_or("nobody")).or_default() += cost;
-    }
     costs.sort_by(|(_, one), (_, other)| other.total_cmp(one));
     let title = format!("{} A MONTH", estimate.provider.as_str());
     let mut table = Table::new(&["TOPIC", "OWNER", "MiB/s", "GROUPS", "GiB", &title]);
@@ -179,7 +178,8 @@ fn topics(load: &Load, estimate: &Estimate) -> String {
             dollars(known(rest)),
         ]);
     }
-    let owners: Vec<String> = owners.iter().map(|(owner, cost)| format!("{owner} {}", dollars(known(*cost)))).collect();
+    let owner = |(owner, cost): (Option<&str>, f64)| format!("{} {}", owner.unwrap_or("nobody"), dollars(known(cost)));
+    let owners: Vec<String> = estimate.by_owner(load).into_iter().map(owner).collect();
     format!("\n{table}by owner: {}\n", owners.join(", "))
 }
 

@@ -2,7 +2,7 @@
 
 use provision::Observed;
 use topology::Topology;
-use topology::cost::{self, Load, Prices, Provider};
+use topology::cost::{self, Amount, Load, Prices, Provider};
 use topology::source::Spanned;
 
 use crate::command::cost::grouped;
@@ -31,9 +31,19 @@ pub(super) fn line(topology: &Topology, observed: &Observed) -> Option<String> {
         Some(less) if less <= -0.5 => format!(", ${} less than now", grouped(-less)),
         Some(_) => ", as much as now".to_owned(),
     };
-    let (total, provider) = (grouped(after.total().least), after.provider.as_str());
+    let (total, provider) = (total(after.total()), after.provider.as_str());
     let which = if topology.budget.is_some() { "" } else { ", the cheapest provider" };
-    Some(format!("Cost: about ${total} a month at {provider}{which}{change}. `topology cost` shows all.\n"))
+    Some(format!("Cost: {total} a month at {provider}{which}{change}. `topology cost` shows all.\n"))
+}
+
+/// A sum, which is not called more exact than its prices are.
+fn total(amount: Amount) -> String {
+    let least = grouped(amount.least);
+    match amount.most.map(grouped) {
+        None => format!("at least ${least}"),
+        Some(most) if most == least => format!("about ${least}"),
+        Some(most) => format!("${least} to {most}"),
+    }
 }
 
 /// The same traffic on the topics that the cluster has, as they are set there.
