@@ -277,7 +277,7 @@ pub(crate) struct UpArgs {
     /// Leave out the console, which shows the running system in a browser.
     #[arg(long, env = "TOPOLOGY_NO_CONSOLE", value_parser = clap::builder::FalseyValueParser::new())]
     pub(crate) no_console: bool,
-    /// Let the console move consumer groups, restart services, replay dead letters and elect leaders. Without it, it only shows.
+    /// Let the console move consumer groups and partitions, restart services, replay dead letters and elect leaders. Without it, it only shows.
     #[arg(long)]
     pub(crate) allow_writes: bool,
 }

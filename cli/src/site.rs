@@ -77,6 +77,12 @@ impl Site {
         Ok(Self { project, connection, cluster, client })
     }
 
+    /// The same cluster with another manifest.
+    pub(crate) fn with(&self, project: Project) -> Result<Self, Failure> {
+        let (connection, cluster) = (self.connection.clone(), cluster(&self.connection));
+        Ok(Self { project: Some(project), connection, client: Partitions::connect(&cluster, None)?, cluster })
+    }
+
     /// The project, where there is one.
     pub(crate) fn project(&self) -> Option<&Project> {
         self.project.as_ref()

@@ -5,6 +5,7 @@ use provision::observed::BrokerPulse;
 use serde::Serialize;
 
 use crate::span::span;
+use crate::system::Comparison;
 use crate::watch::Seen;
 
 /// Something that somebody should look at.
@@ -31,6 +32,9 @@ pub(crate) fn reasons(seen: &Seen) -> Vec<Reason> {
     if let Err(why) = &seen.now.groups {
         add("/groups", format!("how far consumer groups are is not known: {why}"));
     }
+    if let Some(failure) = &seen.now.failure {
+        add("/brokers", failure.clone());
+    }
     for process in seen.now.processes.iter().flat_map(|status| &status.processes) {
         if let Some(trouble) = trouble(&process.record) {
             add("/services", trouble);
@@ -49,32 +53,38 @@ pub(crate) fn reasons(seen: &Seen) -> Vec<Reason> {
     }
     for status in seen.now.groups.iter().flatten() {
         let verdict = seen.verdict(&status.group);
-        if verdict.needs_attention() {
+        if let Some(why) = &status.problem {
+            add("/groups", format!("how far the group {} is, is not known: {why}", status.group));
+        } else if verdict.needs_attention() {
             let lag = status.lag.unwrap_or_default();
             add("/groups", format!("the group {}: {}, {lag} records wait", status.group, verdict.words()));
         }
     }
     if let Ok(comparison) = &seen.comparison {
-        if let Some(why) = &comparison.registry_problem {
-            add("/schemas", format!("the schemas cannot be compared with the manifest: {why}"));
-        }
-        match comparison.plan.steps.len() {
-            0 => {}
-            1 => add(
-                "/topics",
-                "the cluster differs from the manifest in 1 thing, which `topology apply` mends".to_owned(),
-            ),
-            count => {
-                let what =
-                    format!("the cluster differs from the manifest in {count} things, which `topology apply` mends");
-                add("/topics", what);
-            }
-        }
-        for problem in &comparison.plan.problems {
-            add("/topics", format!("{}: {}", problem.about, problem.what));
-        }
+        differences(comparison, add);
     }
     reasons
+}
+
+/// What differs from the manifest, and what cannot be compared with it.
+fn differences(comparison: &Comparison, mut add: impl FnMut(&'static str, String)) {
+    if let Some(why) = &comparison.registry_problem {
+        add("/schemas", format!("the schemas cannot be compared with the manifest: {why}"));
+    }
+    if let Some(why) = &comparison.manifest_problem {
+        add("/topics", format!("the cluster is compared with the manifest as it was before it changed: {why}"));
+    }
+    let count = comparison.plan.steps.len();
+    if count > 0 {
+        let things = if count == 1 { "thing" } else { "things" };
+        add(
+            "/topics",
+            format!("the cluster differs from the manifest in {count} {things}, which `topology apply` mends"),
+        );
+    }
+    for problem in &comparison.plan.problems {
+        add("/topics", format!("{}: {}", problem.about, problem.what));
+    }
 }
 
 fn trouble(record: &ProcessRecord) -> Option<String> {
@@ -86,4 +96,29 @@ fn trouble(record: &ProcessRecord) -> Option<String> {
     };
     let detail = record.detail.as_ref().map(|detail| format!(": {detail}")).unwrap_or_default();
     is_in_trouble.then(|| format!("{} is {}{detail}", record.name, record.phase))
+}
+
+#[cfg(test)]
+mod tests {
+    use provision::GroupStatus;
+
+    use super::*;
+    use crate::system::Now;
+
+    #[test]
+    fn a_group_that_cannot_be_read_needs_attention() {
+        let status = GroupStatus {
+            group: "billing".to_owned(),
+            state: "Unknown".to_owned(),
+            members: 0,
+            consumers: Vec::new(),
+            partitions: Vec::new(),
+            lag: None,
+            problem: Some("not authorised".to_owned()),
+        };
+        let mut seen = Seen::new(Err("nobody looks".to_owned()));
+        seen.see(Now::of(vec![status]));
+        let what = "how far the group billing is, is not known: not authorised".to_owned();
+        assert!(reasons(&seen).contains(&Reason { what, page: "/groups" }));
+    }
 }

@@ -4,6 +4,9 @@
 use std::collections::VecDeque;
 use std::iter;
 
+/// A step takes at most so many bytes.
+const LONGEST_STEP: usize = 30;
+
 /// Where a group was at one moment, on a partition or on all of them together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Point {
@@ -52,6 +55,10 @@ impl Course {
         match &mut self.ends {
             None => self.ends = Some((point, point)),
             Some((_, last)) => {
+                if self.steps.capacity() - self.steps.len() < LONGEST_STEP {
+                    // A course stops growing once it has its span of time: doubling would leave up to half of it empty for good.
+                    self.steps.reserve_exact(LONGEST_STEP + self.steps.len() / 4);
+                }
                 last.step_to(point).into_iter().for_each(|number| write(&mut self.steps, number));
                 *last = point;
             }

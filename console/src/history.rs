@@ -1,16 +1,19 @@
 //! How far a consumer group was over time, and whether it keeps up.
 
+use std::collections::BTreeSet;
+
 use provision::GroupStatus;
 use provision::observed::PartitionLag;
 use serde::Serialize;
 
+use crate::backlog::{Age, Backlog};
 use crate::course::{Course, Point};
 
 /// How long the positions of single partitions are kept: verdicts are about this time.
-const WINDOW_MS: u64 = 60_000;
+pub(crate) const WINDOW_MS: u64 = 60_000;
 
-/// Verdicts about a course of time need at least so much of it.
-const ENOUGH_MS: u64 = 30_000;
+/// A partition that stands still for so long is stalled.
+const STALL_MS: u64 = 30_000;
 
 /// A group that handles records sooner is not behind, however many there are at a time.
 const LATE_MS: u64 = 10_000;
@@ -70,14 +73,6 @@ impl Verdict {
     }
 }
 
-/// How old the oldest record is that waits for a group.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Age {
-    pub(crate) milliseconds: u64,
-    /// Whether it is older than what is remembered.
-    pub(crate) is_at_least: bool,
-}
-
 /// How much was written to a topic and handled by a group in the last minute, for people.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Rates {
@@ -91,6 +86,9 @@ struct Partition {
     topic: Box<str>,
     number: i32,
     course: Course,
+    backlog: Backlog,
+    /// Whether records wait here on purpose: then they are neither late nor a sign of a stall.
+    is_delayed: bool,
 }
 
 /// How far one group was over time.
@@ -104,19 +102,25 @@ pub(crate) struct History {
 }
 
 impl History {
-    /// Adds how far the group is now.
-    pub(crate) fn add(&mut self, at: u64, status: &GroupStatus) {
+    /// Adds how far the group is now. In the topics `delayed`, records wait on purpose.
+    pub(crate) fn add(&mut self, at: u64, status: &GroupStatus, delayed: &BTreeSet<String>) {
         let mut total: Option<Point> = None;
+        self.partitions.reserve_exact(status.partitions.len().saturating_sub(self.partitions.len()));
         for partition in &status.partitions {
-            let (Some(committed), Some(end)) = (partition.committed, partition.end) else { continue };
-            self.course(partition).add(Point { at, committed, end });
+            let (Some(committed), Some(end)) = (position(partition), partition.end) else { continue };
+            let (known, point) = (self.partition(partition), Point { at, committed, end });
+            known.backlog.add(known.course.last(), point);
+            known.course.add(point);
+            known.is_delayed = delayed.contains(&partition.topic);
             let before = total.map_or((0, 0), |total| (total.committed, total.end));
             total = Some(Point { at, committed: before.0 + committed, end: before.1 + end });
         }
         for partition in &mut self.partitions {
             partition.course.forget_before(at.saturating_sub(WINDOW_MS));
         }
-        self.partitions.retain(|partition| partition.course.last().is_some());
+        // Where the answer is whole, a partition that it lacks is not the group's any more.
+        let is_whole = status.problem.is_none() && status.partitions.iter().all(|partition| partition.end.is_some());
+        self.partitions.retain(|partition| partition.course.last().is_some_and(|last| last.at == at || !is_whole));
         let Some(total) = total else { return };
         self.recent.add(total);
         self.recent.forget_before(at.saturating_sub(RECENT_MS));
@@ -141,14 +145,16 @@ impl History {
         self.recent.last().filter(|last| last.at == at)
     }
 
-    fn course(&mut self, PartitionLag { topic, partition: number, .. }: &PartitionLag) -> &mut Course {
+    fn partition(&mut self, PartitionLag { topic, partition: number, .. }: &PartitionLag) -> &mut Partition {
         let place = self.partitions.binary_search_by(|known| (&*known.topic, known.number).cmp(&(topic, *number)));
         let index = place.unwrap_or_else(|index| {
-            let partition = Partition { topic: topic.as_str().into(), number: *number, course: Course::default() };
+            let (course, backlog) = (Course::default(), Backlog::default());
+            let partition =
+                Partition { topic: topic.as_str().into(), number: *number, course, backlog, is_delayed: false };
             self.partitions.insert(index, partition);
             index
         });
-        &mut self.partitions[index].course
+        &mut self.partitions[index]
     }
 
     /// Each look of the last ten minutes.
@@ -163,14 +169,13 @@ impl History {
 
     /// Whether the group keeps up, by the last minute.
     pub(crate) fn verdict(&self, status: &GroupStatus) -> Verdict {
-        let courses = || self.partitions.iter().map(|partition| &partition.course);
         if status.problem.is_some() || self.partitions.is_empty() {
             Verdict::Unknown
-        } else if courses().any(went_back) {
+        } else if self.partitions.iter().any(|partition| went_back(&partition.course)) {
             Verdict::Rewound
         } else if status.members == 0 && self.has_waiting() {
             Verdict::Stopped
-        } else if courses().any(stands_still) {
+        } else if self.due().any(|partition| stands_still(&partition.course)) {
             Verdict::Stalled
         } else if self.grows() && self.age().is_some_and(|age| age.milliseconds >= LATE_MS) {
             Verdict::FallsBehind
@@ -179,9 +184,16 @@ impl History {
         }
     }
 
-    /// How old the oldest record is that waits, by when so much had been written; none where none waits.
+    /// How old the oldest record is that waits, on whichever partition; none where none waits.
     pub(crate) fn age(&self) -> Option<Age> {
-        let last = self.recent.last().filter(|_| self.has_waiting())?;
+        let last = self.recent.last()?;
+        let oldest = self.due().filter_map(|partition| partition.backlog.age(last.at)).max()?;
+        Some(if oldest.is_at_least { oldest.max(self.age_by_sums(last)) } else { oldest })
+    }
+
+    /// The age by when so much had been written to all partitions together as is handled now. That is too little where only some
+    /// of them wait, but sums are known of the time before this console, and before a group went back.
+    fn age_by_sums(&self, last: Point) -> Age {
         let begin = self.recent.first().map_or(last.at, |first| first.at);
         let earlier = self.day.points().take_while(|point| point.at < begin);
         let (mut since, mut is_at_least, mut end) = (last.at, true, i64::MIN);
@@ -196,7 +208,7 @@ impl History {
             }
             end = point.end;
         }
-        Some(Age { milliseconds: last.at - since, is_at_least })
+        Age { milliseconds: last.at - since, is_at_least }
     }
 
     /// How fast a topic and the group on it have moved on; none before there is a second look.
@@ -210,6 +222,11 @@ impl History {
             per_second(u64::try_from(records).unwrap_or_default(), time)
         };
         Some(Rates { written: rate(|point| point.end), handled: rate(|point| point.committed) })
+    }
+
+    /// The partitions whose records are to be handled at once.
+    fn due(&self) -> impl Iterator<Item = &Partition> {
+        self.partitions.iter().filter(|partition| !partition.is_delayed)
     }
 
     /// Whether a record waits on some partition.
@@ -229,8 +246,13 @@ impl History {
     }
 }
 
+/// The offset of the next record that a group handles: what it has committed, or where it begins if that is known.
+fn position(partition: &PartitionLag) -> Option<i64> {
+    partition.committed.or_else(|| partition.end?.checked_sub_unsigned(partition.lag?))
+}
+
 /// `120/s`; what is slower than one in a second, by the minute.
-fn per_second(records: u64, milliseconds: u64) -> String {
+pub(crate) fn per_second(records: u64, milliseconds: u64) -> String {
     match records * 1000 / milliseconds {
         0 => format!("{}/min", records * 60_000 / milliseconds),
         rate => format!("{rate}/s"),
@@ -242,105 +264,11 @@ fn went_back(course: &Course) -> bool {
 }
 
 fn stands_still(course: &Course) -> bool {
-    let (Some(first), Some(last)) = (course.first(), course.last()) else { return false };
-    last.at - first.at >= ENOUGH_MS
-        && course.points().all(|point| point.committed == first.committed && point.has_waiting())
+    let Some(last) = course.last() else { return false };
+    let stands = |point: Point| point.committed == last.committed && point.has_waiting();
+    let since = course.points().fold(None, |since, point| stands(point).then(|| since.unwrap_or(point.at)));
+    since.is_some_and(|since| last.at.saturating_sub(since) >= STALL_MS)
 }
 
 #[cfg(test)]
-mod tests {
-    use provision::observed::PartitionLag;
-
-    use super::*;
-
-    /// A group with two members that was here on its one partition: a look every two seconds.
-    fn seen(positions: impl IntoIterator<Item = (i64, i64)>) -> (History, GroupStatus) {
-        let mut history = History::default();
-        let mut status = status(0, 0);
-        for (index, (committed, end)) in (0..).zip(positions) {
-            status = self::status(committed, end);
-            history.add(1_000_000 + index * 2_000, &status);
-        }
-        (history, status)
-    }
-
-    fn status(committed: i64, end: i64) -> GroupStatus {
-        let lag = u64::try_from(end - committed).ok();
-        let partition =
-            PartitionLag { topic: "orders".to_owned(), partition: 0, committed: Some(committed), end: Some(end), lag };
-        GroupStatus {
-            group: "shop.billing".to_owned(),
-            state: "Stable".to_owned(),
-            members: 2,
-            consumers: Vec::new(),
-            partitions: vec![partition],
-            lag,
-            problem: None,
-        }
-    }
-
-    fn verdict(positions: impl IntoIterator<Item = (i64, i64)>) -> Verdict {
-        let (history, status) = seen(positions);
-        history.verdict(&status)
-    }
-
-    #[test]
-    fn a_group_that_follows_what_is_written_keeps_up() {
-        assert_eq!(verdict((0..40).map(|look| (look * 10, look * 10 + 7))), Verdict::KeepsUp);
-        assert_eq!(verdict((0..40).map(|look| (look * 10, 1_000))), Verdict::KeepsUp, "it catches up");
-        assert_eq!(verdict((0..40).map(|look| (look * 10, look * 11 + 2))), Verdict::KeepsUp, "it is late by seconds");
-        assert_eq!(verdict([(5, 6); 40]), Verdict::KeepsUp, "the end of a transaction is no record");
-        assert_eq!(verdict([(5, 9); 10]), Verdict::KeepsUp, "20 s of one record are no stall yet");
-    }
-
-    #[test]
-    fn a_group_that_does_not_keep_up_is_told_by_how() {
-        assert_eq!(verdict([(5, 9); 40]), Verdict::Stalled);
-        assert_eq!(verdict((0..40).map(|look| (look * 10, look * 30))), Verdict::FallsBehind);
-        assert_eq!(verdict((0..40).map(|look| (if look == 30 { 0 } else { look }, 40))), Verdict::Rewound);
-        let (history, status) = seen([(5, 9)]);
-        assert_eq!(history.verdict(&GroupStatus { members: 0, ..status.clone() }), Verdict::Stopped);
-        assert_eq!(History::default().verdict(&status), Verdict::Unknown);
-    }
-
-    #[test]
-    fn what_has_passed_does_not_count_any_more() {
-        let rewound_then_well = (0..40).map(|look| (if look == 2 { 0 } else { look }, 40));
-        assert_eq!(verdict(rewound_then_well), Verdict::KeepsUp);
-    }
-
-    #[test]
-    fn lag_is_told_as_time_too() {
-        let (history, _) = seen((0..40).map(|look| (look.min(10), look)));
-        assert_eq!(history.age(), Some(Age { milliseconds: 28 * 2_000, is_at_least: false }));
-        let (history, _) = seen([(5, 9); 40]);
-        assert_eq!(history.age(), Some(Age { milliseconds: 39 * 2_000, is_at_least: true }));
-        let (history, _) = seen([(9, 9); 40]);
-        assert_eq!(history.age(), None);
-    }
-
-    #[test]
-    fn lag_of_a_topic_that_was_made_anew_does_not_count_what_was_before() {
-        let (history, _) = seen((0..40).map(|look| if look < 20 { (500, 900) } else { (5, 9) }));
-        assert_eq!(history.age(), Some(Age { milliseconds: 19 * 2_000, is_at_least: true }));
-    }
-
-    #[test]
-    fn rates_are_those_of_the_last_minute() {
-        let rates = |positions: Vec<(i64, i64)>| seen(positions).0.rates("orders");
-        let known =
-            |written: &str, handled: &str| Some(Rates { written: written.to_owned(), handled: handled.to_owned() });
-        assert_eq!(rates((0..60).map(|look| (look * 10, look * 500)).collect()), known("250/s", "5/s"));
-        assert_eq!(rates((0..31).map(|look| (0, look / 10)).collect()), known("3/min", "0/min"));
-        assert_eq!(rates(vec![(5, 9)]), None);
-    }
-
-    #[test]
-    fn a_day_is_remembered_in_little_room() {
-        let (history, _) = seen((0..60 * 30 * 25).map(|look| (look, look)));
-        assert_eq!(history.recent().points().count(), 301);
-        assert_eq!(history.day().points().count(), 24 * 20 + 1);
-        let room = history.recent.room() + history.day.room();
-        assert!(room < 8_000, "a thousand groups take {room} kB");
-    }
-}
+mod tests;

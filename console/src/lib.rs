@@ -4,13 +4,15 @@
 //! * [`system`]: what the console asks, and who answers.
 //! * [`action`]: what can be done to it.
 //! * `course`: moments one after the other, in little room; `moment`: one of them as a line for later runs; pure.
+//! * `backlog`: since when the records of a partition have waited; pure.
 //! * `history`: how far groups were, and whether they keep up; pure.
 //! * `watch`: asks again and again, for as long as the console is served.
 //! * `tail`: records as they come, for as long as somebody looks on.
+//! * `layouts`: which broker has what, asked only when a page needs it.
 //! * `span`: spans of time in words; pure.
 //! * `figures`: what a process has counted; pure.
 //! * `attention`: what somebody should look at; pure.
-//! * `live`: the data flow with rates, lag, and what differs from the manifest; pure.
+//! * `live`: the data flow with rates, lag, and what differs from the manifest; pure. `picture`: the last one that was drawn.
 //! * `pages`: what was seen as HTML, `document` as JSON, and `metrics` for Prometheus; all pure.
 //! * [`access`]: who may look, and how they connect.
 //! * `server`: which request gets what.
@@ -19,13 +21,16 @@ pub mod system;
 pub mod action;
 mod course;
 mod moment;
+mod backlog;
 mod history;
 mod watch;
 mod tail;
+mod layouts;
 mod span;
 mod figures;
 mod attention;
 mod live;
+mod picture;
 mod pages;
 mod document;
 mod metrics;

@@ -1,8 +1,7 @@
 //! The data flow as it is now: how much is written and handled, what waits, what is declared and absent, and what is there
 //! and not declared.
 //!
-//! Kafka does not know who writes a topic, and tells how much is written only where a group reads. So what several services
-//! write is told for all of them together, and nothing of a topic that nobody reads.
+//! Kafka does not know who writes a topic. So what several services write is told for all of them together.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,7 +14,7 @@ use topology::name::{GroupId, TopicName};
 
 use crate::watch::Seen;
 
-/// So many topics that nobody declared are drawn; the page of topics has all.
+/// So many brokers are drawn, and so many topics and groups that nobody declared; their pages have all.
 const MOST: usize = 40;
 
 pub(crate) fn graph(topology: &Topology, seen: &Seen) -> Graph {
@@ -104,7 +103,7 @@ fn handled(seen: &Seen, group: &str, topic: &str) -> String {
 fn written(seen: &Seen, topic: &str, writers: usize) -> String {
     let groups = seen.now.groups.iter().flatten();
     let rate = groups.filter_map(|status| seen.history(&status.group).rates(topic)).map(|rates| rates.written).next();
-    match rate {
+    match rate.or_else(|| seen.unread_rate(topic)) {
         Some(rate) if writers > 1 => format!("{rate} in all"),
         rate => rate.unwrap_or_default(),
     }
@@ -116,7 +115,7 @@ fn add_undeclared(graph: &mut Graph, topology: &Topology, seen: &Seen) {
     let all = graph.groups.iter().flat_map(|group| &group.nodes).chain(&nodes);
     let topics: BTreeMap<String, String> =
         all.filter(|node| node.kind == NodeKind::Topic).map(|node| (node.label[0].clone(), node.id.clone())).collect();
-    for (status, number) in other_groups(topology, seen).zip(1..) {
+    for (status, number) in other_groups(topology, seen).take(MOST).zip(1..) {
         let id = format!("other_group_{number}");
         let read: BTreeSet<&str> = status.partitions.iter().map(|partition| partition.topic.as_str()).collect();
         graph.edges.extend(read.into_iter().filter_map(|topic| {
@@ -200,8 +199,15 @@ consumers: { billing: { topics: [orders] }, board: { topics: [notes] } }
         let plan = provision::plan(&desired, &observed);
         let groups =
             vec![group("shop-billing", 1, "orders"), group("shop-board", 0, "notes"), group("spy", 1, "orders")];
-        let mut seen = Seen::new(Ok(Comparison { desired, observed, plan, registry_problem: None }));
-        seen.see(Now { processes: None, groups: Ok(groups) });
+        let mut seen = Seen::new(Ok(Comparison {
+            desired,
+            observed,
+            plan,
+            registry_problem: None,
+            manifest_problem: None,
+            controllers: None,
+        }));
+        seen.see(Now::of(groups));
         let graph = graph(&topology, &seen);
 
         let nodes = graph.groups.iter().flat_map(|group| &group.nodes);

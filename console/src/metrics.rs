@@ -1,12 +1,16 @@
 //! What the console knows as metrics, as Prometheus reads them. What kminion has too is called as there.
 
-use std::fmt::{Display, Write as _};
+use std::fmt::{Arguments, Display, Write as _};
+use std::mem;
+use std::sync::Arc;
 
 use launch::state::{Phase, ProcessRecord};
-use provision::observed::{Broker, Folder, Partition};
-use provision::{GroupStatus, Layout};
+use provision::observed::{Broker, BrokerPulse, Folder, Partition};
+use provision::{GroupStatus, Layout, Pulse};
 
 use crate::history::Verdict;
+use crate::layouts::Known;
+use crate::system::{Comparison, Now};
 use crate::watch::Seen;
 
 /// An offset that every partition has.
@@ -17,31 +21,78 @@ const WATER_MARKS: [(&str, &str, WaterMark); 2] = [
     ("high", "The offset that the next record gets.", |partition| partition.end),
 ];
 
-/// Everything that is known now. What is not known has no series, and `kminion_exporter_up` is 0 then.
-pub(crate) fn text(layout: &Result<Layout, String>, seen: &Seen) -> String {
-    let mut families = Families::default();
-    let is_whole = layout.as_ref().is_ok_and(|layout| layout.brokers.iter().all(|broker| broker.problem.is_none()))
-        && seen.now.groups.as_ref().is_ok_and(|groups| groups.iter().all(|group| group.problem.is_none()))
-        && seen.comparison.is_ok();
-    let version = labels(&[("version", &env!("CARGO_PKG_VERSION"))]);
-    families.gauge("kminion_exporter_up", "Whether everything below is known.", [(version, u8::from(is_whole))]);
-    if let Ok(layout) = layout {
-        brokers(&mut families, layout);
-        topics(&mut families, layout, seen);
-    }
-    if let Ok(groups) = &seen.now.groups {
-        self::groups(&mut families, groups);
-        verdicts(&mut families, groups, seen);
-    }
-    if let Ok(comparison) = &seen.comparison {
-        let steps = [(String::new(), comparison.plan.steps.len())];
-        families.gauge("topology_manifest_differences", "What `topology apply` would change.", steps);
-    }
-    processes(&mut families, seen);
-    families.text + "# EOF\n"
+/// The text is handed on in pieces of about so many bytes, each with room for one more line.
+const PIECE: usize = 12_000;
+const LINE: usize = 2_000;
+
+/// Everything that is known at one moment. What is not known has no series, and `kminion_exporter_up` is 0 then.
+#[derive(Debug)]
+pub(crate) struct Sample {
+    layout: Known,
+    now: Arc<Now>,
+    comparison: Option<Arc<Comparison>>,
+    pulse: Pulse,
+    /// For each group of `now`: its verdict, and for how many seconds its oldest record has waited.
+    verdicts: Vec<(Verdict, u64)>,
 }
 
-fn brokers(families: &mut Families, layout: &Layout) {
+impl Sample {
+    pub(crate) fn of(layout: Known, seen: &Seen) -> Self {
+        let verdict = |GroupStatus { group, .. }: &GroupStatus| {
+            (seen.verdict(group), seen.history(group).age().map_or(0, |age| age.milliseconds / 1000))
+        };
+        let verdicts = seen.now.groups.iter().flatten().map(verdict).collect();
+        let (now, comparison) = (Arc::clone(&seen.now), seen.comparison.clone().ok());
+        Self { layout, now, comparison, pulse: seen.pulse.clone(), verdicts }
+    }
+
+    /// Gives its text, a piece after the other.
+    pub(crate) fn write(&self, each: &mut dyn FnMut(String)) {
+        let mut families = Families { text: String::new(), each };
+        let version = labels(&[("version", &env!("CARGO_PKG_VERSION"))]);
+        families.gauge(
+            "kminion_exporter_up",
+            "Whether everything below is known.",
+            [(version, u8::from(self.is_whole()))],
+        );
+        let answers = |broker: &BrokerPulse| (labels(&[("broker_id", &broker.id)]), u8::from(broker.problem.is_none()));
+        families.gauge("topology_broker_up", "Whether a broker answers.", self.pulse.brokers.iter().map(answers));
+        if let Ok(layout) = &*self.layout {
+            brokers(&mut families, layout);
+            topics(&mut families, layout, self.comparison.as_deref());
+        }
+        if let Ok(groups) = &self.now.groups {
+            self::groups(&mut families, groups);
+            verdicts(&mut families, groups, &self.verdicts);
+        }
+        if let Some(comparison) = &self.comparison {
+            compared(&mut families, comparison);
+        }
+        processes(&mut families, &self.now);
+        (families.each)(families.text + "# EOF\n");
+    }
+
+    fn is_whole(&self) -> bool {
+        let is_told = |layout: &Layout| {
+            layout.brokers.iter().all(|broker| broker.problem.is_none())
+                && layout.partitions().all(|partition| partition.first.is_some() && partition.end.is_some())
+        };
+        self.layout.as_ref().as_ref().is_ok_and(is_told)
+            && self.now.groups.as_ref().is_ok_and(|groups| groups.iter().all(|group| group.problem.is_none()))
+            && self.comparison.as_ref().is_some_and(|comparison| comparison.registry_problem.is_none())
+    }
+}
+
+fn compared(families: &mut Families<'_>, comparison: &Comparison) {
+    let steps = [(String::new(), comparison.plan.steps.len())];
+    families.gauge("topology_manifest_differences", "What `topology apply` would change.", steps);
+    let answers = comparison.observed.registry.is_some();
+    let is_asked = answers || comparison.registry_problem.is_some();
+    let registry = is_asked.then(|| (String::new(), u8::from(answers)));
+    families.gauge("topology_registry_up", "Whether the schema registry answers.", registry);
+}
+
+fn brokers(families: &mut Families<'_>, layout: &Layout) {
     let controller = layout.brokers.iter().find(|broker| broker.is_controller);
     let cluster = labels(&[
         ("broker_count", &layout.brokers.len()),
@@ -69,15 +120,15 @@ fn brokers(families: &mut Families, layout: &Layout) {
     families.gauge("topology_broker_free_bytes", "The bytes that are free on the disk of a log folder.", free);
 }
 
-fn topics(families: &mut Families, layout: &Layout, seen: &Seen) {
-    let observed = seen.comparison.as_ref().ok().map(|comparison| &comparison.observed.topics);
+fn topics(families: &mut Families<'_>, layout: &Layout, comparison: Option<&Comparison>) {
+    let observed = comparison.map(|comparison| &comparison.observed.topics);
     let policy = |name: &str| {
         let topic = observed.and_then(|topics| topics.get(name))?;
         topic.config.get("cleanup.policy").or_else(|| topic.defaults.get("cleanup.policy")).map(String::as_str)
     };
     let by_topic = |name: &str| labels(&[("topic_name", &name)]);
     let known = layout.topics.iter().map(|(name, partitions)| {
-        let replicas = partitions.values().map(|partition| partition.replicas.len()).min().unwrap_or_default();
+        let replicas = partitions.iter().map(|partition| partition.replicas.len()).min().unwrap_or_default();
         let labels = labels(&[
             ("cleanup_policy", &policy(name).unwrap_or_default()),
             ("partition_count", &partitions.len()),
@@ -90,7 +141,7 @@ fn topics(families: &mut Families, layout: &Layout, seen: &Seen) {
     let sizes = layout
         .topics
         .iter()
-        .map(|(name, partitions)| (by_topic(name), partitions.values().map(|partition| partition.bytes).sum::<u64>()));
+        .map(|(name, partitions)| (by_topic(name), partitions.iter().map(|partition| partition.bytes).sum::<u64>()));
     let help = "The bytes of a topic with all its replicas.";
     families.gauge("kminion_kafka_topic_log_dir_size_total_bytes", help, sizes);
     water_marks(families, layout);
@@ -101,23 +152,23 @@ fn topics(families: &mut Families, layout: &Layout, seen: &Seen) {
     families.gauge("topology_partitions_under_replicated", "Partitions of which a replica is behind.", lacking);
 }
 
-fn water_marks(families: &mut Families, layout: &Layout) {
+fn water_marks(families: &mut Families<'_>, layout: &Layout) {
     for (mark, help, offset) in WATER_MARKS {
         let each =
             layout.topics.iter().flat_map(|(name, partitions)| partitions.iter().map(move |found| (name, found)));
-        let each = each.filter_map(|(name, (number, partition))| {
-            Some((labels(&[("partition_id", number), ("topic_name", name)]), offset(partition)?))
+        let each = each.filter_map(|(name, partition)| {
+            Some((labels(&[("partition_id", &partition.number), ("topic_name", name)]), offset(partition)?))
         });
         families.gauge(&format!("kminion_kafka_topic_partition_{mark}_water_mark"), help, each);
         let sums = layout.topics.iter().filter_map(|(name, partitions)| {
-            Some((labels(&[("topic_name", name)]), partitions.values().map(offset).sum::<Option<i64>>()?))
+            Some((labels(&[("topic_name", name)]), partitions.iter().map(offset).sum::<Option<i64>>()?))
         });
         let help = "The same of all partitions together.";
         families.gauge(&format!("kminion_kafka_topic_{mark}_water_mark_sum"), help, sums);
     }
 }
 
-fn groups(families: &mut Families, groups: &[GroupStatus]) {
+fn groups(families: &mut Families<'_>, groups: &[GroupStatus]) {
     let by_group = |group: &GroupStatus| labels(&[("group_id", &group.group)]);
     let known = groups.iter().map(|group| {
         (labels(&[("group_id", &group.group), ("state", &group.state)]), u8::from(group.state == "Stable"))
@@ -136,39 +187,35 @@ fn groups(families: &mut Families, groups: &[GroupStatus]) {
     });
     let help = "Offsets that a group has not committed yet.";
     families.gauge("kminion_kafka_consumer_group_topic_partition_lag", help, lags);
-    let mut topics = Vec::new();
-    for group in groups {
-        for partitions in group.partitions.chunk_by(|one, other| one.topic == other.topic) {
-            let labels = labels(&[("group_id", &group.group), ("topic_name", &partitions[0].topic)]);
-            let lag = partitions.iter().filter_map(|partition| partition.lag).reduce(|sum, lag| sum + lag);
-            topics.push((labels, lag, partitions.iter().filter_map(|partition| partition.committed).sum::<i64>()));
-        }
-    }
-    let lags = topics.iter().filter_map(|(labels, lag, _)| Some((labels.clone(), (*lag)?)));
+    let topics = groups.iter().flat_map(|group| {
+        group.partitions.chunk_by(|one, other| one.topic == other.topic).map(|partitions| {
+            (labels(&[("group_id", &group.group), ("topic_name", &partitions[0].topic)]), partitions.iter())
+        })
+    });
+    let lags = topics.clone().filter_map(|(labels, partitions)| {
+        Some((labels, partitions.filter_map(|partition| partition.lag).reduce(u64::saturating_add)?))
+    });
     families.gauge("kminion_kafka_consumer_group_topic_lag", "The same of all partitions together.", lags);
     let help = "The committed offsets of all partitions together.";
-    let offsets = topics.into_iter().map(|(labels, _, offset)| (labels, offset));
+    let offsets = topics
+        .map(|(labels, partitions)| (labels, partitions.filter_map(|partition| partition.committed).sum::<i64>()));
     families.gauge("kminion_kafka_consumer_group_topic_offset_sum", help, offsets);
 }
 
-fn verdicts(families: &mut Families, groups: &[GroupStatus], seen: &Seen) {
-    let told = groups.iter().map(|status| (status, seen.verdict(&status.group)));
-    let told = told.filter(|(_, verdict)| *verdict != Verdict::Unknown);
+fn verdicts(families: &mut Families<'_>, groups: &[GroupStatus], verdicts: &[(Verdict, u64)]) {
+    let told = groups.iter().zip(verdicts).filter(|(_, (verdict, _))| *verdict != Verdict::Unknown);
     let told =
-        told.map(|(status, verdict)| (labels(&[("group_id", &status.group), ("verdict", &verdict.as_str())]), 1));
+        told.map(|(status, (verdict, _))| (labels(&[("group_id", &status.group), ("verdict", &verdict.as_str())]), 1));
     families.gauge("topology_consumer_group_verdict", "Whether a group keeps up.", told);
-    let ages = groups.iter().map(|status| {
-        let age = seen.history(&status.group).age().map_or(0, |age| age.milliseconds);
-        (labels(&[("group_id", &status.group)]), age / 1000)
-    });
+    let ages = groups.iter().zip(verdicts).map(|(status, (_, age))| (labels(&[("group_id", &status.group)]), age));
     let help = "For how long the oldest record has waited for a group.";
     families.gauge("topology_consumer_group_oldest_seconds", help, ages);
 }
 
-fn processes(families: &mut Families, seen: &Seen) {
+fn processes(families: &mut Families<'_>, now: &Now) {
     let by_name = |name: &str| labels(&[("process", &name)]);
     let records = || {
-        let processes = seen.now.processes.iter().flat_map(|status| &status.processes);
+        let processes = now.processes.iter().flat_map(|status| &status.processes);
         processes.map(|process| &process.record)
     };
     let is_well = |record: &ProcessRecord| record.phase == Phase::Ready || record.has_finished();
@@ -183,12 +230,13 @@ fn processes(families: &mut Families, seen: &Seen) {
 }
 
 /// Metrics as a text, a family after the other.
-#[derive(Debug, Default)]
-struct Families {
+struct Families<'a> {
+    /// What was not handed on yet.
     text: String,
+    each: &'a mut dyn FnMut(String),
 }
 
-impl Families {
+impl Families<'_> {
     fn gauge(&mut self, name: &str, help: &str, samples: impl IntoIterator<Item = (String, impl Display)>) {
         self.family(name, ("gauge", ""), help, samples);
     }
@@ -204,14 +252,20 @@ impl Families {
         help: &str,
         samples: impl IntoIterator<Item = (String, impl Display)>,
     ) {
-        let mut write = |line: std::fmt::Arguments<'_>| self.text.write_fmt(line).expect("a String takes every write");
-        write(format_args!("# TYPE {name} {kind}\n# HELP {name} {help}\n"));
+        self.write(format_args!("# TYPE {name} {kind}\n# HELP {name} {help}\n"));
         for (labels, value) in samples {
             if labels.is_empty() {
-                write(format_args!("{name}{suffix} {value}\n"));
+                self.write(format_args!("{name}{suffix} {value}\n"));
             } else {
-                write(format_args!("{name}{suffix}{{{labels}}} {value}\n"));
+                self.write(format_args!("{name}{suffix}{{{labels}}} {value}\n"));
             }
+        }
+    }
+
+    fn write(&mut self, lines: Arguments<'_>) {
+        self.text.write_fmt(lines).expect("a String takes every write");
+        if self.text.len() >= PIECE {
+            (self.each)(mem::replace(&mut self.text, String::with_capacity(PIECE + LINE)));
         }
     }
 }

@@ -1,33 +1,39 @@
 //! Which request gets what.
 
+use std::convert::Infallible;
 use std::io;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::thread;
 
+use axum::body::Body;
 use axum::extract::{Path, Query, Request, State};
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::middleware::{self, Next};
 use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::{any, get, post};
 use axum::{Form, Router};
+use futures_util::stream;
 use launch::proc::identity::RunId;
 use launch::status::ProcessStatus;
-use provision::Layout;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tokio::net::TcpListener;
-use tokio::sync::{Mutex, Semaphore, oneshot};
+use tokio::sync::{Semaphore, mpsc};
 use topology::Topology;
+use topology::graph::Graph;
 
 use crate::access::{Access, Encrypted, is_same};
 use crate::action::{Action, Actor, Asked};
+use crate::layouts::Layouts;
+use crate::metrics::Sample;
 use crate::pages::Place;
 use crate::pages::action::Proposal;
 use crate::pages::part::Part;
+use crate::picture::Picture;
 use crate::system::{Question, Records, System, Told, Versions, Wanted};
 use crate::tail::Tails;
-use crate::watch::Watch;
-use crate::{document, live, metrics, pages};
+use crate::watch::{Watch, apart};
+use crate::{document, live, pages};
 
 /// What a page may load: its own style, script and data, and nothing from elsewhere.
 const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src data:; \
@@ -40,8 +46,8 @@ const READERS: usize = 4;
 const READ_ONLY: &str = "This console only shows. With `--allow-writes`, `topology console` and `topology up` start one that \
                          moves consumer groups and partitions, restarts services and replays dead letters.\n";
 
-/// For so long nobody asks the brokers again what they have.
-const FRESH: Duration = Duration::from_secs(5);
+/// So many pieces of a long answer wait for a slow client.
+const PIECES: usize = 16;
 
 struct Console<S> {
     watch: Arc<Watch<S>>,
@@ -50,14 +56,13 @@ struct Console<S> {
     token: String,
     readers: Semaphore,
     tails: Tails,
-    /// Which broker has what, and since when that is known.
-    layout: Mutex<Option<(Instant, Known<Layout>)>>,
+    layouts: Arc<Layouts<S>>,
+    /// That of the overview, and that of the page of the graph.
+    small_picture: Picture,
+    whole_picture: Picture,
 }
 
 type Shared<S> = State<Arc<Console<S>>>;
-
-/// What several requests are answered with; or, for people, why it is not known.
-type Known<T> = Arc<Result<T, String>>;
 
 /// Answers until the future is dropped. The first answer waits for a look at the system.
 ///
@@ -71,10 +76,12 @@ pub async fn serve<S: System>(listener: TcpListener, access: Access, system: S) 
     let console = Console {
         place,
         token,
+        layouts: Layouts::new(&watch),
         watch,
         readers: Semaphore::new(READERS),
         tails: Tails::default(),
-        layout: Mutex::default(),
+        small_picture: Picture::new(Graph::svg),
+        whole_picture: Picture::new(Graph::fragment),
     };
     let actions = if console.place.has_actions {
         get(proposed::<S>).post(done::<S>)
@@ -101,6 +108,8 @@ pub async fn serve<S: System>(listener: TcpListener, access: Access, system: S) 
         .route("/api/schemas/{name}", get(subject_document::<S>))
         .route("/api/services/{name}", get(process_document::<S>))
         .route("/api/system", get(system_document::<S>))
+        .route("/api/groups", get(groups_document::<S>))
+        .route("/api/groups/{name}", get(group_document::<S>))
         .route("/api/graph", get(graph_document::<S>))
         .route("/api/topics/{name}/records", get(records_document::<S>))
         .route("/metrics", get(metrics::<S>))
@@ -117,13 +126,6 @@ pub async fn serve<S: System>(listener: TcpListener, access: Access, system: S) 
         Some(tls) => axum::serve(Encrypted::begin(listener, tls)?, router).await,
         None => axum::serve(listener, router).await,
     }
-}
-
-/// Runs what blocks on a thread of its own, which nobody waits for when the console ends.
-async fn apart<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
-    let (done, finished) = oneshot::channel();
-    std::thread::spawn(move || drop(done.send(work())));
-    finished.await.expect("the thread sends what it has done, unless it panics")
 }
 
 /// Answers only who may look.
@@ -168,13 +170,18 @@ fn asset(kind: &'static str, text: &'static str) -> Response {
 }
 
 async fn overview<S: System>(State(console): Shared<S>) -> Html<String> {
-    let page = pages::overview::overview(&console.place, console.watch.system.topology(), &console.watch.seen());
+    let topology = console.watch.system.topology();
+    let graph =
+        topology.as_deref().filter(|topology| pages::overview::has_room_for(topology)).and_then(|_| console.graph());
+    let picture = graph.map(|graph| console.small_picture.of(graph));
+    let page =
+        pages::overview::overview(&console.place, topology.as_deref(), &console.watch.seen(), picture.as_deref());
     Html(page.into_string())
 }
 
 async fn graph<S: System>(State(console): Shared<S>) -> Html<String> {
-    let page = pages::graph::graph(&console.place, console.watch.system.topology(), &console.watch.seen());
-    Html(page.into_string())
+    let picture = console.graph().map(|graph| console.whole_picture.of(graph));
+    Html(pages::graph::graph(&console.place, &console.watch.seen(), picture.as_deref()).into_string())
 }
 
 /// What a person typed into the forms of the pages.
@@ -208,8 +215,9 @@ impl Typed {
 }
 
 async fn topics<S: System>(State(console): Shared<S>, Query(typed): Query<Typed>) -> Html<String> {
-    let topology = console.watch.system.topology();
-    let page = pages::topics::topics(&console.place, topology, &console.watch.seen(), &typed.part());
+    let (topology, layout) = (console.watch.system.topology(), console.layouts.at_hand().await);
+    let layout = layout.as_deref().and_then(|layout| layout.as_ref().ok());
+    let page = pages::topics::topics(&console.place, topology.as_deref(), &console.watch.seen(), layout, &typed.part());
     Html(page.into_string())
 }
 
@@ -219,26 +227,27 @@ async fn topic<S: System>(
     Query(typed): Query<Typed>,
 ) -> Html<String> {
     let (is_live, wanted) = (!typed.live.is_empty(), typed.wanted());
-    let (records, layout) = tokio::join!(console.records(&name, &wanted, is_live), console.layout());
+    let (records, layout) = tokio::join!(console.records(&name, &wanted, is_live), console.layouts.fresh());
     let found = pages::topic::Found { records: &records, layout: &layout, is_live };
     let topology = console.watch.system.topology();
-    let page = pages::topic::topic(&console.place, topology, &console.watch.seen(), &name, &wanted, &found);
+    let page = pages::topic::topic(&console.place, topology.as_deref(), &console.watch.seen(), &name, &wanted, &found);
     Html(page.into_string())
 }
 
 async fn groups<S: System>(State(console): Shared<S>, Query(typed): Query<Typed>) -> Html<String> {
     let topology = console.watch.system.topology();
-    let page = pages::groups::groups(&console.place, topology, &console.watch.seen(), &typed.part());
+    let page = pages::groups::groups(&console.place, topology.as_deref(), &console.watch.seen(), &typed.part());
     Html(page.into_string())
 }
 
 async fn group<S: System>(State(console): Shared<S>, Path(name): Path<String>) -> Html<String> {
     let topology = console.watch.system.topology();
-    Html(pages::group::group(&console.place, topology, &console.watch.seen(), &name).into_string())
+    Html(pages::group::group(&console.place, topology.as_deref(), &console.watch.seen(), &name).into_string())
 }
 
 async fn services<S: System>(State(console): Shared<S>) -> Html<String> {
-    let page = pages::services::services(&console.place, console.watch.system.topology(), &console.watch.seen());
+    let page =
+        pages::services::services(&console.place, console.watch.system.topology().as_deref(), &console.watch.seen());
     Html(page.into_string())
 }
 
@@ -257,13 +266,13 @@ async fn process<S: System>(
 
 async fn letters<S: System>(State(console): Shared<S>) -> Html<String> {
     let letters = console.ask(S::dead_letters).await;
-    Html(pages::letters::letters(&console.place, console.watch.system.topology(), &letters).into_string())
+    Html(pages::letters::letters(&console.place, console.watch.system.topology().as_deref(), &letters).into_string())
 }
 
 async fn schemas<S: System>(State(console): Shared<S>) -> Html<String> {
     let subjects = console.ask(S::subjects).await;
     let topology = console.watch.system.topology();
-    Html(pages::schemas::schemas(&console.place, topology, &console.watch.seen(), &subjects).into_string())
+    Html(pages::schemas::schemas(&console.place, topology.as_deref(), &console.watch.seen(), &subjects).into_string())
 }
 
 async fn subject<S: System>(
@@ -273,11 +282,11 @@ async fn subject<S: System>(
 ) -> Html<String> {
     let versions = console.versions(&name, &typed).await;
     let topology = console.watch.system.topology();
-    Html(pages::schemas::subject(&console.place, topology, &name, &versions).into_string())
+    Html(pages::schemas::subject(&console.place, topology.as_deref(), &name, &versions).into_string())
 }
 
 async fn brokers<S: System>(State(console): Shared<S>) -> Html<String> {
-    let layout = console.layout().await;
+    let layout = console.layouts.fresh().await;
     let pulse = console.watch.seen().pulse.clone();
     Html(pages::brokers::brokers(&console.place, &pulse, &layout).into_string())
 }
@@ -327,12 +336,24 @@ async fn system_document<S: System>(State(console): Shared<S>) -> Response {
     json(StatusCode::OK, &document::system(&console.place.name, &console.watch.seen()))
 }
 
+async fn groups_document<S: System>(State(console): Shared<S>) -> Response {
+    answer("groups", document::groups(&console.watch.seen()))
+}
+
+async fn group_document<S: System>(State(console): Shared<S>, Path(name): Path<String>) -> Response {
+    let seen = console.watch.seen();
+    match (&seen.now.groups, seen.status(&name)) {
+        (Err(why), _) => json(StatusCode::BAD_GATEWAY, &document::error(why)),
+        (_, None) => json(StatusCode::NOT_FOUND, &document::error(pages::group::NOBODY)),
+        (_, Some(status)) => answer("group", Ok(document::group_with_history(&seen, status))),
+    }
+}
+
 async fn graph_document<S: System>(State(console): Shared<S>) -> Response {
-    let Some(topology) = console.watch.system.topology() else {
-        return json(StatusCode::NOT_FOUND, &document::error(pages::graph::NOTHING));
-    };
-    let document = live::graph(topology, &console.watch.seen()).json();
-    ([(header::CONTENT_TYPE, "application/json")], document).into_response()
+    match console.graph() {
+        Some(graph) => ([(header::CONTENT_TYPE, "application/json")], graph.json()).into_response(),
+        None => json(StatusCode::NOT_FOUND, &document::error(pages::graph::NOTHING)),
+    }
 }
 
 async fn records_document<S: System>(
@@ -342,9 +363,7 @@ async fn records_document<S: System>(
 ) -> Response {
     let (is_live, wanted) = (!typed.live.is_empty(), typed.wanted());
     match console.records(&name, &wanted, is_live).await {
-        Ok(Records { records, note }) => {
-            json(StatusCode::OK, &serde_json::json!({ "format_version": 1, "records": records, "note": note }))
-        }
+        Ok(records) => json(StatusCode::OK, &document::records(&records)),
         Err(why) => json(StatusCode::BAD_REQUEST, &document::error(&why)),
     }
 }
@@ -366,12 +385,16 @@ async fn subject_document<S: System>(
 }
 
 async fn brokers_document<S: System>(State(console): Shared<S>) -> Response {
-    answer("cluster", console.layout().await.as_ref().as_ref().map_err(String::clone))
+    answer("cluster", console.layouts.fresh().await.as_ref().as_ref().map_err(String::clone))
 }
 
 async fn metrics<S: System>(State(console): Shared<S>, headers: HeaderMap) -> Response {
-    let layout = console.layout().await;
-    let text = metrics::text(&layout, &console.watch.seen());
+    let layout = console.layouts.fresh().await;
+    let sample = Sample::of(layout, &console.watch.seen());
+    // Of a large cluster it is megabytes, which are never all here at once.
+    let (pieces, mut written) = mpsc::channel(PIECES);
+    thread::spawn(move || sample.write(&mut |piece| drop(pieces.blocking_send(Ok::<_, Infallible>(piece)))));
+    let text = Body::from_stream(stream::poll_fn(move |context| written.poll_recv(context)));
     let accepted = headers.get(header::ACCEPT).and_then(|kinds| kinds.to_str().ok()).unwrap_or_default();
     let kind = if accepted.contains("application/openmetrics-text") {
         "application/openmetrics-text; version=1.0.0; charset=utf-8"
@@ -395,7 +418,7 @@ async fn process_document<S: System>(
 /// What was asked, as a member of a document; or why there is no answer.
 fn answer(member: &str, answer: Result<impl Serialize, String>) -> Response {
     match answer {
-        Ok(answer) => json(StatusCode::OK, &serde_json::json!({ "format_version": 1, member: answer })),
+        Ok(answer) => json(StatusCode::OK, &document::answer(member, answer)),
         Err(why) => json(StatusCode::BAD_GATEWAY, &document::error(&why)),
     }
 }
@@ -419,15 +442,9 @@ impl<S: System> Console<S> {
         apart(move || work(watch.system.actor().expect("there is one where actions are routed"))).await
     }
 
-    /// Which broker has what, as it was a moment ago: it is a question to all of them.
-    async fn layout(&self) -> Known<Layout> {
-        let mut last = self.layout.lock().await;
-        if let Some((_, layout)) = last.as_ref().filter(|(since, _)| since.elapsed() < FRESH) {
-            return Arc::clone(layout);
-        }
-        let layout = Arc::new(self.ask(S::layout).await);
-        *last = Some((Instant::now(), Arc::clone(&layout)));
-        layout
+    /// The data flow as it is now; none without a manifest.
+    fn graph(&self) -> Option<Graph> {
+        Some(live::graph(&*self.watch.system.topology()?, &self.watch.seen()))
     }
 
     async fn records(&self, topic: &str, wanted: &Wanted, is_live: bool) -> Result<Records, String> {
@@ -457,7 +474,8 @@ impl<S: System> Console<S> {
         let (name, question) = (name.to_owned(), question.clone());
         let service = process.record.service.clone();
         let asked = move |system: &S| {
-            let mut processors = system.topology().into_iter().flat_map(Topology::processors);
+            let topology = system.topology();
+            let mut processors = topology.as_deref().into_iter().flat_map(Topology::processors);
             let mut keeps = |name: &String| {
                 processors.any(|(service, processor)| service.name.as_str() == name && processor.has_state())
             };

@@ -1,8 +1,12 @@
 //! What the console asks, and who answers.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
+use std::sync::Arc;
+use std::time::Duration;
 
 use launch::status::Status;
+use provision::observed::Controllers;
 use provision::{Desired, GroupStatus, Layout, Observed, Plan, Pulse};
 use serde::Serialize;
 use serde_json::Value;
@@ -12,8 +16,8 @@ use crate::action::Actor;
 
 /// Knows a system that runs. Its functions may block: each is called on a thread that can wait.
 pub trait System: Send + Sync + 'static {
-    /// What is declared; none where there is no manifest.
-    fn topology(&self) -> Option<&Topology>;
+    /// What is declared now; none where there is no manifest.
+    fn topology(&self) -> Option<Arc<Topology>>;
 
     /// What people call the place where it runs, such as the name of an environment.
     fn place(&self) -> String;
@@ -78,6 +82,28 @@ pub struct Now {
     pub processes: Option<Status>,
     /// How far consumer groups are; or, for people, why it is not known.
     pub groups: Result<Vec<GroupStatus>, String>,
+    /// How many records were ever written to each declared topic that no group reads.
+    pub written: BTreeMap<String, i64>,
+    /// The topics in which records wait on purpose, until they are tried again.
+    pub delayed: BTreeSet<String>,
+    /// How long the cluster took to tell all this.
+    pub took: Duration,
+    /// For people, what went wrong with an action that has gone on after its page was shown.
+    pub failure: Option<String>,
+}
+
+impl Now {
+    /// These groups, and nothing else.
+    pub(crate) fn of(groups: Vec<GroupStatus>) -> Self {
+        Self {
+            processes: None,
+            groups: Ok(groups),
+            written: BTreeMap::new(),
+            delayed: BTreeSet::new(),
+            took: Duration::ZERO,
+            failure: None,
+        }
+    }
 }
 
 /// The cluster beside the manifest.
@@ -91,6 +117,10 @@ pub struct Comparison {
     pub plan: Plan,
     /// Why schemas are not compared, where the registry does not answer: for people.
     pub registry_problem: Option<String>,
+    /// Why the manifest is an earlier one than that in its file: for people.
+    pub manifest_problem: Option<String>,
+    /// Who controls the cluster, if it tells.
+    pub controllers: Option<Controllers>,
 }
 
 /// What comes of a topic that is followed.
@@ -144,6 +174,8 @@ pub struct Subject {
     pub version: u32,
     /// The id of its schema, which records carry.
     pub id: u32,
+    /// What its versions promise each other, if the registry has told that in time.
+    pub level: Option<String>,
 }
 
 /// The versions of a subject, two of them compared.
@@ -200,7 +232,7 @@ pub struct Question {
 #[derive(Clone, Debug, Default)]
 pub struct Records {
     /// Each as the object that `topology topic tail --format json` prints, the oldest first.
-    pub records: Vec<Value>,
+    pub records: Vec<Arc<Value>>,
     /// What one should know about the choice, such as that there are more: a sentence.
     pub note: Option<String>,
 }

@@ -41,7 +41,7 @@ pub(crate) struct Tails(Mutex<BTreeMap<Followed, Arc<Mutex<Tail>>>>);
 #[derive(Debug)]
 struct Tail {
     /// The last ones with their bytes, the newest first.
-    records: VecDeque<(usize, Value)>,
+    records: VecDeque<(usize, Arc<Value>)>,
     count: u64,
     /// Whether the records are here that were there at the beginning.
     is_settled: bool,
@@ -111,9 +111,10 @@ impl Tail {
         match coming {
             Coming::Record { record, bytes } => {
                 // Partitions are read one after the other at the beginning.
-                let is_newer = |(_, known): &(usize, Value)| known["timestamp"].as_str() > record["timestamp"].as_str();
+                let is_newer =
+                    |(_, known): &(usize, Arc<Value>)| known["timestamp"].as_str() > record["timestamp"].as_str();
                 let at = self.records.partition_point(is_newer);
-                self.records.insert(at, (bytes, record));
+                self.records.insert(at, (bytes, Arc::new(record)));
                 self.count += 1;
                 while self.records.len() > MOST || (self.bytes() > ROOM && self.records.len() > 1) {
                     self.records.pop_back();
@@ -136,7 +137,7 @@ impl Tail {
         }
         let gaps = if self.has_gaps { " Some were left out: more come than anybody can look at." } else { "" };
         let note = format!("{} so far, the newest first.{gaps}", self.count);
-        Ok(Records { records: self.records.iter().map(|(_, record)| record.clone()).collect(), note: Some(note) })
+        Ok(Records { records: self.records.iter().map(|(_, record)| Arc::clone(record)).collect(), note: Some(note) })
     }
 }
 

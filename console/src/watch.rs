@@ -7,9 +7,10 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use launch::status::ProcessStatus;
 use provision::{GroupStatus, Pulse};
+use tokio::sync::oneshot;
 
-use crate::course::Point;
-use crate::history::{DAY_MS, History, SPARSE_MS, Verdict};
+use crate::course::{Course, Point};
+use crate::history::{DAY_MS, History, SPARSE_MS, Verdict, WINDOW_MS, per_second};
 use crate::moment::Moment;
 use crate::system::{Comparison, Now, System};
 
@@ -40,15 +41,17 @@ const FEEL: Rhythm =
 const ATTENTION: Duration = Duration::from_secs(30);
 
 /// A pause is so many times as long as what came before it, so that looks take brokers less than a hundredth of their time.
-const REST: u32 = 100;
+pub(crate) const REST: u32 = 100;
 
-/// What was seen last.
+/// What was seen last. What is large in it is shared, so that a long answer can be written while others go on looking.
 #[derive(Debug)]
 pub(crate) struct Seen {
-    pub(crate) now: Now,
-    pub(crate) comparison: Result<Comparison, String>,
+    pub(crate) now: Arc<Now>,
+    pub(crate) comparison: Result<Arc<Comparison>, String>,
     pub(crate) pulse: Pulse,
     groups: BTreeMap<String, Followed>,
+    /// The ends of the topics that no group reads, in the last minute.
+    unread: BTreeMap<String, Course>,
     /// What is shown of a group of which there is no history.
     nothing: History,
     /// When the last moment was kept for later runs.
@@ -67,9 +70,9 @@ struct Followed {
 impl Seen {
     /// Before anything is known of processes and groups.
     pub(crate) fn new(comparison: Result<Comparison, String>) -> Self {
-        let now = Now { processes: None, groups: Ok(Vec::new()) };
+        let (now, comparison) = (Arc::new(Now::of(Vec::new())), comparison.map(Arc::new));
         let (groups, nothing) = (BTreeMap::new(), History::default());
-        Self { now, comparison, pulse: Pulse::default(), groups, nothing, kept: 0 }
+        Self { now, comparison, pulse: Pulse::default(), groups, unread: BTreeMap::new(), nothing, kept: 0 }
     }
 
     /// How far a group is.
@@ -86,6 +89,13 @@ impl Seen {
     pub(crate) fn verdict(&self, group: &str) -> Verdict {
         let followed = self.groups.get(group).filter(|followed| followed.index.is_some() && self.now.groups.is_ok());
         followed.map_or(Verdict::Unknown, |followed| followed.verdict)
+    }
+
+    /// How fast a topic that no group reads was written to in the last minute, for people; none before there is a second look.
+    pub(crate) fn unread_rate(&self, topic: &str) -> Option<String> {
+        let course = self.unread.get(topic)?;
+        let (first, last) = course.first().zip(course.last()).filter(|(first, last)| first.at < last.at)?;
+        Some(per_second(u64::try_from(last.end - first.end).ok()?, last.at - first.at))
     }
 
     /// A process that `topology up` runs.
@@ -112,16 +122,17 @@ impl Seen {
 
     /// Takes what is there now, and gives what later runs have to know of it, if it is time for that.
     pub(crate) fn see(&mut self, now: Now) -> Option<String> {
-        self.now = now;
-        let groups = self.now.groups.as_ref().ok()?;
         let at = self::now();
+        self.see_unread(at, &now.written);
+        self.now = Arc::new(now);
+        let groups = self.now.groups.as_ref().ok()?;
         self.groups.values_mut().for_each(|followed| followed.index = None);
         for (index, status) in groups.iter().enumerate() {
             let followed = match self.groups.get_mut(&status.group) {
                 Some(followed) => followed,
                 None => self.groups.entry(status.group.clone()).or_default(),
             };
-            followed.history.add(at, status);
+            followed.history.add(at, status, &self.now.delayed);
             followed.verdict = followed.history.verdict(status);
             followed.index = Some(index);
         }
@@ -137,6 +148,15 @@ impl Seen {
         }
         self.kept = at;
         Some(moment.text())
+    }
+
+    fn see_unread(&mut self, at: u64, written: &BTreeMap<String, i64>) {
+        self.unread.retain(|topic, _| written.contains_key(topic));
+        for (topic, end) in written {
+            let course = self.unread.entry(topic.clone()).or_default();
+            course.add(Point { at, committed: 0, end: *end });
+            course.forget_before(at.saturating_sub(WINDOW_MS));
+        }
     }
 }
 
@@ -166,20 +186,25 @@ impl<S: System> Watch<S> {
         repeat(&watch, FEEL, |watch| {
             let pulse = watch.system.pulse();
             watch.lock().pulse = pulse;
+            Duration::ZERO
         });
         repeat(&watch, COMPARE, |watch| {
-            let comparison = watch.system.compare();
+            let begun = Instant::now();
+            let comparison = watch.system.compare().map(Arc::new);
             watch.lock().comparison = comparison;
+            begun.elapsed()
         });
         watch
     }
 
-    fn look(&self) {
+    fn look(&self) -> Duration {
         let now = self.system.now();
+        let took = now.took;
         let kept = self.lock().see(now);
         if let Some(moment) = kept {
             self.system.remember(&moment);
         }
+        took
     }
 
     /// What was seen last, for somebody who asks.
@@ -197,7 +222,15 @@ impl<S: System> Watch<S> {
     }
 }
 
-fn repeat<S: System>(watch: &Arc<Watch<S>>, rhythm: Rhythm, look: fn(&Watch<S>)) {
+/// Runs what blocks on a thread of its own, which nobody waits for when the console ends.
+pub(crate) async fn apart<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
+    let (done, finished) = oneshot::channel();
+    thread::spawn(move || drop(done.send(work())));
+    finished.await.expect("the thread sends what it has done, unless it panics")
+}
+
+/// Looks again and again. Each look says how long the cluster took for it, which the pause after it goes by.
+fn repeat<S: System>(watch: &Arc<Watch<S>>, rhythm: Rhythm, look: fn(&Watch<S>) -> Duration) {
     let watch = Arc::downgrade(watch);
     thread::spawn(move || {
         let (mut pause, mut begun) = (rhythm.every, Instant::now());
@@ -208,8 +241,7 @@ fn repeat<S: System>(watch: &Arc<Watch<S>>, rhythm: Rhythm, look: fn(&Watch<S>))
                 continue;
             }
             begun = Instant::now();
-            look(&watch);
-            pause = rhythm.every.max((begun.elapsed() * REST).min(rhythm.longest));
+            pause = rhythm.every.max((look(&watch) * REST).min(rhythm.longest));
         }
     });
 }
@@ -235,9 +267,8 @@ mod tests {
         };
         let nothing = || Seen::new(Err("nobody looks".to_owned()));
         let mut before = nothing();
-        let kept =
-            before.see(Now { processes: None, groups: Ok(vec![status.clone()]) }).expect("the first look is kept");
-        assert_eq!(before.see(Now { processes: None, groups: Ok(vec![status.clone()]) }), None);
+        let kept = before.see(Now::of(vec![status.clone()])).expect("the first look is kept");
+        assert_eq!(before.see(Now::of(vec![status.clone()])), None);
         let mut after = nothing();
         for line in ["{\"version\":1,\"at\":17", "{\"version\":2}", &kept] {
             after.recall(line);

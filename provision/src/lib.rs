@@ -16,7 +16,7 @@
 //! * [`apply`](mod@apply): runs exactly the steps of a plan.
 //! * [`make_anew`]: empties topics that a service has for itself.
 //! * [`status`]: whether brokers answer, how far consumer groups are behind, and how much is in topics.
-//! * [`follower`]: the same of consumer groups, again and again; [`pulse`]: of brokers.
+//! * [`follower`]: a cluster again and again, over one connection; [`pulse`]: whether each broker answers.
 //! * [`error`]: what can go wrong, in words that say what to do.
 //!
 //! Kafka is spoken in one private module, `cluster`, and the registry's REST API in another, [`registry`]; nothing
@@ -58,4 +58,4 @@ pub use passwords::Passwords;
 pub use plan::{Plan, plan, plan_with_claims};
 pub use pulse::BrokerFollower;
 pub use runs::{Errand, Outcome, Purpose, RunId, runs};
-pub use status::{group_lag, groups, layout, logs, probe, reach, silent};
+pub use status::{group_lag, groups, logs, probe, reach, silent};

@@ -41,7 +41,10 @@ pub async fn clients(connection: &Connection) -> Result<ObservedClients, Error> 
 }
 
 async fn observe_cluster(connection: &Connection, desired: &Desired) -> Result<(Observed, Claims), Error> {
-    let cluster = Cluster::connect(connection).await?;
+    observe_connected(&Cluster::connect(connection).await?, desired).await
+}
+
+pub(crate) async fn observe_connected(cluster: &Cluster, desired: &Desired) -> Result<(Observed, Claims), Error> {
     let mut observed = cluster.overview();
     let declared = desired.topics.keys().map(TopicName::to_string);
     let present: Vec<String> = declared.filter(|name| observed.topics.contains_key(name)).collect();
@@ -76,7 +79,7 @@ async fn observe_cluster(connection: &Connection, desired: &Desired) -> Result<(
     observed.access = access?;
     observed.clients = clients?;
     let mut claims = claims?;
-    observe_left(&cluster, desired, &mut observed, &mut claims).await?;
+    observe_left(cluster, desired, &mut observed, &mut claims).await?;
     Ok((observed, claims))
 }
 
@@ -138,7 +141,10 @@ async fn observe_left_subjects(connection: &Connection, desired: &Desired, claim
     Ok(())
 }
 
-async fn observe_registry(connection: &Connection, desired: &Desired) -> Result<Option<ObservedRegistry>, Error> {
+pub(crate) async fn observe_registry(
+    connection: &Connection,
+    desired: &Desired,
+) -> Result<Option<ObservedRegistry>, Error> {
     let Some(endpoint) = &connection.registry else {
         return Ok(None);
     };

@@ -26,7 +26,7 @@ mod pulse;
 pub use access::{Decision, ObservedAccess, ObservedRight, decision};
 pub use clients::{ObservedClients, Reply};
 pub use groups::{GroupMember, GroupStatus, ObservedGroup, PartitionLag};
-pub use layout::{Broker, Folder, Layout, Partition, Reassignment};
+pub use layout::{Broker, Controllers, Folder, Layout, Partition, Reassignment};
 pub use placement::{PlacedBroker, PlacedPartition, Placement};
 pub use pulse::{BrokerPulse, Pulse};
 pub use subjects::{Earlier, EarlierReference, ObservedRegistry, ObservedSubject, Registered, Verdict};

@@ -1,4 +1,4 @@
-//! Whether brokers answer and what they have, how far consumer groups are behind, and how much is in topics.
+//! Whether brokers answer, how far consumer groups are behind, and how much is in topics.
 //!
 //! The first two are asked often, by readiness checks and by `status`, so they give up early: see [`PROBE_DEADLINE`] and
 //! [`LAG_TIMEOUTS`]. Nothing is written here.
@@ -11,7 +11,7 @@ use topology::name::GroupId;
 use crate::cluster::Cluster;
 use crate::connection::{Connection, Timeouts};
 use crate::error::Error;
-use crate::observed::{GroupStatus, Layout, TopicLog};
+use crate::observed::{GroupStatus, TopicLog};
 
 pub use crate::cluster::SilentBroker;
 
@@ -46,11 +46,6 @@ pub async fn groups(connection: &Connection, groups: &[GroupId]) -> Result<Vec<G
 /// How much is in these topics now; one that the cluster does not have is left out.
 pub async fn logs(connection: &Connection, topics: &BTreeSet<&str>) -> Result<BTreeMap<String, TopicLog>, Error> {
     Cluster::connect(connection).await?.logs(topics).await
-}
-
-/// Which broker has what. Asks every broker, and every leader for all of its partitions: for whoever looks, not for a loop.
-pub async fn layout(connection: &Connection) -> Result<Layout, Error> {
-    Cluster::connect(&hasty(connection)).await?.layout().await
 }
 
 /// Whether any broker can be talked to, and if not, why: for whoever talks to them by other means, which say less.

@@ -24,7 +24,7 @@ pub(crate) struct ConsoleArgs {
     /// The certificate's private key: PEM.
     #[arg(long, value_name = "FILE", requires = "tls_cert")]
     pub(crate) tls_key: Option<PathBuf>,
-    /// Let whoever sees the pages move consumer groups, restart services, replay dead letters and elect leaders. Without it, they only show.
+    /// Let whoever sees the pages move consumer groups and partitions, restart services, replay dead letters and elect leaders. Without it, they only show.
     #[arg(long)]
     pub(crate) allow_writes: bool,
     #[command(flatten)]

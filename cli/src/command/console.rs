@@ -1,9 +1,12 @@
 //! `console`: the running system in a browser.
 
 mod actions;
+mod copying;
+mod declared;
 mod door;
 mod follow;
 mod letters;
+mod look;
 mod memory;
 mod pick;
 mod process;
@@ -12,32 +15,36 @@ mod subjects;
 mod tried;
 
 use std::ops::ControlFlow;
-use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use console::{Actor, Coming, Comparison, Letters, Now, Question, Records, Subject, System, Told, Versions, Wanted};
 use launch::state::State;
 use launch::status::Status;
-use provision::{BrokerFollower, Desired, Follower, Layout, Observed, Pulse};
+use provision::{BrokerFollower, Follower, Layout, Pulse};
 use serde_json::Value;
+use tikv_jemalloc_ctl::{Access as _, AsName as _};
 use tokio::runtime::{Builder, Runtime};
-use tokio::sync::Mutex;
 use topology::Topology;
-use topology::ir::Environment;
-use topology::name::GroupId;
 
-use crate::args::{ConsoleArgs, Endpoints};
+use crate::args::{ConsoleArgs, Endpoints, Global};
 use crate::command::Scope;
 use crate::connect;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::interrupt;
 use crate::local::running;
-use crate::project;
 use crate::site::Site;
+use copying::Copying;
+use declared::Declared;
 use memory::Memory;
 
+pub(crate) use door::TOKEN;
+
+const ACTIONS: &str =
+    "whoever sees its pages can move groups and partitions, restart services, replay dead letters and elect leaders";
+
 pub(crate) fn run(args: &ConsoleArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
+    give_room_back_at_once();
     let access = door::access(args)?;
     let Endpoints { bootstrap_servers, registry_url } = args.endpoints.clone();
     let is_named = |address: &String| !address.is_empty();
@@ -45,12 +52,8 @@ pub(crate) fn run(args: &ConsoleArgs, scope: &Scope) -> Result<ExitStatus, Failu
         bootstrap_servers: bootstrap_servers.filter(is_named),
         registry_url: registry_url.filter(is_named),
     };
-    let site = Site::find(scope, &endpoints)?;
-    let environment = match site.topology() {
-        Some(topology) => Some(project::environment(topology, &scope.global)?.clone()),
-        None => None,
-    };
-    let (manifest, allows_writes) = (scope.global.manifest.clone(), args.allow_writes);
+    let declared = Declared::of(Site::find(scope, &endpoints)?, &scope.global)?;
+    let allows_writes = args.allow_writes;
     let questions = questions()?;
     let served = interrupt::block_on(async {
         let listener = door::listen(args.listen, args.port).await?;
@@ -63,13 +66,18 @@ pub(crate) fn run(args: &ConsoleArgs, scope: &Scope) -> Result<ExitStatus, Failu
             scope.terminal.report("attention: without `--tls-cert`, the token can be read on its way");
         }
         if allows_writes {
-            scope
-                .terminal
-                .say("whoever sees its pages can move groups, restart services, replay dead letters and elect leaders");
+            scope.terminal.say(ACTIONS);
         }
-        let follower = Arc::new(Mutex::new(Follower::new(&site.connection)));
-        let brokers = Arc::new(Mutex::new(BrokerFollower::new(&site.connection)));
-        let running = Running { site, environment, endpoints, manifest, allows_writes, questions, follower, brokers };
+        let running = Running {
+            follower: Arc::new(Follower::new(&declared.site.connection)),
+            brokers: Arc::new(tokio::sync::Mutex::new(BrokerFollower::new(&declared.site.connection))),
+            declared: Mutex::new(Arc::new(declared)),
+            global: scope.global.clone(),
+            endpoints,
+            allows_writes,
+            questions,
+            copying: Mutex::default(),
+        };
         let served = console::serve(listener, access, running).await;
         served.map_err(|error| Failure::world("the console cannot be served any more").because(&error))
     });
@@ -77,6 +85,15 @@ pub(crate) fn run(args: &ConsoleArgs, scope: &Scope) -> Result<ExitStatus, Failu
         // Ctrl-C is how it ends.
         Err(failure) if !failure.is_interrupt() => Err(failure),
         _ => Ok(ExitStatus::Clean),
+    }
+}
+
+/// The allocator keeps what was freed for ten seconds, and by then the next look has come: beside 10,000 topics, that is 25 MB.
+///
+/// The first setting is for threads that are not there yet, the second for this one. A console works without them too.
+fn give_room_back_at_once() {
+    for setting in ["arenas.dirty_decay_ms\0", "arena.0.dirty_decay_ms\0"] {
+        setting.name().write(0_isize).unwrap_or_default();
     }
 }
 
@@ -94,28 +111,41 @@ const GONE: &str = "`topology up` has ended";
 
 /// The system that the console shows.
 struct Running {
-    site: Site,
-    environment: Option<Environment>,
+    declared: Mutex<Arc<Declared>>,
+    /// Which manifest and environment were asked for.
+    global: Global,
     /// The cluster and the registry, where they are others than those of the environment.
     endpoints: Endpoints,
-    /// The manifest, if it was named.
-    manifest: Option<PathBuf>,
     /// Whether pages can do more than show.
     allows_writes: bool,
     questions: &'static Runtime,
-    follower: Arc<Mutex<Follower>>,
-    brokers: Arc<Mutex<BrokerFollower>>,
+    follower: Arc<Follower>,
+    brokers: Arc<tokio::sync::Mutex<BrokerFollower>>,
+    copying: Mutex<Copying>,
 }
 
 impl Running {
+    fn declared(&self) -> Arc<Declared> {
+        Arc::clone(&lock(&self.declared))
+    }
+
+    /// Takes the manifest as it is now; or says why the earlier one remains.
+    fn read_again(&self) -> Result<(), Failure> {
+        if let Some(declared) = self.declared().again(&self.global)? {
+            *lock(&self.declared) = Arc::new(declared);
+        }
+        Ok(())
+    }
+
     fn is_elsewhere(&self) -> bool {
         self.endpoints.bootstrap_servers.is_some()
     }
 
     /// What `up` runs, if it runs this.
     fn state(&self) -> Option<State> {
-        let environment = self.environment.as_ref().filter(|_| !self.is_elsewhere())?;
-        let state = running::state(self.site.project()?).ok()??;
+        let declared = self.declared();
+        let environment = declared.environment.as_ref().filter(|_| !self.is_elsewhere())?;
+        let state = running::state(declared.site.project()?).ok()??;
         (state.environment == environment.name.as_str()).then_some(state)
     }
 
@@ -125,33 +155,30 @@ impl Running {
         answer.expect("nobody cancels a question, and one that panics takes this thread with it")
     }
 
-    /// What the cluster has of what is declared, which comes back with it.
-    fn observe(&self, desired: Desired) -> (Desired, Result<Observed, provision::Error>) {
-        let connection = self.site.connection.clone();
-        self.ask(async move {
-            let observed = provision::observe(&connection, &desired).await;
-            (desired, observed)
-        })
-    }
-
     /// What earlier consoles of this environment knew.
     fn memory(&self) -> Option<Memory> {
-        let environment = self.environment.as_ref().filter(|_| !self.is_elsewhere())?;
-        Some(Memory::new(running::folder(self.site.project()?), environment.name.as_str()))
+        let declared = self.declared();
+        let environment = declared.environment.as_ref().filter(|_| !self.is_elsewhere())?;
+        Some(Memory::new(running::folder(declared.site.project()?), environment.name.as_str()))
     }
 }
 
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
 impl System for Running {
-    fn topology(&self) -> Option<&Topology> {
-        self.site.topology()
+    fn topology(&self) -> Option<Arc<Topology>> {
+        self.declared().topology.clone()
     }
 
     fn place(&self) -> String {
-        match (self.site.topology(), &self.environment) {
+        let declared = self.declared();
+        match (&declared.topology, &declared.environment) {
             (Some(topology), Some(environment)) if !self.is_elsewhere() => {
                 format!("{} on {}", topology.name, environment.name)
             }
-            _ => self.site.connection.bootstrap_servers.join(", "),
+            _ => declared.site.connection.bootstrap_servers.join(", "),
         }
     }
 
@@ -160,21 +187,13 @@ impl System for Running {
     }
 
     fn now(&self) -> Now {
-        let services = self.site.topology().into_iter().flat_map(|topology| &topology.services);
-        let declared: Vec<GroupId> = services.filter_map(|service| service.group().cloned()).collect();
-        let state = self.state();
-        let follower = self.follower.clone();
-        let (processes, groups) = self.ask(async move {
-            let mut follower = follower.lock().await;
-            let processes = async {
-                match state {
-                    Some(state) => Some(Status::observe(state).await),
-                    None => None,
-                }
-            };
-            tokio::join!(processes, follower.look(&declared))
-        });
-        Now { processes, groups: groups.map_err(|error| error.to_string()) }
+        let (topology, state, follower) = (self.topology(), self.state(), self.follower.clone());
+        let failure = lock(&self.copying).failure();
+        self.ask(async move {
+            let processes = async { Some(Status::observe(state?).await) };
+            let (processes, now) = tokio::join!(processes, look::look(&follower, topology.as_deref()));
+            Now { processes, failure, ..now }
+        })
     }
 
     fn pulse(&self) -> Pulse {
@@ -195,26 +214,23 @@ impl System for Running {
     }
 
     fn compare(&self) -> Result<Comparison, String> {
-        let desired = match (self.site.topology(), &self.environment) {
-            (Some(topology), Some(environment)) => Desired::for_environment(topology, environment),
-            _ => Desired::default(),
-        };
-        let mut registry_problem = None;
-        let (desired, observed) = match self.observe(desired) {
-            (mut desired, Err(error @ provision::Error::Registry { .. })) => {
-                registry_problem = Some(connect::failed(&error).sentence());
-                desired.subjects.clear();
-                self.observe(desired)
-            }
-            answered => answered,
-        };
-        let observed = observed.map_err(|error| connect::failed(&error).sentence())?;
-        let plan = provision::plan(&desired, &observed);
-        Ok(Comparison { desired, observed, plan, registry_problem })
+        let manifest_problem = self.read_again().err().map(|failure| failure.sentence());
+        let (desired, follower) = (self.declared().desired(), self.follower.clone());
+        let answers = self.ask(async move {
+            let observed = follower.observe(&desired).await?;
+            Ok((desired, observed, follower.controllers().await))
+        });
+        let sentence = |error| connect::failed(&error).sentence();
+        let (mut desired, (observed, registry_problem), controllers) = answers.map_err(sentence)?;
+        if registry_problem.is_some() {
+            desired.subjects.clear();
+        }
+        let (plan, registry_problem) = (provision::plan(&desired, &observed), registry_problem.map(sentence));
+        Ok(Comparison { desired, observed, plan, registry_problem, manifest_problem, controllers })
     }
 
     fn records(&self, topic: &str, wanted: &Wanted) -> Result<Records, String> {
-        pick::records(&self.site, topic, wanted)
+        pick::records(&self.declared().site, topic, wanted)
     }
 
     fn follow(
@@ -223,29 +239,29 @@ impl System for Running {
         wanted: &Wanted,
         each: &mut dyn FnMut(Coming) -> ControlFlow<()>,
     ) -> Result<(), String> {
-        follow::follow(&self.site, topic, wanted, each)
+        follow::follow(&self.declared().site, topic, wanted, each)
     }
 
     fn dead_letters(&self) -> Result<Vec<Letters>, String> {
-        letters::letters(&self.site).map_err(|failure| failure.sentence())
+        letters::letters(&self.declared().site).map_err(|failure| failure.sentence())
     }
 
     fn subjects(&self) -> Result<Vec<Subject>, String> {
-        subjects::subjects(&self.site.connection).map_err(|failure| failure.sentence())
+        subjects::subjects(&self.declared().site.connection).map_err(|failure| failure.sentence())
     }
 
     fn versions(&self, subject: &str, old: Option<u32>, new: Option<u32>) -> Result<Versions, String> {
-        subjects::versions(&self.site.connection, subject, old, new).map_err(|failure| failure.sentence())
+        subjects::versions(&self.declared().site.connection, subject, old, new).map_err(|failure| failure.sentence())
     }
 
     fn layout(&self) -> Result<Layout, String> {
-        let connection = self.site.connection.clone();
-        let layout = self.ask(async move { provision::layout(&connection).await });
+        let follower = self.follower.clone();
+        let layout = self.ask(async move { follower.layout().await });
         layout.map_err(|error| connect::failed(&error).sentence())
     }
 
     fn told(&self, process: &str) -> Told {
-        match self.state().zip(self.site.project()) {
+        match self.state().zip(self.declared().site.project()) {
             Some((state, project)) => {
                 process::told(&state, &running::folder(project).environment(&state.environment), process)
             }

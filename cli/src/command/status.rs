@@ -1,9 +1,11 @@
-//! `status`: every process, and the lag of every consumer group.
+//! `status`: every process, and the lag and the verdict of every consumer group.
+
+mod verdicts;
 
 use launch::state::State;
 use launch::status::{ProcessStatus, Status};
 use provision::GroupStatus;
-use serde_json::json;
+use serde_json::{Value, json};
 use topology::Topology;
 use topology::name::GroupId;
 
@@ -16,6 +18,7 @@ use crate::interrupt;
 use crate::local::{Endpoints, running};
 use crate::project::Project;
 use crate::table::Table;
+use verdicts::Verdicts;
 
 pub(crate) fn run(args: &StatusArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let project = Project::load(&scope.global)?;
@@ -34,9 +37,10 @@ pub(crate) fn run(args: &StatusArgs, scope: &Scope) -> Result<ExitStatus, Failur
         return Ok(ExitStatus::Clean);
     };
     let (status, groups) = interrupt::block_on(observe(project.topology.as_ref(), state))?;
+    let verdicts = verdicts::of(&status).unwrap_or_default();
     match args.format {
-        Format::Human => scope.terminal.result(&text(&status, &groups)),
-        Format::Json => scope.terminal.result(&format!("{:#}\n", document(&status, &groups)?)),
+        Format::Human => scope.terminal.result(&text(&status, &groups, &verdicts)),
+        Format::Json => scope.terminal.result(&format!("{:#}\n", document(&status, &groups, &verdicts)?)),
     }
     Ok(ExitStatus::Clean)
 }
@@ -67,7 +71,7 @@ async fn observe(topology: Option<&Topology>, state: State) -> Result<(Status, G
     Ok(tokio::join!(Status::observe(state), lag))
 }
 
-fn text(status: &Status, groups: &Groups) -> String {
+fn text(status: &Status, groups: &Groups, verdicts: &Verdicts) -> String {
     let mut text = format!(
         "environment {} · up {} · supervisor {}\n",
         status.environment,
@@ -84,7 +88,7 @@ fn text(status: &Status, groups: &Groups) -> String {
     }
     text += &format!("\n{processes}\n");
     match groups {
-        Ok(groups) => text += &lag_table(groups).to_string(),
+        Ok(groups) => text += &lag_table(groups, verdicts).to_string(),
         Err(reason) => text += &format!("lag is not known: {reason}\n"),
     }
     text
@@ -107,13 +111,15 @@ fn row(process: &ProcessStatus) -> Vec<String> {
     ]
 }
 
-fn lag_table(groups: &[GroupStatus]) -> Table {
-    let mut table = Table::new(&["GROUP", "STATE", "MEMBERS", "TOPIC", "COMMITTED", "LAG", ""]);
+fn lag_table(groups: &[GroupStatus], verdicts: &Verdicts) -> Table {
+    let last = if verdicts.is_empty() { "" } else { "VERDICT" };
+    let mut table = Table::new(&["GROUP", "STATE", "MEMBERS", "TOPIC", "COMMITTED", "LAG", last]);
     for group in groups {
         let head = |topic: String, committed: String, lag: Option<u64>| {
             let lag = or_dash(lag.map(|lag| lag.to_string()));
-            let problem = group.problem.clone().unwrap_or_default();
-            vec![group.group.clone(), group.state.clone(), group.members.to_string(), topic, committed, lag, problem]
+            let verdict = || verdicts.get(&group.group).map(|told| told.verdict.replace('-', " "));
+            let remark = group.problem.clone().or_else(verdict).unwrap_or_default();
+            vec![group.group.clone(), group.state.clone(), group.members.to_string(), topic, committed, lag, remark]
         };
         let mut topics: Vec<&str> = group.partitions.iter().map(|partition| partition.topic.as_str()).collect();
         topics.dedup();
@@ -130,7 +136,7 @@ fn lag_table(groups: &[GroupStatus]) -> Table {
     table
 }
 
-fn document(status: &Status, groups: &Groups) -> Result<serde_json::Value, Failure> {
+fn document(status: &Status, groups: &Groups, verdicts: &Verdicts) -> Result<Value, Failure> {
     let unwritable = |error| Failure::world("the status could not be written as JSON").because(&error);
     let mut document = serde_json::to_value(status).map_err(unwritable)?;
     document["format_version"] = json!(1);
@@ -138,6 +144,12 @@ fn document(status: &Status, groups: &Groups) -> Result<serde_json::Value, Failu
     match groups {
         Ok(groups) => document["groups"] = serde_json::to_value(groups).map_err(unwritable)?,
         Err(reason) => document["groups_problem"] = json!(reason),
+    }
+    for group in document.get_mut("groups").and_then(Value::as_array_mut).into_iter().flatten() {
+        if let Some(told) = group["group"].as_str().and_then(|name| verdicts.get(name)) {
+            group["verdict"] = json!(told.verdict);
+            group["behind_ms"] = json!(told.behind_ms);
+        }
     }
     Ok(document)
 }

@@ -49,7 +49,7 @@ pub(crate) fn process(
     spec.probe = Probe::Http { url: format!("http://127.0.0.1:{port}/console.css") };
     spec.ports = vec![Port { label: "http".to_owned(), number: port }];
     spec.depends_on = infrastructure.iter().map(|process| process.name.clone()).collect();
-    // It reads the manifest once: another one needs another console.
+    // Another manifest may have other addresses, which a console reads only once.
     let mut hasher = DefaultHasher::new();
     for (_, source) in project.sources.iter() {
         source.text.hash(&mut hasher);

@@ -80,9 +80,10 @@ fn row(layout: &Layout, broker: &Broker) -> Markup {
         |partition: &&Partition| partition.replicas.contains(&broker.id) && !partition.in_sync.contains(&broker.id);
     let behind = layout.partitions().filter(is_behind).count();
     let count = layout.brokers.len();
+    let is_controller = layout.controllers.as_ref().is_some_and(|controllers| controllers.leader == broker.id);
     html! {
         tr {
-            th scope="row" { (broker.id) @if broker.is_controller { " " small { "controller" } } }
+            th scope="row" { (broker.id) @if is_controller { " " small { "controller" } } }
             td { (broker.host) ":" (broker.port) }
             td { (broker.rack.as_deref().unwrap_or_default()) }
             td { (broker.release.as_deref().unwrap_or_default()) }
@@ -120,8 +121,8 @@ fn folder(Folder { path, bytes, disk_bytes, free_bytes }: &Folder) -> Markup {
 /// Partitions that nobody leads, or that a replica is behind of.
 fn lacking(layout: &Layout) -> Markup {
     let all = layout.topics.iter().flat_map(|(topic, partitions)| partitions.iter().map(move |found| (topic, found)));
-    let lacking = all
-        .filter(|(_, (_, partition))| partition.leader.is_none() || partition.in_sync.len() < partition.replicas.len());
+    let lacking =
+        all.filter(|(_, partition)| partition.leader.is_none() || partition.in_sync.len() < partition.replicas.len());
     let lacking: Vec<_> = lacking.collect();
     html! {
         h2 { "Partitions that lack a leader or a replica" }
@@ -131,10 +132,10 @@ fn lacking(layout: &Layout) -> Markup {
                 table {
                     thead { tr { th { "Topic" } th { "Partition" } th { "Leader" } th { "Replicas" } th { "In sync" } } }
                     tbody {
-                        @for (topic, (number, partition)) in lacking.into_iter().take(MOST) {
+                        @for (topic, partition) in lacking.into_iter().take(MOST) {
                             tr {
                                 th scope="row" { (topic_link(topic)) }
-                                td .number { (number) }
+                                td .number { (partition.number) }
                                 td { @match partition.leader { Some(leader) => (leader), None => span .bad { "none" } } }
                                 td { (ids(&partition.replicas)) }
                                 td { (ids(&partition.in_sync)) }

@@ -4,20 +4,48 @@ use maud::{Markup, html};
 
 use super::span;
 use crate::course::{Course, Point};
+use crate::history::{History, SPARSE_MS, WINDOW_MS};
 
 const WIDTH: u64 = 160;
 const HEIGHT: u64 = 28;
 
-/// A line from the oldest point to the newest, as high as the most that ever waited.
-pub(super) fn lag(course: &Course) -> Markup {
+/// The last ten minutes.
+pub(super) fn recent(history: &History) -> Markup {
+    lag(history.recent(), WINDOW_MS)
+}
+
+/// The last day.
+pub(super) fn day(history: &History) -> Markup {
+    lag(history.day(), 2 * SPARSE_MS)
+}
+
+/// A line from the oldest point to the newest, as high as the most that ever waited. It has a gap where nobody looked for
+/// more than `gap_ms`.
+fn lag(course: &Course, gap_ms: u64) -> Markup {
     let Some((first, last)) = course.first().zip(course.last()) else { return html! {} };
     let most = course.points().map(Point::lag).max().unwrap_or_default();
     let height = u64::try_from(most).unwrap_or_default().max(1);
     let time = (last.at - first.at).max(1);
-    let mut line: Vec<(u64, u64)> = Vec::new();
-    for point in course.points() {
+    let place = |point: &Point| {
         let lag = u64::try_from(point.lag()).unwrap_or_default();
-        let (x, y) = ((point.at - first.at) * WIDTH / time, HEIGHT - lag * (HEIGHT - 2) / height - 1);
+        ((point.at - first.at) * WIDTH / time, HEIGHT - lag * (HEIGHT - 2) / height - 1)
+    };
+    let points: Vec<Point> = course.points().collect();
+    let words = format!("{} waiting, at most {most} in the last {}", last.lag(), span(last.at - first.at));
+    html! {
+        svg role="img" aria-label=(words) width=(WIDTH) height=(HEIGHT) viewBox={ "0 0 " (WIDTH) " " (HEIGHT) } {
+            title { (words) }
+            @for known in points.chunk_by(|one, next| next.at <= one.at + gap_ms) {
+                polyline points=(line(known.iter().map(place))) {}
+            }
+        }
+    }
+}
+
+/// Places as the points of a line; a single one is a dot.
+fn line(places: impl Iterator<Item = (u64, u64)>) -> String {
+    let mut line: Vec<(u64, u64)> = Vec::new();
+    for (x, y) in places {
         match &mut line[..] {
             // Of what falls on the same place, the most that waited is seen.
             [.., last] if last.0 == x => last.1 = last.1.min(y),
@@ -26,12 +54,23 @@ pub(super) fn lag(course: &Course) -> Markup {
             _ => line.push((x, y)),
         }
     }
-    let line: Vec<String> = line.into_iter().map(|(x, y)| format!("{x},{y}")).collect();
-    let words = format!("{} waiting, at most {most} in the last {}", last.lag(), span(last.at - first.at));
-    html! {
-        svg role="img" aria-label=(words) width=(WIDTH) height=(HEIGHT) viewBox={ "0 0 " (WIDTH) " " (HEIGHT) } {
-            title { (words) }
-            polyline points=(line.join(" ")) {}
+    if let [dot] = line[..] {
+        line.push(dot);
+    }
+    line.into_iter().map(|(x, y)| format!("{x},{y}")).collect::<Vec<_>>().join(" ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn nothing_is_drawn_of_a_time_when_nobody_looked() {
+        let mut course = Course::default();
+        for at in [0, 10, 150, 160] {
+            course.add(Point { at, committed: 0, end: 0 });
         }
+        let chart = lag(&course, 20).into_string();
+        assert!(chart.contains(r#""0,27 10,27""#) && chart.contains(r#""150,27 160,27""#), "{chart}");
     }
 }

@@ -11,10 +11,13 @@ use crate::watch::Seen;
 /// More partitions are not shown; those where most waits come first.
 const MOST: usize = 200;
 
+/// Why nothing is known of a group.
+pub(crate) const NOBODY: &str = "no broker has a group of this name";
+
 pub(crate) fn group(place: &Place, topology: Option<&Topology>, seen: &Seen, name: &str) -> Markup {
     let content = match (&seen.now.groups, seen.status(name)) {
         (Err(why), _) => unknown(why),
-        (_, None) => unknown("no broker has a group of this name"),
+        (_, None) => unknown(NOBODY),
         (_, Some(status)) => html! {
             (summary(place, topology, seen, status))
             (partitions(status))
@@ -37,8 +40,8 @@ fn summary(place: &Place, topology: Option<&Topology>, seen: &Seen, status: &Gro
             @if let Some(age) = history.age() {
                 dt { "Oldest" } dd { @if age.is_at_least { "over " } (span(age.milliseconds)) }
             }
-            dt { "10 minutes" } dd { (chart::lag(history.recent())) }
-            dt { "A day" } dd { (chart::lag(history.day())) }
+            dt { "10 minutes" } dd { (chart::recent(history)) }
+            dt { "A day" } dd { (chart::day(history)) }
         }
     }
 }

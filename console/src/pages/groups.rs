@@ -64,8 +64,8 @@ fn row(place: &Place, topology: Option<&Topology>, seen: &Seen, status: &GroupSt
                 (services::verdict(seen, &status.group))
                 @if let Some(problem) = &status.problem { ": " (problem) }
             }
-            td { (chart::lag(history.recent())) }
-            td { (chart::lag(history.day())) }
+            td { (chart::recent(history)) }
+            td { (chart::day(history)) }
             td { @for (topic, lag) in topics { div { (topic_link(topic)) " " (lag) } } }
         }
     }

@@ -3,11 +3,13 @@
 use launch::state::Phase;
 use launch::supervisor::Kind;
 use maud::{Markup, PreEscaped, html};
+use provision::observed::Controllers;
+use provision::render::ids;
 use topology::Topology;
 
 use super::{Place, Renewal, page, services};
 use crate::attention::reasons;
-use crate::live;
+use crate::system::Comparison;
 use crate::watch::Seen;
 
 /// The picture and the services of a larger system have pages of their own only, so that this one is small and quick.
@@ -16,7 +18,15 @@ const MOST: usize = 60;
 /// So many reasons of a kind are shown; the page that they lead to has all.
 const MOST_REASONS: usize = 10;
 
-pub(crate) fn overview(place: &Place, topology: Option<&Topology>, seen: &Seen) -> Markup {
+/// The name under which `topology up` tells where its registry is, which has a line of its own.
+const REGISTRY: &str = "schema_registry";
+
+/// Whether the picture of a system is on this page.
+pub(crate) fn has_room_for(topology: &Topology) -> bool {
+    topology.topics.len() + topology.services.len() <= MOST
+}
+
+pub(crate) fn overview(place: &Place, topology: Option<&Topology>, seen: &Seen, picture: Option<&str>) -> Markup {
     let reasons = reasons(seen);
     let verdict = match reasons.len() {
         0 => "All is well".to_owned(),
@@ -36,23 +46,23 @@ pub(crate) fn overview(place: &Place, topology: Option<&Topology>, seen: &Seen) 
         }
         dl {
             @if let Ok(comparison) = &seen.comparison {
-                dt { "Brokers" }
-                dd {
-                    (comparison.observed.brokers)
-                    @if let Some(id) = seen.pulse.controller { ", broker " (id) " is the controller" }
-                }
+                dt { "Brokers" } dd { (comparison.observed.brokers) }
+                (controllers(comparison.controllers.as_ref()))
                 (coordination(seen))
+                (registry(comparison))
                 dt { "Topics" } dd { (comparison.observed.topics.len()) }
             }
             @if let Ok(groups) = &seen.now.groups { dt { "Consumer groups" } dd { (groups.len()) } }
             @if let Some(status) = &seen.now.processes {
-                @for (name, endpoint) in &status.endpoints { dt { (name.replace('_', " ")) } dd { (endpoint) } }
+                @for (name, endpoint) in status.endpoints.iter().filter(|(name, _)| *name != REGISTRY) {
+                    dt { (name.replace('_', " ")) } dd { (endpoint) }
+                }
             }
         }
         @if let Some(topology) = topology {
             h2 { a href="/graph" { "Who reads and writes what" } }
-            @if topology.topics.len() + topology.services.len() <= MOST {
-                div .wide tabindex="0" role="region" aria-label="Picture" { (PreEscaped(live::graph(topology, seen).svg())) }
+            @if let Some(picture) = picture {
+                div .wide tabindex="0" role="region" aria-label="Picture" { (PreEscaped(picture)) }
                 (services::declared(topology, seen))
             } @else {
                 p { (topology.services.len()) " " a href="/services" { "services" } }
@@ -60,6 +70,30 @@ pub(crate) fn overview(place: &Place, topology: Option<&Topology>, seen: &Seen) 
         }
     };
     page(place, "/", &verdict, Renewal::Live, &content)
+}
+
+fn controllers(controllers: Option<&Controllers>) -> Markup {
+    html! {
+        dt { "Controller" }
+        dd {
+            @match controllers {
+                None => "the cluster does not tell",
+                Some(Controllers { leader, voters }) if voters.is_empty() => { "broker " (leader) },
+                Some(Controllers { leader, voters }) => { "node " (leader) ", in a quorum of " (ids(voters)) },
+            }
+        }
+    }
+}
+
+/// The registry, where the manifest has schemas for it.
+fn registry(comparison: &Comparison) -> Markup {
+    html! {
+        @if let Some(registry) = &comparison.observed.registry {
+            dt { "Schema registry" } dd { (registry.url) }
+        } @else if comparison.registry_problem.is_some() {
+            dt { "Schema registry" } dd { span .bad { "does not answer" } }
+        }
+    }
 }
 
 /// The nodes of ZooKeeper, where `topology up` runs any.

@@ -19,7 +19,7 @@ pub(super) fn partitions(layout: &Result<Layout, String>, topic: &str) -> Markup
         @if let Some(partitions) = partitions {
             h2 { "Partitions" }
             p {
-                (partitions.len()) ", " (size(partitions.values().map(|partition| partition.bytes).sum())) " with all replicas"
+                (partitions.len()) ", " (size(partitions.iter().map(|partition| partition.bytes).sum())) " with all replicas"
                 @if partitions.len() > MOST { "; these are the first " (MOST) }
             }
             div .wide tabindex="0" role="region" aria-label="Partitions" {
@@ -31,9 +31,9 @@ pub(super) fn partitions(layout: &Result<Layout, String>, topic: &str) -> Markup
                         }
                     }
                     tbody {
-                        @for (number, partition) in partitions.iter().take(MOST) {
+                        @for partition in partitions.iter().take(MOST) {
                             tr {
-                                th scope="row" { (number) }
+                                th scope="row" { (partition.number) }
                                 td { @match partition.leader { Some(leader) => (leader), None => span .bad { "none" } } }
                                 td { (ids(&partition.replicas)) }
                                 td { span .bad[partition.in_sync.len() < partition.replicas.len()] { (ids(&partition.in_sync)) } }

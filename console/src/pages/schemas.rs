@@ -19,10 +19,11 @@ pub(crate) fn schemas(
     subjects: &Result<Vec<Subject>, String>,
 ) -> Markup {
     let registry = seen.comparison.as_ref().ok().and_then(|comparison| comparison.observed.registry.as_ref());
-    let own = |name: &str| {
-        let mut subjects = registry.into_iter().flat_map(|registry| &registry.subjects);
-        subjects.find(|(subject, _)| subject.as_str() == name).and_then(|(_, subject)| subject.compatibility)
+    let compared = |name: &str| {
+        let (_, subject) = registry?.subjects.iter().find(|(subject, _)| subject.as_str() == name)?;
+        Some(subject.compatibility.unwrap_or(registry?.compatibility).to_string())
     };
+    let level = |subject: &Subject| subject.level.clone().or_else(|| compared(&subject.name));
     let topics = topology.map(topics_by_subject).unwrap_or_default();
     let content = match subjects {
         Err(why) => unknown(why),
@@ -39,7 +40,7 @@ pub(crate) fn schemas(
                                 td .number { (subject.version) }
                                 td .number { (subject.id) }
                                 td { (subject.format) }
-                                td { @if let Some(level) = own(&subject.name) { (level) } }
+                                td { (level(subject).as_deref().unwrap_or("see its page")) }
                                 td { (topic_links(topics.get(&subject.name).into_iter().flatten().copied())) }
                             }
                         }

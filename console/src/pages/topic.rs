@@ -109,7 +109,7 @@ pub(super) fn part(record: &Value, name: &str) -> Markup {
             }
             pre { (clipped(unreadable["bytes"].as_str().unwrap_or_default())) }
         } @else {
-            pre { (clipped(&text(&record[name]))) }
+            pre { @match record[name].as_str() { Some(text) => (clipped(text)), None => (clipped(&text(&record[name]))) } }
         }
     }
 }

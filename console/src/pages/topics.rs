@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use maud::{Markup, html};
+use provision::Layout;
+use provision::render::size;
 use topology::Topology;
 use topology::name::TopicName;
 
@@ -21,17 +23,24 @@ pub(super) struct Users<'a> {
     pub(super) readers: Vec<&'a str>,
 }
 
-pub(crate) fn topics(place: &Place, topology: Option<&Topology>, seen: &Seen, part: &Part) -> Markup {
+pub(crate) fn topics(
+    place: &Place,
+    topology: Option<&Topology>,
+    seen: &Seen,
+    layout: Option<&Layout>,
+    part: &Part,
+) -> Markup {
     let content = match &seen.comparison {
         Err(why) => unknown(why),
         Ok(comparison) => html! {
             @if let Some(why) = &comparison.registry_problem { p .bad { "Schemas are not compared: " (why) } }
+            @if let Some(why) = &comparison.manifest_problem { p .bad { "The manifest is shown as it was before it changed: " (why) } }
             @if !comparison.plan.is_empty() {
                 h2 { "What differs from the manifest" }
                 (differences(&comparison.plan.to_text(false)))
             }
             (part.form())
-            (list(topology, comparison, part))
+            (list(topology, comparison, layout, part))
         },
     };
     page(place, "/topics", "Topics", Renewal::Live, &content)
@@ -46,7 +55,7 @@ fn differences(plan: &str) -> Markup {
     }
 }
 
-fn list(topology: Option<&Topology>, comparison: &Comparison, part: &Part) -> Markup {
+fn list(topology: Option<&Topology>, comparison: &Comparison, layout: Option<&Layout>, part: &Part) -> Markup {
     let Comparison { desired, observed, .. } = comparison;
     let declared = desired.topics.keys().map(TopicName::as_str);
     let names: BTreeSet<&str> = observed.topics.keys().map(String::as_str).chain(declared).collect();
@@ -58,7 +67,10 @@ fn list(topology: Option<&Topology>, comparison: &Comparison, part: &Part) -> Ma
         div .wide tabindex="0" role="region" aria-label="Topics" {
             table {
                 thead {
-                    tr { th { "Topic" } th { "Partitions" } th { "Replicas" } th { "Written by" } th { "Read by" } th { "Manifest" } }
+                    tr {
+                        th { "Topic" } th { "Partitions" } th { "Replicas" } th { "Size" } th { "Written by" } th { "Read by" }
+                        th { "Manifest" }
+                    }
                 }
                 tbody {
                     @for name in found[part.rows(found.len())].iter().copied() {
@@ -68,6 +80,7 @@ fn list(topology: Option<&Topology>, comparison: &Comparison, part: &Part) -> Ma
                             th scope="row" { (topic_link(name)) }
                             td .number { @if let Some(topic) = topic { (topic.partitions) } }
                             td .number { @if let Some(topic) = topic { (topic.replication_factor) } }
+                            td .number { @if let Some(bytes) = layout.and_then(|layout| bytes(layout, name)) { (size(bytes)) } }
                             td { (users.writers.join(", ")) }
                             td { (users.readers.join(", ")) }
                             td { (standing(comparison, name)) }
@@ -77,6 +90,11 @@ fn list(topology: Option<&Topology>, comparison: &Comparison, part: &Part) -> Ma
             }
         }
     }
+}
+
+/// The bytes of a topic with all its replicas.
+fn bytes(layout: &Layout, topic: &str) -> Option<u64> {
+    Some(layout.topics.get(topic)?.iter().map(|partition| partition.bytes).sum())
 }
 
 /// What the manifest says of a topic.

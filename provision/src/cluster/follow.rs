@@ -9,14 +9,15 @@ use std::time::{Duration, Instant};
 
 use krafka::__private::protocol::ApiKey;
 use krafka::BrokerId;
-use krafka::admin::{DescribeConsumerGroupsOptions, ListConsumerGroupsOptions};
+use krafka::admin::{DescribeConsumerGroupsOptions, ListConsumerGroupsOptions, OffsetSpec};
 use krafka::error::{ErrorCode, KrafkaError};
+use tokio::time::timeout;
 
 use super::groups::{Described, each_positions, silent, status};
 use super::positions::{self, Positions};
 use super::{Cluster, failed};
 use crate::error::Error;
-use crate::observed::GroupStatus;
+use crate::observed::{GroupStatus, PartitionLag};
 
 /// So many groups are in one question for positions, so that the answer stays small.
 const GROUPS_PER_REQUEST: usize = 500;
@@ -65,6 +66,45 @@ impl Cluster {
             status(name, described, positions.remove(name).unwrap_or_else(|| Err(silent())), &ends)
         };
         Ok(first.iter().copied().chain(others).map(status).collect())
+    }
+
+    /// Gives partitions on which these groups have committed nothing all their records as lag.
+    pub(crate) async fn count_from_the_beginning(&self, groups: Vec<&mut GroupStatus>) {
+        let is_new = |partition: &PartitionLag| partition.committed.is_none() && partition.end > Some(0);
+        let mut places = BTreeMap::new();
+        for partition in groups.iter().flat_map(|group| &group.partitions).filter(|partition| is_new(partition)) {
+            places.insert((partition.topic.clone(), partition.partition), 0);
+        }
+        let firsts = self.offsets(&places, OffsetSpec::Earliest).await.unwrap_or_default();
+        for group in groups.into_iter().filter(|group| group.problem.is_none()) {
+            for partition in group.partitions.iter_mut().filter(|partition| is_new(partition)) {
+                let first = firsts.get(&(partition.topic.clone(), partition.partition));
+                partition.lag = partition.end.zip(first).and_then(|(end, first)| u64::try_from(end - first).ok());
+            }
+            group.lag = group.partitions.iter().filter_map(|partition| partition.lag).reduce(u64::saturating_add);
+        }
+    }
+
+    /// The ends of the partitions of each topic together; a topic is left out unless all its leaders tell.
+    pub(crate) async fn written(&self, topics: &[String]) -> BTreeMap<String, i64> {
+        let metadata = krafka::__private::kafka_metadata(&self.kafka);
+        let topics: Vec<_> = topics.iter().filter_map(|name| metadata.topic_arc(name)).collect();
+        let mut places = BTreeMap::new();
+        for topic in &topics {
+            places.extend(topic.partitions_iter().map(|info| ((topic.name.clone(), info.partition), 0)));
+        }
+        let ends = self.offsets(&places, OffsetSpec::Latest).await.unwrap_or_default();
+        let sums = topics.iter().filter_map(|topic| {
+            let ends = topic.partitions_iter().map(|info| ends.get(&(topic.name.clone(), info.partition)));
+            Some((topic.name.clone(), ends.sum::<Option<i64>>()?))
+        });
+        sums.collect()
+    }
+
+    /// Reads the metadata of every topic again; whether a broker has told it.
+    pub(crate) async fn refresh(&self) -> bool {
+        let refreshed = krafka::__private::kafka_metadata(&self.kafka).refresh();
+        matches!(timeout(self.timeouts.call, refreshed).await, Ok(Ok(())))
     }
 
     /// Every group with the broker that coordinates it; and why a broker does not tell its own, if one does not.

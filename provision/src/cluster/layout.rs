@@ -1,15 +1,18 @@
 //! Reads which broker has what.
 
 use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
 
-use krafka::admin::{DescribeFeaturesOptions, DescribeLogDirsOptions, LogDirDescription, OffsetSpec};
-use krafka::error::KrafkaError;
+use krafka::admin::{
+    DescribeFeaturesOptions, DescribeLogDirsOptions, DescribeMetadataQuorumOptions, LogDirDescription, OffsetSpec,
+};
+use krafka::error::{KrafkaError, ProtocolErrorKind};
 use krafka::{BrokerInfo, TopicInfo};
 use tokio::task::JoinSet;
 
 use super::{Cluster, answer::reason, failed};
 use crate::error::Error;
-use crate::observed::{Broker, Folder, Layout, Partition};
+use crate::observed::{Broker, Controllers, Folder, Layout, Partition};
 
 /// The first level of `metadata.version` of each release of Apache Kafka.
 const RELEASES: [(i16, &str); 15] = [
@@ -30,20 +33,24 @@ const RELEASES: [(i16, &str); 15] = [
     (31, "4.4"),
 ];
 
+type Topics = BTreeMap<String, Vec<Partition>>;
 type Folders = Result<HashMap<String, Result<LogDirDescription, KrafkaError>>, KrafkaError>;
 
 impl Cluster {
     /// The brokers and every partition. What a broker does not answer is missing, and its `problem` says why.
-    pub(crate) async fn layout(self) -> Result<Layout, Error> {
-        let cluster = std::sync::Arc::new(self);
-        let metadata = krafka::__private::kafka_metadata(&cluster.kafka);
-        let mut topics: BTreeMap<String, BTreeMap<i32, Partition>> =
+    pub(crate) async fn layout(self: Arc<Self>) -> Result<Layout, Error> {
+        let metadata = krafka::__private::kafka_metadata(&self.kafka);
+        let mut topics: Topics =
             metadata.topics_arc().iter().map(|topic| (topic.name.clone(), partitions(topic))).collect();
         let known = metadata.brokers();
-        let folders =
-            cluster.admin.describe_log_dirs(known.iter().map(BrokerInfo::id), DescribeLogDirsOptions::default());
-        let (folders, mut releases, (), reassignments) =
-            tokio::join!(folders, releases(&cluster, &known), cluster.add_offsets(&mut topics), cluster.progress());
+        let folders = self.admin.describe_log_dirs(known.iter().map(BrokerInfo::id), DescribeLogDirsOptions::default());
+        let (folders, mut releases, (), reassignments, controllers) = tokio::join!(
+            folders,
+            releases(&self, &known),
+            self.add_offsets(&mut topics),
+            self.progress(),
+            self.controllers()
+        );
         let mut folders = folders.map_err(|error| failed("say how large its topics are", error))?;
         let controller = metadata.controller().map(|broker| broker.id());
         let brokers = known.iter().map(|broker| {
@@ -61,39 +68,66 @@ impl Cluster {
             }
         });
         let brokers = brokers.collect();
-        Ok(Layout { cluster_id: cluster.id(), brokers, topics, reassignments: reassignments.unwrap_or_default() })
+        Ok(Layout {
+            cluster_id: self.id(),
+            brokers,
+            controllers,
+            topics,
+            reassignments: reassignments.unwrap_or_default(),
+        })
+    }
+
+    /// Who controls the cluster. What brokers call the controller is one only where there is no quorum to ask.
+    pub(crate) async fn controllers(&self) -> Option<Controllers> {
+        match self.admin.describe_metadata_quorum(DescribeMetadataQuorumOptions::default()).await {
+            Ok(quorum) => {
+                let mut voters: Vec<i32> = quorum.voters.iter().map(|voter| voter.replica_id).collect();
+                voters.sort_unstable();
+                (quorum.leader_id >= 0).then_some(Controllers { leader: quorum.leader_id, voters })
+            }
+            Err(KrafkaError::Protocol { kind: ProtocolErrorKind::UnknownApiVersion, .. }) => {
+                let leader = krafka::__private::kafka_metadata(&self.kafka).controller()?.id();
+                Some(Controllers { leader, voters: Vec::new() })
+            }
+            Err(_) => None,
+        }
     }
 
     /// Adds where partitions begin and end, as far as their leaders tell.
-    async fn add_offsets(&self, topics: &mut BTreeMap<String, BTreeMap<i32, Partition>>) {
-        let all =
-            || topics.iter().flat_map(|(topic, partitions)| partitions.keys().map(|number| (topic.clone(), *number)));
-        let all: BTreeMap<(String, i32), u64> = all().map(|partition| (partition, 0)).collect();
+    async fn add_offsets(&self, topics: &mut Topics) {
+        let mut all = BTreeMap::new();
+        for (topic, partitions) in &*topics {
+            all.extend(partitions.iter().map(|partition| ((topic.clone(), partition.number), 0)));
+        }
         let (firsts, ends) =
             tokio::join!(self.offsets(&all, OffsetSpec::Earliest), self.offsets(&all, OffsetSpec::Latest));
-        for (topic, number) in all.into_keys() {
-            let Some(partition) = topics.get_mut(&topic).and_then(|partitions| partitions.get_mut(&number)) else {
-                continue;
-            };
-            let place = (topic, number);
-            partition.first = firsts.as_ref().ok().and_then(|firsts| firsts.get(&place).copied());
-            partition.end = ends.as_ref().ok().and_then(|ends| ends.get(&place).copied());
+        let (firsts, ends) = (firsts.unwrap_or_default(), ends.unwrap_or_default());
+        for (topic, partitions) in topics {
+            let mut place = (topic.clone(), 0);
+            for partition in partitions {
+                place.1 = partition.number;
+                (partition.first, partition.end) = (firsts.get(&place).copied(), ends.get(&place).copied());
+            }
         }
     }
 }
 
-fn partitions(topic: &TopicInfo) -> BTreeMap<i32, Partition> {
+fn partitions(topic: &TopicInfo) -> Vec<Partition> {
     let partition = |partition: &krafka::PartitionInfo| Partition {
+        number: partition.partition,
         leader: Some(partition.leader).filter(|leader| *leader >= 0),
         replicas: partition.replicas.clone(),
         in_sync: partition.isr.clone(),
         ..Partition::default()
     };
-    topic.partitions_iter().map(|info| (info.partition, partition(info))).collect()
+    let mut partitions = Vec::with_capacity(topic.partition_count());
+    partitions.extend(topic.partitions_iter().map(partition));
+    partitions.sort_unstable_by_key(|partition| partition.number);
+    partitions
 }
 
 /// The folders of a broker; adds the sizes of partitions to these.
-fn sizes(folders: Folders, topics: &mut BTreeMap<String, BTreeMap<i32, Partition>>) -> (Vec<Folder>, Option<String>) {
+fn sizes(folders: Folders, topics: &mut Topics) -> (Vec<Folder>, Option<String>) {
     let folders = match folders {
         Ok(folders) => folders,
         Err(error) => return (Vec::new(), Some(reason(&error).to_string())),
@@ -112,9 +146,10 @@ fn sizes(folders: Folders, topics: &mut BTreeMap<String, BTreeMap<i32, Partition
         for (place, replica) in folder.replicas {
             let size = u64::try_from(replica.size).unwrap_or_default();
             sum += size;
-            let partition = topics.get_mut(&place.topic).and_then(|partitions| partitions.get_mut(&place.partition));
-            if let Some(partition) = partition {
-                partition.bytes += size;
+            if let Some(partitions) = topics.get_mut(&place.topic)
+                && let Ok(index) = partitions.binary_search_by_key(&place.partition, |partition| partition.number)
+            {
+                partitions[index].bytes += size;
             }
         }
         let (disk_bytes, free_bytes) = (bytes(folder.total_bytes), bytes(folder.usable_bytes));
@@ -125,7 +160,7 @@ fn sizes(folders: Folders, topics: &mut BTreeMap<String, BTreeMap<i32, Partition
 }
 
 /// The release that each broker speaks as, by what it could make of the cluster's metadata.
-async fn releases(cluster: &std::sync::Arc<Cluster>, brokers: &[BrokerInfo]) -> HashMap<i32, String> {
+async fn releases(cluster: &Arc<Cluster>, brokers: &[BrokerInfo]) -> HashMap<i32, String> {
     let mut asked = JoinSet::new();
     for id in brokers.iter().map(BrokerInfo::id) {
         let cluster = cluster.clone();

@@ -9,19 +9,24 @@ use crate::error::Error;
 use crate::observed::TopicLog;
 
 impl Cluster {
-    /// What is in these topics now; one that the cluster does not have is left out.
+    /// What is in these topics now; one that the cluster does not have, or tells only a part of, is left out.
     pub(crate) async fn logs(&self, topics: &BTreeSet<&str>) -> Result<BTreeMap<String, TopicLog>, Error> {
         let sizes = self.sizes(topics).await?;
         let begins = self.offsets(&sizes, OffsetSpec::Earliest).await?;
         let ends = self.offsets(&sizes, OffsetSpec::Latest).await?;
+        let mut partial = BTreeSet::new();
         let mut logs: BTreeMap<String, TopicLog> = BTreeMap::new();
         for (partition, bytes) in sizes {
-            let (Some(begin), Some(end)) = (begins.get(&partition), ends.get(&partition)) else { continue };
+            let (Some(begin), Some(end)) = (begins.get(&partition), ends.get(&partition)) else {
+                partial.insert(partition.0);
+                continue;
+            };
             let log = logs.entry(partition.0).or_default();
             log.written += u64::try_from(*end).unwrap_or(0);
             log.kept += u64::try_from(end - begin).unwrap_or(0);
             log.bytes += bytes;
         }
+        logs.retain(|topic, _| !partial.contains(topic));
         Ok(logs)
     }
 
@@ -43,11 +48,15 @@ impl Cluster {
         Ok(sizes)
     }
 
+    /// Where these partitions begin or end, as far as their leaders tell.
     pub(super) async fn offsets(
         &self,
         partitions: &BTreeMap<(String, i32), u64>,
         place: OffsetSpec,
     ) -> Result<BTreeMap<(String, i32), i64>, Error> {
+        if partitions.is_empty() {
+            return Ok(BTreeMap::new());
+        }
         let specs = partitions.keys().map(|(topic, number)| (TopicPartition::new(topic.clone(), *number), place));
         let answer = self.admin.list_offsets(specs, ListOffsetsOptions::default()).await;
         let answer = answer.map_err(|error| failed("say where its partitions begin and end", error))?;

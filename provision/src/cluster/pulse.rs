@@ -25,6 +25,7 @@ const MEMORY: Duration = Duration::from_mins(10);
 pub(crate) struct Beats {
     connection: Connection,
     brokers: BTreeMap<i32, Known>,
+    /// The broker that clients send changes to. With a quorum of controllers, that is any one.
     controller: Option<i32>,
     /// The addresses that gave no answer when no broker was known by another one.
     unreached: Vec<(String, Reason)>,
@@ -124,7 +125,7 @@ impl Beats {
                 .as_ref()
                 .map_or(0, |_| u64::try_from(known.since.elapsed().as_millis()).unwrap_or(u64::MAX)),
         });
-        Pulse { brokers: brokers.collect(), controller: self.controller }
+        Pulse { brokers: brokers.collect() }
     }
 }
 

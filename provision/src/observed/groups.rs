@@ -53,6 +53,6 @@ pub struct PartitionLag {
     pub committed: Option<i64>,
     /// The offset that the next record written will get; absent if the leader does not answer.
     pub end: Option<i64>,
-    /// `end` minus `committed`, at least 0.
+    /// `end` minus `committed`, at least 0. Without a commit, a [`Follower`](crate::Follower) may know how many records wait.
     pub lag: Option<u64>,
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use serde::Serialize;
+use serde::{Serialize, Serializer};
 
 /// The brokers of a cluster and every partition.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
@@ -11,10 +11,22 @@ pub struct Layout {
     pub cluster_id: String,
     /// The brokers that live, by id.
     pub brokers: Vec<Broker>,
-    /// Every topic with its partitions, by number.
-    pub topics: BTreeMap<String, BTreeMap<i32, Partition>>,
+    /// Who controls them; none where the cluster does not tell.
+    pub controllers: Option<Controllers>,
+    /// Every topic with its partitions, in the order of their numbers. A map for each would take a kilobyte at least.
+    #[serde(serialize_with = "by_number")]
+    pub topics: BTreeMap<String, Vec<Partition>>,
     /// The partitions that are on their way to other brokers, as far as the cluster tells.
     pub reassignments: Vec<Reassignment>,
+}
+
+/// Who controls a cluster.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Controllers {
+    /// The node that does it now.
+    pub leader: i32,
+    /// The nodes of the quorum, which need not be brokers; none where `ZooKeeper` coordinates.
+    pub voters: Vec<i32>,
 }
 
 /// A partition on its way to other brokers.
@@ -45,7 +57,7 @@ pub struct Broker {
     pub port: i32,
     /// Its rack, if it says so.
     pub rack: Option<String>,
-    /// Whether it is the controller, or the broker that clients take for it.
+    /// Whether clients take it for the controller. With a quorum, Kafka names any broker; see [`Layout::controllers`].
     pub is_controller: bool,
     /// The release of Apache Kafka that it speaks as, such as `4.1`, if it tells.
     pub release: Option<String>,
@@ -71,6 +83,9 @@ pub struct Folder {
 /// A partition.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Partition {
+    /// Its number, from 0.
+    #[serde(skip)]
+    pub number: i32,
     /// The broker that leads it; none while nobody does.
     pub leader: Option<i32>,
     /// The brokers that shall have it, the preferred leader first.
@@ -88,6 +103,13 @@ pub struct Partition {
 impl Layout {
     /// All partitions.
     pub fn partitions(&self) -> impl Iterator<Item = &Partition> {
-        self.topics.values().flat_map(BTreeMap::values)
+        self.topics.values().flatten()
     }
+}
+
+/// Writes the partitions of each topic as an object, by their numbers.
+fn by_number<S: Serializer>(topics: &BTreeMap<String, Vec<Partition>>, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_map(topics.iter().map(|(name, partitions)| {
+        (name, partitions.iter().map(|partition| (partition.number, partition)).collect::<BTreeMap<_, _>>())
+    }))
 }

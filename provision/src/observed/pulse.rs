@@ -7,8 +7,6 @@ use serde::Serialize;
 pub struct Pulse {
     /// Every broker that the cluster has, or had a while ago, by id.
     pub brokers: Vec<BrokerPulse>,
-    /// The controller, or the broker that clients take for it; none while there is none.
-    pub controller: Option<i32>,
 }
 
 /// Whether a broker answers.

@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use console::{Action, Actor};
 
-use super::{GONE, Running};
+use super::copying::Copying;
+use super::{GONE, Running, lock};
 use crate::local::cluster::this_program;
 use crate::local::names;
 use crate::shell::quoted;
@@ -15,8 +16,8 @@ use crate::shell::quoted;
 /// How long somebody waits for a reassignment, which may be over soon.
 const BEGINNING: Duration = Duration::from_secs(3);
 
-const UNDER_WAY: &str = "Partitions are on their way. The page of brokers shows how far they are, and can cancel it. A throttle is lifted once \
-                         they have arrived, as long as this console runs.";
+const UNDER_WAY: &str = "Partitions are on their way. The page of brokers shows how far they are, and can cancel it. As long as this \
+                         console runs, a throttle is lifted once they have arrived, and the overview tells if they do not.";
 
 impl Actor for Running {
     fn command(&self, action: &Action) -> String {
@@ -35,14 +36,17 @@ impl Actor for Running {
 
     fn act(&self, action: &Action) -> Result<String, String> {
         let command = self.program(&self.words(action, &[]))?;
+        if matches!(action, Action::Reassign { .. } | Action::Cancel { .. }) {
+            *lock(&self.copying) = Copying::Nothing;
+        }
         let (done, finished) = mpsc::channel();
         thread::spawn(move || drop(done.send(said(command))));
         // Copying may take days, and whoever has confirmed it does not wait for that.
         let patience = if matches!(action, Action::Reassign { .. }) { BEGINNING } else { Duration::MAX };
-        match finished.recv_timeout(patience) {
-            Ok(said) => said,
-            Err(_) => Ok(UNDER_WAY.to_owned()),
-        }
+        finished.recv_timeout(patience).unwrap_or_else(|_| {
+            *lock(&self.copying) = Copying::UnderWay(finished);
+            Ok(UNDER_WAY.to_owned())
+        })
     }
 }
 
@@ -72,7 +76,7 @@ impl Running {
         };
         let mut words: Vec<String> = command.iter().chain(options).map(|word| (*word).to_owned()).collect();
         words.extend(given);
-        words.extend(self.environment.iter().map(|environment| format!("--env={}", environment.name)));
+        words.extend(self.declared().environment.iter().map(|environment| format!("--env={}", environment.name)));
         words.extend(self.endpoints.bootstrap_servers.iter().map(|servers| format!("--bootstrap-servers={servers}")));
         words.extend(names.iter().any(|name| name.starts_with('-')).then(|| "--".to_owned()));
         words.extend(names.into_iter().map(str::to_owned));
@@ -91,7 +95,7 @@ impl Running {
         // Where the console passes over a cluster and a registry that the shell names, so does the command.
         command.env_remove("TOPOLOGY_BOOTSTRAP_SERVERS").env_remove("TOPOLOGY_SCHEMA_REGISTRY_URL");
         command.envs(self.endpoints.registry_url.iter().map(|url| ("TOPOLOGY_SCHEMA_REGISTRY_URL", url)));
-        command.envs(self.manifest.iter().map(|manifest| ("TOPOLOGY_MANIFEST", manifest)));
+        command.envs(self.global.manifest.iter().map(|manifest| ("TOPOLOGY_MANIFEST", manifest)));
         Ok(command)
     }
 }

@@ -12,7 +12,7 @@ use crate::failure::Failure;
 use crate::local::console::PORT;
 
 /// The variable with the token; on a command line, everybody on the machine could read it.
-const TOKEN: &str = "TOPOLOGY_CONSOLE_TOKEN";
+pub(crate) const TOKEN: &str = "TOPOLOGY_CONSOLE_TOKEN";
 
 /// Shorter tokens could be guessed.
 const SHORTEST: usize = 16;

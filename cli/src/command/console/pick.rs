@@ -59,7 +59,7 @@ pub(super) fn records(site: &Site, topic: &str, wanted: &Wanted) -> Result<Recor
         Ended::Whole if count > records.len() => Some(format!("These are the last {} of {count}.", records.len())),
         Ended::Whole => None,
     };
-    Ok(Records { records: records.into_iter().map(|(_, record)| record).collect(), note })
+    Ok(Records { records: records.into_iter().map(|(_, record)| record.into()).collect(), note })
 }
 
 /// Where somebody wants to begin.

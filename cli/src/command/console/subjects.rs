@@ -1,5 +1,7 @@
 //! The subjects of the registry, their versions, and what is different between two of them.
 
+use std::time::{Duration, Instant};
+
 use console::{Subject, Version, Versions};
 use provision::Connection;
 use provision::registry::{Client, Listing, Refusal, SchemaVersion};
@@ -12,6 +14,9 @@ use crate::connect;
 use crate::failure::Failure;
 use crate::site::document;
 
+/// For so long the registry is asked for levels: each subject takes a question.
+const PATIENCE: Duration = Duration::from_secs(1);
+
 pub(super) fn subjects(connection: &Connection) -> Result<Vec<Subject>, Failure> {
     let client = client(connection)?;
     let latest = client.schemas(Listing { latest_only: true, ..Listing::default() });
@@ -23,9 +28,15 @@ pub(super) fn subjects(connection: &Connection) -> Result<Vec<Subject>, Failure>
         name: found.subject,
         version: found.version,
         id: found.id,
+        level: None,
     };
     let mut subjects: Vec<Subject> = latest.into_iter().map(subject).collect();
     subjects.sort_by(|one, other| one.name.cmp(&other.name));
+    let begun = Instant::now();
+    for subject in subjects.iter_mut().take_while(|_| begun.elapsed() < PATIENCE) {
+        let level = client.effective_config(&subject.name).ok().and_then(|config| config.compatibility);
+        subject.level = level.map(|level| level.to_string());
+    }
     Ok(subjects)
 }
 

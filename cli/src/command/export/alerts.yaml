@@ -6,7 +6,17 @@ groups:
         expr: kminion_exporter_up == 0
         for: 5m
         labels: { severity: warning }
-        annotations: { summary: "The cluster answers only in part: the console says what is missing" }
+        annotations: { summary: "The cluster or the registry answers only in part: the console says what is missing" }
+      - alert: BrokerDown
+        expr: topology_broker_up == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations: { summary: "Broker {{ $labels.broker_id }} does not answer" }
+      - alert: RegistryDown
+        expr: topology_registry_up == 0
+        for: 2m
+        labels: { severity: critical }
+        annotations: { summary: "The schema registry does not answer: services cannot start, nor read records of schemas that are new to them" }
       - alert: PartitionsLeaderless
         expr: topology_partitions_leaderless > 0
         for: 1m

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 /// A picture over time: its title, the unit of its values, what is asked, and what a line is called.
 type Panel = (&'static str, &'static str, &'static str, &'static str);
 
-const PANELS: [Panel; 14] = [
+const PANELS: [Panel; 16] = [
     (
         "Records that wait, by group",
         "short",
@@ -41,6 +41,8 @@ const PANELS: [Panel; 14] = [
     ),
     ("Keys that processors keep", "short", "sum by (changelog) (topology_state_keys)", "{{changelog}}"),
     ("Processes that are not ready", "short", "topology_process_ready == 0", "{{process}}"),
+    ("Brokers that answer", "short", "topology_broker_up", "broker {{broker_id}}"),
+    ("Whether the schema registry answers", "short", "topology_registry_up", "registry"),
     ("Partitions without a leader", "short", "topology_partitions_leaderless", "without a leader"),
     ("Partitions without all replicas", "short", "topology_partitions_under_replicated", "lack a replica"),
     ("Size of brokers", "bytes", "kminion_kafka_broker_log_dir_size_total_bytes", "broker {{broker_id}}"),
