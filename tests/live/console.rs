@@ -1,9 +1,7 @@
 //! The console as people see it: in a browser, in light and dark, on a phone, and without its script.
 
-use std::path::PathBuf;
-
 use serde_json::json;
-use topology_tests::browser::Browser;
+use topology_tests::browser::{Browser, package};
 use topology_tests::poll;
 
 use crate::story::Story;
@@ -36,45 +34,59 @@ const OBSERVE: &str = "globalThis.seen = { drawn: 0, changed: 0 };
     .observe(document.querySelector('.picture'), { subtree: true, childList: true, characterData: true, attributes: true });";
 
 pub(crate) fn the_console_works_in_a_browser(story: &mut Story) {
-    let status =
-        story.status_until("the console has an address", 60, |status| status["endpoints"]["console"].is_string());
-    let console = status["endpoints"]["console"].as_str().expect("it is a text");
-    let mut browser = Browser::start();
-    let rules = rules();
-    let mut wrong = Vec::new();
-    for page in PAGES {
-        browser.open(&format!("{console}{page}"));
-        browser.evaluate(&rules);
-        for scheme in ["light", "dark"] {
-            let features = json!({ "features": [{ "name": "prefers-color-scheme", "value": scheme }] });
-            browser.ask("Emulation.setEmulatedMedia", &features);
-            let found = browser.evaluate(VIOLATIONS);
-            wrong.extend(found.as_array().into_iter().flatten().map(|found| format!("{page}, {scheme}: {found}")));
-        }
-        let phone = json!({ "width": 360, "height": 740, "deviceScaleFactor": 1, "mobile": true });
-        browser.ask("Emulation.setDeviceMetricsOverride", &phone);
-        let width = browser.evaluate("document.documentElement.scrollWidth");
-        if width != 360 {
-            wrong.push(format!("{page} is {width} wide on a phone with 360"));
-        }
-        browser.ask("Emulation.clearDeviceMetricsOverride", &json!({}));
-    }
-    wrong.append(&mut browser.complaints);
-    wrong.extend(browser.requests.iter().filter(|address| !is_own(console, address)).cloned());
-    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
-
+    let (console, mut browser) = (&address(story), Browser::start());
+    every_page_is_sound(&mut browser, console, |browser| [violations(browser, "dark"), on_a_phone(browser)].concat());
     figures_change_without_a_new_picture(&mut browser, console);
     works_without_its_script(&mut browser, console);
     restarts_what_somebody_confirms(&mut browser, console);
     says_which_broker_is_gone(story, &mut browser, console);
 }
 
-/// The rules of `axe-core`, as a program.
-fn rules() -> String {
-    let packages = std::env::var("TOPOLOGY_TEST_NODE")
-        .expect("TOPOLOGY_TEST_NODE names a folder with the packages of tests/node; `cargo xtask test` sets it");
-    let file = PathBuf::from(packages).join("node_modules/axe-core/axe.min.js");
-    std::fs::read_to_string(file).expect("the package is installed") + "; 0"
+/// The pages over another cluster, whose overview says this of its controller. Colours and widths do not depend on the cluster.
+pub(crate) fn the_console_shows_it(story: &mut Story, controller: &str) {
+    let console = address(story);
+    poll::until("the overview names the controller", 30, || {
+        let page = ureq::get(&console).call().and_then(|mut page| page.body_mut().read_to_string());
+        let page = page.map_err(|error| error.to_string())?;
+        if page.contains(&format!("<dt>Controller</dt><dd>{controller} ")) { Ok(()) } else { Err(page) }
+    });
+    if Browser::is_there() {
+        every_page_is_sound(&mut Browser::start(), &console, |_| Vec::new());
+    }
+}
+
+fn address(story: &mut Story) -> String {
+    let status =
+        story.status_until("the console has verdicts", 60, |status| status["groups"][0]["verdict"].is_string());
+    status["endpoints"]["console"].as_str().expect("it is a text").to_owned()
+}
+
+/// No page breaks a rule, complains, or asks for anything elsewhere; and `more` finds nothing wrong with any.
+fn every_page_is_sound(browser: &mut Browser, console: &str, more: fn(&mut Browser) -> Vec<String>) {
+    let (rules, mut wrong) = (package("axe-core/axe.min.js"), Vec::new());
+    for page in PAGES {
+        browser.open(&format!("{console}{page}"));
+        browser.evaluate(&rules);
+        let found = [violations(browser, "light"), more(browser)].concat();
+        wrong.extend(found.iter().map(|found| format!("{page}: {found}")));
+    }
+    wrong.append(&mut browser.complaints);
+    wrong.extend(browser.requests.iter().filter(|address| !is_own(console, address)).cloned());
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+fn violations(browser: &mut Browser, scheme: &str) -> Vec<String> {
+    let features = json!({ "features": [{ "name": "prefers-color-scheme", "value": scheme }] });
+    browser.ask("Emulation.setEmulatedMedia", &features);
+    browser.evaluate(VIOLATIONS).as_array().into_iter().flatten().map(|found| format!("{scheme}: {found}")).collect()
+}
+
+fn on_a_phone(browser: &mut Browser) -> Vec<String> {
+    let phone = json!({ "width": 360, "height": 740, "deviceScaleFactor": 1, "mobile": true });
+    browser.ask("Emulation.setDeviceMetricsOverride", &phone);
+    let width = browser.evaluate("document.documentElement.scrollWidth");
+    browser.ask("Emulation.clearDeviceMetricsOverride", &json!({}));
+    (width != 360).then(|| format!("{width} wide on a phone with 360")).into_iter().collect()
 }
 
 fn is_own(console: &str, address: &str) -> bool {

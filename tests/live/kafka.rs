@@ -7,14 +7,16 @@ use topology_tests::project::edit;
 use topology_tests::{binary, project, users};
 
 use crate::audit::nothing_is_lost;
+use crate::console::the_console_shows_it;
 use crate::faults::orders_flow_again;
 use crate::replicas::replicas_come_and_go;
-use crate::story::{Story, started};
+use crate::story::{Story, started_with_console};
 
 pub(crate) fn the_shop_runs_on_apache_kafka(_: &mut Story) {
     let shop = project::shop("live-kafka");
-    let up = started(&shop, &["--env", "kafka"]);
+    let up = started_with_console(&shop, &["--env", "kafka"]);
     let mut story = Story::of(shop.clone(), up);
+    the_console_shows_it(&mut story, "node");
     replicas_come_and_go(&mut story, "kafka");
     let before = nothing_is_lost(&mut story)["orders"].as_u64();
     a_run_is_remembered_and_undone(&shop);
@@ -42,13 +44,15 @@ pub(crate) fn the_shop_runs_on_zookeeper(_: &mut Story) {
     let shop = project::shop("live-legacy");
     // Only where the manifest decides about rights does `up` give brokers an authorizer.
     edit(&shop.join("topology.yaml"), "\ntopics:\n", "\naccess: {}\ntopics:\n");
-    let mut up = started(&shop, &["--env", "legacy"]);
+    let mut up = started_with_console(&shop, &["--env", "legacy"]);
     let said = up.lines().len();
     up.wait_for("billing  | ", said, 60);
     let text = binary::run(&shop, &["status"]).expect_code(0).stdout;
     assert!(text.contains("zookeeper"), "{text}");
+    let mut story = Story::of(shop.clone(), up);
+    the_console_shows_it(&mut story, "broker");
     access_and_replicas_come_and_go(&shop);
-    up.end_well();
+    story.take_up().end_well();
     binary::run(&shop, &["down", "--purge", "--env", "legacy"]).expect_code(0);
 }
 

@@ -36,8 +36,7 @@ impl Story {
     pub(crate) fn up(&mut self) -> &mut Up {
         let shop = self.shop();
         // The first `up` has a console; the next one, of a claim, ends it.
-        self.up
-            .get_or_insert_with(|| ready(Up::start_with(&shop, &["--allow-writes"], &[("TOPOLOGY_NO_CONSOLE", "no")])))
+        self.up.get_or_insert_with(|| started_with_console(&shop, &["--allow-writes"]))
     }
 
     /// The running system, which the claim stops itself.
@@ -127,6 +126,11 @@ impl Story {
 /// Starts `up` and waits until it says that everything is ready.
 pub(crate) fn started(folder: &Path, words: &[&str]) -> Up {
     ready(Up::start(folder, words))
+}
+
+/// The same with a console, which most claims do without.
+pub(crate) fn started_with_console(folder: &Path, words: &[&str]) -> Up {
+    ready(Up::start_with(folder, words, &[("TOPOLOGY_NO_CONSOLE", "no")]))
 }
 
 fn ready(mut up: Up) -> Up {

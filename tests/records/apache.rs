@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use topology_tests::kafka::Kafka;
 use topology_tests::poll;
 
+use crate::console::Console;
 use crate::site::Site;
 
 #[test]
@@ -45,8 +46,12 @@ fn records_and_positions_on_apache_kafka() {
         members_are_named(&kafka, &site, protocol, to);
     }
     let wrong = [("SHOP_PASSWORD", "guessed"), ("TOPOLOGY_BOOTSTRAP_SERVERS", &site.servers)];
-    let refused = topology_tests::binary::run_with(site.path(), &["topic", "tail", "orders", "--until-end"], &wrong);
-    assert!(refused.code == 3 && refused.stderr.contains("authentication failed"), "{}", refused.transcript());
+    for words in [&["topic", "tail", "orders", "--until-end"][..], &["console", "--port", "0"]] {
+        let refused = topology_tests::binary::run_with(site.path(), words, &wrong);
+        assert!(refused.code == 3 && refused.stderr.contains("authentication failed"), "{}", refused.transcript());
+    }
+    let controllers = &Console::start(&site, &[]).document("/api/system")["controllers"];
+    assert!(controllers["voters"].as_array().is_some_and(|all| all.contains(&controllers["leader"])), "{controllers}");
 }
 
 /// Nothing moves while somebody is in the group, by either protocol of groups.

@@ -1,5 +1,7 @@
 //! `console`: what its pages and documents say, and whom it answers.
 
+mod trouble;
+
 use std::io::{BufRead as _, BufReader};
 use std::process::{Child, Stdio};
 
@@ -7,6 +9,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use topology_tests::project::edit;
 use topology_tests::{binary, poll};
+use ureq::tls::{Certificate, RootCerts, TlsConfig};
 
 use crate::site::Site;
 
@@ -28,7 +31,7 @@ impl Console {
         let mut process = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().expect("the binary starts");
         let mut lines = BufReader::new(process.stdout.take().expect("stdout is piped")).lines();
         let address = lines.next().and_then(Result::ok).expect("it prints its address");
-        assert!(address.starts_with("http://127.0.0.1:"), "{address}");
+        assert!(address.starts_with("http") && address.contains("://127.0.0.1:"), "{address}");
         Self { process, address }
     }
 
@@ -56,10 +59,19 @@ impl Console {
         serde_json::from_str(&self.get(path, None).1).expect("it is JSON")
     }
 
+    /// Waits until a page says something, and gives it.
+    #[track_caller]
+    fn says(&self, path: &str, told: &str) -> String {
+        poll::until(&format!("{path} says {told}"), 60, || {
+            let page = self.get(path, None).1;
+            if page.contains(told) { Ok(page) } else { Err(page) }
+        })
+    }
+
     /// Waits until billing has this verdict.
     #[track_caller]
     fn billing_is(&self, verdict: &str) -> Value {
-        poll::until(&format!("billing: {verdict}"), 30, || {
+        poll::until(&format!("billing: {verdict}"), 60, || {
             let system = self.document("/api/system");
             let mut groups = system["groups"].as_array().into_iter().flatten();
             let is_told = groups.any(|group| group["group"] == "shop-billing" && group["verdict"] == verdict);
@@ -93,6 +105,10 @@ fn the_console_says_which_groups_do_not_keep_up() {
     moves_a_group_once_it_is_confirmed(&site, &console);
     console.billing_is("rewound");
     assert!(console.get("/groups", None).1.contains("20 waiting, at most 20 in the last"));
+    let history = &console.document("/api/groups/shop-billing")["group"]["history"];
+    let lags: Vec<&Value> = history["recent"].as_array().into_iter().flatten().map(|point| &point["lag"]).collect();
+    assert!(lags.windows(2).any(|two| two[0] == 0 && two[1] == 20), "{history:#}");
+    assert_eq!(console.get("/api/groups/nobody", None).0, 404);
 }
 
 /// The page says what would happen, and only its own form makes it happen.
@@ -123,12 +139,14 @@ fn moves_a_group_once_it_is_confirmed(site: &Site, console: &Console) {
 
 /// What is exported for Grafana and Prometheus asks for nothing that neither the console nor a service tells.
 fn has_metrics_for_every_alert(site: &Site, console: &Console) {
-    let metrics = console.get("/metrics", None).1;
+    let metrics = console.says("/metrics", "topology_broker_up{");
     for told in [
         "kminion_exporter_up{version=",
         "kminion_kafka_consumer_group_topic_lag{group_id=\"shop-billing\",topic_name=\"orders\"} 20\n",
         "topology_consumer_group_verdict{group_id=\"shop-billing\",verdict=\"stopped\"} 1\n",
         "topology_partitions_leaderless 0\n",
+        "topology_registry_up 1\n",
+        "topology_broker_up{broker_id=\"1\"} 1\n",
     ] {
         assert!(metrics.contains(told), "{told}: {metrics}");
     }
@@ -162,6 +180,7 @@ fn the_console_shows_topics_beside_the_manifest_and_records_as_texts() {
     assert!(tailed.iter().all(|record| records["records"].as_array().is_some_and(|all| all.contains(record))));
 
     new_records_come_by_themselves(&site, &console);
+    console.says("/topics?search=orders", " B</td>");
     let page = console.get("/topics?search=note", None).1;
     assert!(
         page.contains("<p>1 topic</p>") && page.contains("<td>archive</td>") && page.contains("<td>web</td>"),
@@ -187,6 +206,7 @@ fn the_console_shows_topics_beside_the_manifest_and_records_as_texts() {
         cluster["brokers"][0]["is_controller"] == true && cluster["brokers"][0]["problem"].is_null(),
         "{cluster:#}"
     );
+    assert_eq!(cluster["topics"]["orders"]["1"]["leader"], cluster["controllers"]["leader"], "{cluster:#}");
 
     assert_eq!(console.get("/nothing", None).0, 404);
     for (status, why) in [console.get("/actions/move", None), console.post("/actions/restart", &console.address, &[])] {
@@ -220,4 +240,19 @@ fn the_console_lets_others_in_with_a_token_only() {
     let asked =
         ureq::get(format!("{}/api/system", console.address)).header("Authorization", "Bearer a token of the tests");
     assert_eq!(asked.call().map(|answer| answer.status().as_u16()).ok(), Some(200));
+    encrypts_with_a_certificate(&site);
+}
+
+fn encrypts_with_a_certificate(site: &Site) {
+    let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).expect("a certificate can be made");
+    for (file, text) in [("console.pem", made.cert.pem()), ("console.key", made.signing_key.serialize_pem())] {
+        std::fs::write(site.path().join(file), text).expect("the folder is writable");
+    }
+    let console = Console::start_with(site, &["--tls-cert", "console.pem", "--tls-key", "console.key"], &[]);
+    let roots = RootCerts::new_with_certs(&[Certificate::from_der(made.cert.der()).to_owned()]);
+    let tls = TlsConfig::builder().root_certs(roots).build();
+    let trusting: ureq::Agent = ureq::Agent::config_builder().tls_config(tls).build().into();
+    assert!(console.address.starts_with("https://"), "{}", console.address);
+    assert_eq!(trusting.get(&console.address).call().expect("it is trusted").status(), 200);
+    assert!(ureq::get(console.address.replace("https:", "http:")).call().is_err());
 }

@@ -107,6 +107,13 @@ impl Site {
         self.run(&["apply", "--yes"]).expect_code(0);
     }
 
+    /// Ends the registry.
+    pub(crate) fn stop_registry(&mut self) {
+        let mut registry = self.processes.pop().expect("it was started last");
+        drop(registry.kill());
+        drop(registry.wait());
+    }
+
     /// Where a service is in each partition that it reads.
     pub(crate) fn positions(&self, service: &str) -> Vec<Value> {
         let shown = self.run(&["offsets", "show", service, "--format", "json"]).expect_code(0).stdout;

@@ -1,0 +1,130 @@
+//! The console beside what goes wrong: pages say what they know and what they do not.
+
+use std::thread;
+use std::time::Duration;
+
+use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer as _};
+use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
+use rdkafka::{ClientConfig, Offset, TopicPartitionList};
+use serde_json::json;
+use topology_tests::poll;
+use topology_tests::project::edit;
+
+use super::Console;
+use crate::site::Site;
+
+/// A name that would be an element, and how pages have it.
+const MARKUP: &str = "<img src=x>";
+const ESCAPED: &str = "&lt;img src=x&gt;";
+const IN_ADDRESS: &str = "%3Cimg%20src%3Dx%3E";
+
+/// A stall takes half a minute to be one, and all else is tried meanwhile.
+#[test]
+fn the_console_says_what_is_wrong() {
+    let mut site = Site::start();
+    site.run(&["topic", "produce", "orders", "--sample", "20"]).expect_code(0);
+    let console = Console::start(&site, &[]);
+    let _billing = hangs_on_its_first_record(&site);
+    follows_the_manifest(&site, &console);
+    names_of_others_stay_texts(&site, &console);
+    shows_a_record_of_a_schema_that_nobody_has(&site, &console);
+    shows_a_large_record_to_many(&site, &console);
+    topics_that_nobody_reads_have_a_rate(&console);
+
+    site.stop_registry();
+    edit(&site.path().join("topology.yaml"), "value: visit", "value: vist");
+    let page = console.says("/", "the schemas cannot be compared with the manifest");
+    assert!(page.contains("does not answer") && page.contains("<dt>Topics</dt>"), "{page}");
+    console.says("/", "as it was before it changed: it has errors now");
+    let metrics = console.says("/metrics", "\ntopology_registry_up 0\n");
+    assert!(metrics.lines().any(|line| line.starts_with("kminion_exporter_up{") && line.ends_with(" 0")), "{metrics}");
+    console.says("/topics/orders", "cannot be read");
+
+    let system = console.billing_is("stalled");
+    let mut reasons = system["attention"].as_array().into_iter().flatten();
+    assert!(reasons.any(|reason| reason["what"] == "the group shop-billing: stalled, 20 records wait"), "{system:#}");
+}
+
+fn client(site: &Site) -> ClientConfig {
+    let mut config = ClientConfig::new();
+    config.set("bootstrap.servers", &site.servers);
+    config
+}
+
+/// A member of billing's group that never commits.
+fn hangs_on_its_first_record(site: &Site) -> BaseConsumer {
+    let mut config = client(site);
+    config.set("group.id", "shop-billing").set("enable.auto.commit", "false").set("auto.offset.reset", "earliest");
+    let consumer: BaseConsumer = config.create().expect("a client can be made");
+    consumer.subscribe(&["orders"]).expect("a client can subscribe");
+    poll::until("it has a record", 60, || consumer.poll(Duration::from_millis(100)).map(drop).ok_or_else(String::new));
+    consumer
+}
+
+/// What was edited and applied is no difference.
+fn follows_the_manifest(site: &Site, console: &Console) {
+    let large = "topics:\n  large: { value: string, config: { max.message.bytes: 11000000 } }\n  orders:";
+    site.redeclare(&[
+        ("topics:\n  orders:", large),
+        ("partitions: 2", "partitions: 3"),
+        ("web: { topics: [", "web: { topics: [large, "),
+    ]);
+    let page = console.says("/topics?search=large", "<td>declared</td>");
+    assert!(page.contains("<td>web</td>") && !page.contains("What differs"), "{page}");
+}
+
+fn names_of_others_stay_texts(site: &Site, console: &Console) {
+    let consumer: BaseConsumer = client(site).set("group.id", MARKUP).create().expect("a client can be made");
+    let mut positions = TopicPartitionList::new();
+    positions.add_partition_offset("notes", 0, Offset::Offset(0)).expect("the offset is one");
+    consumer.commit(&positions, CommitMode::Sync).expect("the cluster remembers it");
+    let subject = ureq::post(format!("{}/subjects/{IN_ADDRESS}/versions", site.registry));
+    subject.send_json(json!({ "schema": "\"string\"" })).expect("the registry takes it");
+    let level = ureq::put(format!("{}/config/{IN_ADDRESS}", site.registry));
+    level.send_json(json!({ "compatibility": "FORWARD" })).expect("the registry takes it");
+    for list in ["/groups", "/schemas"] {
+        for path in [list.to_owned(), format!("{list}/{IN_ADDRESS}")] {
+            let page = console.says(&path, ESCAPED);
+            assert!(!page.contains(MARKUP) && !page.contains("Not known"), "{page}");
+        }
+    }
+    console.says("/schemas", "<td>FORWARD</td>");
+}
+
+fn produce(site: &Site, topic: &str, value: &[u8]) {
+    let producer: BaseProducer =
+        client(site).set("message.max.bytes", "11000000").create().expect("a client can be made");
+    producer.send(BaseRecord::<(), [u8]>::to(topic).payload(value)).expect("the queue has room");
+    producer.flush(Duration::from_secs(30)).expect("the cluster takes it");
+}
+
+fn shows_a_record_of_a_schema_that_nobody_has(site: &Site, console: &Console) {
+    produce(site, "refunds", &[0, 0, 0, 3, 231, 0, 1]);
+    let page = console.says("/topics/refunds", "cannot be read");
+    assert!(page.contains("999"), "{page}");
+}
+
+/// Two hundred pages ask at once, as so many tabs do.
+fn shows_a_large_record_to_many(site: &Site, console: &Console) {
+    produce(site, "large", &vec![b'x'; 10_000_000]);
+    console.says("/topics/large", "and 9996000 bytes more");
+    console.says("/topics/large?live=yes", "and 9996000 bytes more");
+    thread::scope(|scope| {
+        for path in ["/", "/graph", "/topics", "/topics/large?live=yes"].into_iter().cycle().take(200) {
+            scope.spawn(move || {
+                let (status, page) = console.get(path, None);
+                assert!(status == 200 && page.contains("large") && page.len() < 100_000, "{path}: {status}");
+            });
+        }
+    });
+}
+
+fn topics_that_nobody_reads_have_a_rate(console: &Console) {
+    poll::until("every arrow from the producer has a rate", 30, || {
+        let graph = console.document("/api/graph");
+        let edges = graph["edges"].as_array().into_iter().flatten();
+        let written = edges.filter(|edge| edge["from"] == "producer_1");
+        let rates = written.filter(|edge| edge["amount"].as_str().is_some_and(|amount| amount.contains('/')));
+        if rates.count() == 5 { Ok(()) } else { Err(format!("{graph:#}")) }
+    });
+}
