@@ -34,21 +34,22 @@ mod consumer;
 mod routes;
 mod processor;
 mod rules;
-mod flow;
+pub(crate) mod flow;
 pub(crate) mod aggregate;
 pub(crate) mod expressions;
 mod used;
 
 use quote::ToTokens as _;
 use topology::Topology;
-use topology::ir::{Cluster, Registry, Security, SecurityProtocol, Service, ServiceKind};
+use topology::ir::{Cluster, FlowRole, Registry, Security, SecurityProtocol, Service, ServiceKind, Stage};
+use topology::name::TopicName;
 
 use crate::crates::{ServiceCrates, events_package, service_crates};
 use crate::file::File;
 use crate::package::{Dependency, Package, part_of_runtime};
 use crate::render;
 
-use names::Names;
+use names::{Names, StageNames};
 
 /// A module of a service: its path in the crate, and what is in it.
 type Module = (&'static str, syn::File);
@@ -122,10 +123,33 @@ fn runtime(names: &Names<'_>, service: &Service) -> Dependency {
     Dependency { features, ..Dependency::path("topology-runtime", path) }
 }
 
-/// The number that stands before what is kept of an aggregate: another one for another schema of its `state`.
-pub fn form_of_state(topology: &Topology, service: &Service) -> Option<u32> {
-    let (_, state) = service.processor()?.aggregate()?;
-    Some(flow::state::form_of_aggregate(&Names::new(topology), state))
+/// What a stage of a processor keeps.
+#[derive(Clone, Debug)]
+pub struct Store<'t> {
+    /// The processor.
+    pub service: &'t Service,
+    /// The stage.
+    pub stage: &'t Stage,
+    /// The topic that has it.
+    pub changelog: TopicName,
+    /// The number before each value there. A processor does not start with values that have another.
+    pub form: u32,
+}
+
+/// What all processors keep.
+pub fn stores(topology: &Topology) -> Vec<Store<'_>> {
+    let mut keeping = topology.processors().filter(|(_, processor)| processor.has_state()).peekable();
+    let Some(names) = keeping.peek().map(|_| Names::new(topology)) else { return Vec::new() };
+    let mut stores = Vec::new();
+    for (service, processor) in keeping {
+        let stages = StageNames::new(processor);
+        let flow = flow::Flow::new(&names, service, processor, &stages);
+        stores.extend(topology.flow_topics(service).into_iter().filter_map(|topic| {
+            let FlowRole::Changelog(id) = topic.role else { return None };
+            Some(Store { service, stage: processor.stage(id), changelog: topic.name, form: flow.form(id)? })
+        }));
+    }
+    stores
 }
 
 fn needs_tls(cluster: &Cluster, registry: &Registry) -> bool {

@@ -71,6 +71,7 @@ processors:
   report:
     doc: Sums up payments, and counts the words of notes.
     on_error: { then: skip }      # what it cannot read is among the dead letters of `billing`
+    idle: 30s                     # a minute ends also where no more payments come
     flow:
       payments:  { source: payments }
       by-region: { from: payments, key_by: region }

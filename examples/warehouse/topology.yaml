@@ -18,6 +18,7 @@ schemas:
   shelf:    schemas/shelf.avsc
   offer:    schemas/offer.avsc
   stock:    schemas/stock.avsc
+  delivery: schemas/delivery.avsc
 
 topics:
   articles:  { key: string, value: article, cleanup: compact }
@@ -34,9 +35,13 @@ topics:
   receipts:  { doc: "What customers get, by article.", key: string, value: string }
   demand:    { doc: "Pieces that are usually sold at once, by article.", key: string, value: long, cleanup: compact }
   rushes:    { doc: "What was sold of an article without a pause, one sale after the other.", key: string, value: string }
+  deliveries: { doc: "By article.", key: string, value: delivery }
+  postage:   { doc: "In cents, by article.", key: string, value: long }
+  loads:     { doc: "Pieces that have left within ten seconds, by town.", key: string, value: long }
+  days:      { doc: "Pieces that have left on a day so far, by town.", key: string, value: long }
 
 producers:
-  office: { doc: Keeps the tables., topics: [articles, suppliers, shelves, prices, sales] }
+  office: { doc: Keeps the tables., topics: [articles, suppliers, shelves, prices, sales, deliveries] }
 
 processors:
   catalogue:
@@ -70,6 +75,7 @@ processors:
     state: disk
     standby: true
     functions: overdue.rs
+    idle: 1h
     flow:
       shelves:    { table: shelves }
       by-article: { from: shelves, key_by: article }
@@ -149,5 +155,39 @@ processors:
           rushes: [{ key: tea, value: "1" }, { key: tea, value: "2" }, { key: tea, value: "1, 2, 3" }]
           demand: { tea: 1 }
 
+  shipping:
+    doc: Asks the carrier what deliveries cost, and adds up what has left.
+    idle: 2s                                               # time goes on when nothing is scanned
+    flow:
+      deliveries: { source: deliveries, time: left_at }
+      sent:       { from: deliveries, filter: 'header("carrier").is_some()' }
+      postage:    { from: sent, enrich: { concurrency: 8, deadline: 5s }, into: long }   # see services/shipping
+      charged:    { from: postage, sink: postage, headers: { currency: '"EUR"' } }
+      by-town:    { from: deliveries, key_by: town }
+      loads:      { from: by-town, window: { tumbling: 10s, emit: final }, aggregate: sum(pieces), into: long }
+      loads-out:  { from: loads, sink: loads }
+      days:       { from: loads, window: { tumbling: 1d }, aggregate: sum(event), into: long }
+      seldom:     { from: days, suppress: 1m }
+      days-out:   { from: seldom, sink: days }
+    tests:
+      what a carrier takes has its price:
+        given:
+          - { in: deliveries, key: tea, value: &parcel { town: Bonn, pieces: 2, left_at: 2026-01-01T00:00:01Z }, headers: { carrier: post } }
+          - { in: deliveries, key: tea, value: *parcel }
+        expect:
+          postage: [{ key: tea, value: 450, headers: { carrier: post, currency: EUR } }]
+          loads: []
+      the last load of a day counts although nothing comes after it:
+        given:
+          - { in: deliveries, key: tea, value: { <<: *parcel, left_at: 2025-12-30T23:59:45Z } }
+          - { in: deliveries, key: tea, value: { <<: *parcel, left_at: 2025-12-30T23:59:55Z } }
+          - crash
+          - { in: deliveries, key: tea, value: { <<: *parcel, left_at: 2025-12-31T00:00:01Z, pieces: 7 } }
+          - wait: 2m
+        expect:
+          loads: [{ key: Bonn, value: 2 }, { key: Bonn, value: 2 }, { key: Bonn, value: 7, at: 2025-12-31T00:00:01Z }]
+          days: [{ key: Bonn, value: 4 }, { key: Bonn, value: 7 }]
+
 consumers:
   shop: { doc: Shows what can be bought., topics: [offers, stock, places, orders, reminders, takings, receipts, demand, rushes] }
+  accounts: { doc: Pays the carriers., topics: [postage, loads, days] }

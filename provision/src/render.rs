@@ -343,6 +343,16 @@ impl Display for Notice {
             "Aggregate {aggregate} will not start: what is kept of it has another schema than its `state` now. Its events are whole: \
              `topology aggregates rebuild {aggregate}` makes it anew from them, with `--restart` where `up` runs it"
         ),
+        Notice::StageOutdated { processor, stage } => format!(
+            "Processor {processor} will not start: stage {stage} keeps another schema, function or window than before. \
+             `topology replay {processor}` makes its state anew, with `--restart` where `up` runs it; with another name, the stage begins \
+             with nothing"
+        ),
+        Notice::KeysElsewhere { processor, topic } => format!(
+            "Processor {processor} will miss records of topic {topic} that belong to others: the last ones are not in the partitions of their \
+             keys. Their producer has another partitioner than Java's (in librdkafka: `partitioner=murmur2_random`), or the topic has got \
+             more partitions since. A stage `key_by: key` behind the topic puts them where they belong"
+        ),
         Notice::NotKept { subject, what } => {
             format!("Subject {subject}: the registry has the schema without its {what}: it does not store that")
         }

@@ -1,7 +1,7 @@
 //! The headers of records, whose names may be any bytes: the Rust client of librdkafka panics on those that are not UTF-8, and
 //! writes none.
 //!
-//! The only module with `unsafe`: each call is one of librdkafka's documented functions, on pointers that the Rust client
+//! Each call that is `unsafe` is one of librdkafka's documented functions, on pointers that the Rust client
 //! hands out and keeps alive.
 #![expect(unsafe_code, reason = "librdkafka is a C library")]
 

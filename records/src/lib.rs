@@ -9,6 +9,7 @@
 //! * [`filter`]: conditions on records.
 //! * [`cluster`]: a cluster as librdkafka reaches it.
 //! * [`partitions`], [`read`], [`headers`]: which records there are, and reading them; `growth`: partitions that are new.
+//! * [`partitioner`]: the partition of a key.
 //! * [`positions`]: where groups are, and where they go.
 //! * [`mod@document`]: a record as JSON; [`write`](mod@write): writing new ones; [`copy`](mod@copy): into another topic.
 //! * [`letters`]: records that failed, and how a group handles one again; [`mailbox`]: those of a group, and [`replayed`]:
@@ -32,6 +33,7 @@ pub mod partial;
 pub mod filter;
 pub mod cluster;
 pub mod partitions;
+pub mod partitioner;
 pub mod headers;
 mod growth;
 pub mod read;

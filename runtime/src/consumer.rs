@@ -196,10 +196,10 @@ impl<K: Format, V: Format, H: Handler<K, V>> Handle for Handled<K, V, H> {
 /// Runs a person's code until it is done or its time is up. Calling it may panic as well as running it.
 ///
 /// It comes pinned, because it holds the message: moving that from call to call costs more than many a handler.
-async fn bounded(
-    handling: Pin<&mut impl Future<Output = Result<(), HandlerError>>>,
+pub(crate) async fn bounded<T>(
+    handling: Pin<&mut impl Future<Output = Result<T, HandlerError>>>,
     deadline: Option<Duration>,
-) -> Result<(), Failure> {
+) -> Result<T, Failure> {
     let handling = caught(handling);
     let handled = match deadline {
         None => handling.await,

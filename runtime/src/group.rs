@@ -40,7 +40,7 @@ use worker::{Tools, Worker};
 
 use crate::context::Context;
 use crate::group::lane::Lane;
-use crate::group::supply::Supply;
+use crate::group::supply::{Records, Supply};
 use crate::producer::Tally;
 use crate::schemas::TopicSchemas;
 use crate::service::ServiceError;
@@ -138,6 +138,24 @@ pub(crate) trait Handle: Send + Sync + 'static {
         }
     }
 
+    /// Is shown the records that are handled next.
+    fn look_ahead(&self, _records: &Records, _scratch: &mut Self::Scratch) {}
+
+    /// Whether time passes for the scratch without records.
+    fn passes_time(&self) -> bool {
+        false
+    }
+
+    /// Does what is due when no record has come for so long. Says whether anything was.
+    fn pass_time(
+        &self,
+        _quiet: Duration,
+        _scratch: &mut Self::Scratch,
+        _tally: &mut Tally,
+    ) -> impl Future<Output = Result<bool, Failure>> + Send {
+        ready(Ok(false))
+    }
+
     /// Handles one record once. It is done with when all that `tally` has counted is acknowledged.
     fn handle(
         &self,
@@ -157,6 +175,11 @@ pub(crate) trait Route: Send + Sync {
     /// The topics that are read together with this one, itself included: a task begins with a partition of each.
     fn together(&self) -> Vec<&'static str> {
         vec![self.schemas().topic]
+    }
+
+    /// Whether time passes for its tasks without records.
+    fn passes_time(&self) -> bool {
+        false
     }
 
     /// Handles one record that was read elsewhere.

@@ -62,6 +62,13 @@ pub(crate) fn consumer_config(service: &Service, group: &str) -> ClientConfig {
         .set("queued.min.messages", "1000")
         .set("queued.max.messages.kbytes", "512")
         .set("fetch.message.max.bytes", "131072");
+    if let Some(within) = service.settings().rejoin_within() {
+        // A static member: its partitions wait for whoever comes with the same name.
+        config
+            .set("group.instance.id", instance_name(service))
+            .set("session.timeout.ms", within.as_millis().to_string())
+            .set("max.poll.interval.ms", within.as_millis().max(300_000).to_string());
+    }
     overridden(config, service.settings())
 }
 
@@ -129,7 +136,7 @@ pub(crate) fn transactional_config(service: &Service, topics: &[TopicSchemas], g
     let mut config = processor_config(service, topics);
     config
         // The same for a process that takes this one's place, which then ends what was left open; another for any other.
-        .set("transactional.id", format!("{group}-{}-{}", host_name(), service.settings().instance()))
+        .set("transactional.id", format!("{group}-{}", instance_name(service)))
         // Who reads only what is committed waits for so long when a process vanishes for good. Records that cannot be written
         // by then are written again in the next transaction.
         .set("transaction.timeout.ms", "30000")
@@ -138,6 +145,11 @@ pub(crate) fn transactional_config(service: &Service, topics: &[TopicSchemas], g
         // died and no other does, a commit would hang for good (librdkafka #5511): idle ones go in time for that.
         .set("connections.max.idle.ms", "10000");
     config
+}
+
+/// What tells this process from the other instances, and stays when another one takes its place.
+fn instance_name(service: &Service) -> String {
+    format!("{}-{}", host_name(), service.settings().instance())
 }
 
 /// What this machine or container is called.

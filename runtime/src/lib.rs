@@ -42,7 +42,9 @@ pub mod context;
 pub mod error;
 pub mod format;
 mod group;
+mod header;
 mod http;
+mod intake;
 mod kafka;
 mod logging;
 pub mod message;
@@ -67,6 +69,7 @@ mod stopping;
 #[cfg(feature = "streams")]
 pub mod stream;
 pub mod testing;
+mod time;
 pub mod topic;
 
 pub use aside::FailureTopics;
@@ -75,6 +78,8 @@ pub use context::{Context, ServiceInfo};
 pub use error::{HandlerError, SendError};
 pub use format::Format;
 pub use futures_core::Stream;
+pub use header::header;
+pub use intake::Bounds;
 pub use message::{Headers, Message};
 pub use output::{Output, Staged};
 pub use policy::{OnError, Start, Then};
@@ -85,5 +90,6 @@ pub use producer::{Delivery, Producer, ProducerService, Queueing};
 pub use settings::Secret;
 #[cfg(feature = "outbox")]
 pub use sqlx;
+pub use time::Moment;
 pub use topic::Topic;
 pub use topology_codec as codec;

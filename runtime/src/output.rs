@@ -7,6 +7,7 @@ use std::sync::Arc;
 use crate::error::{HandlerError, SendError};
 use crate::format::Format;
 use crate::group::{Failure, Raw};
+use crate::intake::Intake;
 use crate::message::Message;
 use crate::native::{Earlier, Header, Outgoing};
 use crate::producer::{Producer, Span, Tally};
@@ -14,7 +15,8 @@ use crate::stages::StageCounts;
 #[cfg(feature = "streams")]
 use crate::stream::calls::{Answer, Terms};
 #[cfg(feature = "streams")]
-use crate::stream::{Key, Subtotal, Total, global::Globals, subtotal};
+use crate::stream::{Key, Subtotal, Total, Window, global::Globals, subtotal};
+use crate::time::{self, Horizon, Moment};
 use crate::topic::Topic;
 
 /// The header that says who waits for a command.
@@ -36,12 +38,19 @@ pub struct Output {
     producer: Option<Producer>,
     /// The time of what is written from here on, where it is not that of the record in work.
     time: Option<i64>,
+    /// The time that a source has found in the record in work.
+    own_time: Option<i64>,
+    pub(crate) horizon: Horizon,
+    pub(crate) intake: Intake,
     bytes: Vec<u8>,
     records: Vec<Staged>,
     stages: StageCounts,
     /// The stages that leave the record in work out.
     #[cfg(feature = "streams")]
     late: Vec<&'static str>,
+    /// Where the window begins whose value is passed on.
+    #[cfg(feature = "streams")]
+    window: i64,
     #[cfg(feature = "streams")]
     globals: Arc<Globals>,
     /// What came with the command in work, and what its sender is told.
@@ -101,11 +110,16 @@ impl Output {
         Self {
             producer,
             time: None,
+            own_time: None,
+            horizon: Horizon::ENDLESS,
+            intake: Intake::default(),
             bytes: Vec::new(),
             records: Vec::new(),
             stages: StageCounts::default(),
             #[cfg(feature = "streams")]
             late: Vec::new(),
+            #[cfg(feature = "streams")]
+            window: 0,
             #[cfg(feature = "streams")]
             globals: Arc::default(),
             #[cfg(feature = "streams")]
@@ -211,9 +225,61 @@ impl Output {
         Ok(self.records.push_mut(staged))
     }
 
+    /// Adds a header to the record that was written last.
+    pub fn header(&mut self, name: &str, text: impl fmt::Display) {
+        if let Some(last) = self.records.last_mut() {
+            last.header(name, text.to_string());
+        }
+    }
+
+    /// What an [`enrich`](crate::Processor::enrich) has said about the record in work. They have numbers from 0 on.
+    ///
+    /// # Errors
+    ///
+    /// When it was not asked about this record.
+    pub fn enriched<T: 'static>(&mut self, number: usize) -> Result<T, HandlerError> {
+        let why = "a filter before an `enrich` has passed the record, and had not a moment before: it must depend on the record alone";
+        self.intake.answer(number).ok_or_else(|| HandlerError::retry(why))
+    }
+
+    /// Lets `stages` go by the time that the value of the record in work says, if it says any.
+    ///
+    /// # Errors
+    ///
+    /// When no record can have that time, and as `stages` does.
+    pub fn timed(
+        &mut self,
+        moment: impl Moment,
+        stages: impl FnOnce(&mut Self) -> Result<(), HandlerError>,
+    ) -> Result<(), HandlerError> {
+        let Some(time) = moment.milliseconds() else { return stages(self) };
+        time::check_own(time)?;
+        self.horizon.check(time)?;
+        self.own_time = Some(time);
+        self.at(time, stages)
+    }
+
+    /// The time of the record in work, by its value where a source says so.
+    #[cfg(feature = "streams")]
+    pub(crate) fn time_of_record(&self) -> i64 {
+        self.own_time.unwrap_or_else(|| self.time())
+    }
+
+    /// Says of which window values are passed on from here on.
+    #[cfg(feature = "streams")]
+    pub fn set_window(&mut self, window: Window) {
+        self.window = window.start.0;
+    }
+
+    /// Where that window begins.
+    #[cfg(feature = "streams")]
+    pub fn window(&self) -> i64 {
+        self.window
+    }
+
     /// Forgets what the last record has led to.
     pub(crate) fn clear(&mut self) {
-        self.time = None;
+        (self.time, self.own_time) = (None, None);
         self.bytes.clear();
         self.records.clear();
         #[cfg(feature = "streams")]
@@ -223,11 +289,11 @@ impl Output {
         }
     }
 
-    /// Begins with a record, which has a time in any case.
+    /// Begins with a record, which has a time in any case: those of brokers before 0.10 have none of their own.
     #[cfg(feature = "streams")]
     pub(crate) fn begin(&mut self, raw: &Raw<'_>) {
         self.clear();
-        self.time = Some(raw.timestamp.unwrap_or_else(now));
+        self.time = Some(raw.timestamp.unwrap_or_else(time::now));
     }
 
     /// The time of what is in work, in milliseconds since 1970: that of the record, or of the latest one that it is made of.
@@ -307,7 +373,6 @@ impl Output {
     }
 
     /// Writes with another time for as long as `write` runs.
-    #[cfg(feature = "streams")]
     pub fn at<R>(&mut self, time: i64, write: impl FnOnce(&mut Self) -> R) -> R {
         let before = self.time.replace(time);
         let written = write(self);
@@ -360,13 +425,6 @@ impl Output {
         }
         Ok(())
     }
-}
-
-/// Records of brokers before 0.10 have no time.
-#[cfg(feature = "streams")]
-pub(crate) fn now() -> i64 {
-    let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH).unwrap_or_default();
-    i64::try_from(since.as_millis()).unwrap_or(i64::MAX)
 }
 
 impl fmt::Debug for Output {

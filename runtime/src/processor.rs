@@ -11,7 +11,9 @@ use crate::aside::FailureTopics;
 use crate::context::{Context, ServiceInfo};
 use crate::error::HandlerError;
 use crate::format::Format;
+use crate::group::supply::Records;
 use crate::group::{Failure, Handle, Raw};
+use crate::intake::Bounds;
 use crate::message::Message;
 pub use crate::output::Output;
 use crate::panics;
@@ -60,6 +62,7 @@ impl Processor {
     #[cfg(feature = "streams")]
     #[must_use]
     pub fn part<S: crate::stream::State>(mut self, mut part: crate::stream::Part<S>) -> Self {
+        part.events = part.past.as_ref().map(|past| past.schemas.topic);
         self.reader.past = part.past.take().or(self.reader.past);
         self.reader.exactly_once = true;
         for changelog in crate::stream::Part::<S>::changelogs() {
@@ -109,6 +112,32 @@ impl Processor {
     #[must_use]
     pub fn global<K: crate::stream::Key, V: Format>(mut self, topic: Topic<K, V>) -> Self {
         self.reader.globals.push(GlobalTable::of(topic));
+        self
+    }
+
+    /// Asks another system about records of `topic` before the flow functions see them, several at a time. `call` gives nothing for a
+    /// record that needs no answer. The flow [takes](Output::enriched) each answer; a call that fails is a record that fails.
+    ///
+    /// Calls are made ahead of the record in work and are no part of a transaction: after a crash, some are made again.
+    #[must_use]
+    pub fn enrich<K: Format, V: Format, T, F>(
+        mut self,
+        topic: Topic<K, V>,
+        bounds: Bounds,
+        call: impl Fn(K::Value, V::Value) -> Option<F> + Send + Sync + 'static,
+    ) -> Self
+    where
+        T: Send + Sync + 'static,
+        F: Future<Output = Result<T, HandlerError>> + Send + 'static,
+    {
+        self.reader.wishes.enrich(topic, bounds, call);
+        self
+    }
+
+    /// Lets the flow functions call [`header`](crate::header).
+    #[must_use]
+    pub fn with_headers(mut self) -> Self {
+        self.reader.wishes.has_headers = true;
         self
     }
 
@@ -199,7 +228,12 @@ impl<P: Pass> Handle for Source<P> {
         output.tell_counts();
     }
 
+    fn look_ahead(&self, records: &Records, output: &mut Output) {
+        output.intake.look_ahead(records, |_| &self.schemas);
+    }
+
     async fn handle(&self, raw: &Raw<'_>, _: &Context, output: &mut Output, tally: &mut Tally) -> Result<(), Failure> {
+        output.intake.take(raw, &self.schemas).await?;
         output.clear();
         match catch_unwind(AssertUnwindSafe(|| (self.pass)(raw, &self.schemas, output))) {
             Ok(passed) => passed?.map_err(Failure::Handler)?,

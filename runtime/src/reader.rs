@@ -14,6 +14,7 @@ use crate::format::{Bytes, Nullable};
 use crate::group::{self, Route};
 #[cfg(feature = "streams")]
 use crate::http::place::Place;
+use crate::intake::{Intake, Wishes};
 use crate::kafka;
 use crate::metrics::Metrics;
 use crate::output::Output;
@@ -52,6 +53,8 @@ pub(crate) struct Fittings {
     pub(crate) metrics: Arc<Metrics>,
     /// The names of the stages that a flow counts.
     pub(crate) stages: &'static [&'static str],
+    /// What a flow needs of a record besides its key and its value.
+    pub(crate) wishes: Arc<Wishes>,
     /// Where state comes back from.
     #[cfg(feature = "streams")]
     pub(crate) changelogs: Changelogs,
@@ -68,7 +71,8 @@ pub(crate) struct Fittings {
 impl Fittings {
     /// Where a handler or a flow writes.
     pub(crate) fn output(&self) -> Output {
-        let output = Output::new(self.producer.clone()).counting(StageCounts::new(self.stages, &self.metrics));
+        let mut output = Output::new(self.producer.clone()).counting(StageCounts::new(self.stages, &self.metrics));
+        output.intake = Intake::new(&self.wishes);
         #[cfg(feature = "streams")]
         let output = output.with_globals(&self.globals);
         output
@@ -152,6 +156,7 @@ pub(crate) struct Reader {
     pub(crate) concurrency: Option<NonZeroUsize>,
     pub(crate) exactly_once: bool,
     pub(crate) stages: &'static [&'static str],
+    pub(crate) wishes: Wishes,
     /// The topics that hold what state has changed.
     #[cfg(feature = "streams")]
     changelogs: Vec<&'static str>,
@@ -187,6 +192,7 @@ impl Reader {
             concurrency: None,
             exactly_once: false,
             stages: &[],
+            wishes: Wishes::default(),
             #[cfg(feature = "streams")]
             changelogs: Vec::new(),
             #[cfg(feature = "streams")]
@@ -267,6 +273,7 @@ impl Reader {
             deadline: self.deadline,
             metrics: Arc::default(),
             stages: self.stages,
+            wishes: Arc::new(self.wishes),
             #[cfg(feature = "streams")]
             changelogs: changelogs.unwrap_or_else(|| Changelogs::Memory(kept.clone())),
             #[cfg(feature = "streams")]
@@ -353,6 +360,7 @@ impl Reader {
             deadline: self.deadline,
             metrics: Arc::clone(service.metrics()),
             stages: self.stages,
+            wishes: Arc::new(self.wishes),
             #[cfg(feature = "streams")]
             changelogs: Changelogs::Cluster(Arc::new(cluster)),
             #[cfg(feature = "streams")]

@@ -86,11 +86,18 @@ pub(crate) enum ServiceError {
     #[cfg(feature = "streams")]
     #[error(
         "topic `{topic}` holds the state of another version of this flow\n  help: what the flow keeps has changed. Give the \
-         stage another name, so that it begins anew beside the old state; empty everything with `topology processors \
-         reset`, or make an aggregate anew from its events with `topology aggregates rebuild`; or go back to the version that \
+         stage another name, so that it begins anew beside the old state; make that anew with `topology replay`; empty \
+         everything with `topology processors reset`, or make an aggregate anew from its events with `topology aggregates rebuild`; or go back to the version that \
          wrote it"
     )]
     Foreign { topic: String },
+    #[cfg(feature = "streams")]
+    #[error(
+        "nothing is kept of the aggregates that have their history in {events}[{partition}], so each would begin anew\n  help: their \
+         changelog was deleted, or their group is another one. The events are whole: `topology aggregates rebuild` makes it anew \
+         from them"
+    )]
+    Forgotten { events: &'static str, partition: i32 },
     #[cfg(feature = "streams")]
     #[error(
         "TOPOLOGY_STATE_FOLDER is not set, and this flow has its state on disk (`state: disk`)\n  help: name a folder with \

@@ -36,6 +36,7 @@ pub(crate) struct Settings {
     #[cfg_attr(not(feature = "streams"), expect(dead_code, reason = "only processors that remember are asked"))]
     http_state: Sharing,
     instance: String,
+    rejoin_within: Option<Duration>,
     stuck_after: Option<Duration>,
     state_folder: Option<PathBuf>,
     log: String,
@@ -160,6 +161,7 @@ impl Settings {
             http_listen: env.http_listen(),
             http_state: env.http_state(),
             instance: env.take("TOPOLOGY_INSTANCE").unwrap_or_else(|| "0".to_owned()),
+            rejoin_within: env.rejoin_within(),
             stuck_after: env.stuck_after(),
             state_folder: env.take("TOPOLOGY_STATE_FOLDER").map(PathBuf::from),
             log: env.log(),
@@ -167,6 +169,11 @@ impl Settings {
         };
         let problems = env.into_problems();
         if problems.is_empty() { Ok(settings) } else { Err(SettingsError(problems)) }
+    }
+
+    /// For how long the group keeps the partitions of this instance when it is gone; none if they move at once.
+    pub(crate) fn rejoin_within(&self) -> Option<Duration> {
+        self.rejoin_within
     }
 
     pub(crate) fn bootstrap_servers(&self) -> &str {

@@ -17,6 +17,7 @@
 //! * [`decide`]: aggregates that decide about commands; [`calls`]: those who wait for the answers, and `caller`: how they ask; `post`: from one
 //!   instance to another.
 //! * `past`: what their events make of aggregates, gone through again; `history`: for whoever asks on the command line.
+//! * `forgotten`: aggregates that have a history, and of which nothing is kept.
 //! * `replay`: what a flow comes to when it handles everything again, beside what is kept; for whoever asks on the command line.
 //! * [`part`]: the stages that share state, and the task that runs them.
 //! * [`query`]: what is asked from outside, and `queries`: how it comes to the tasks; `shown`: answers as people see them.
@@ -33,6 +34,7 @@ pub(crate) mod changelog;
 mod clock;
 mod copies;
 pub mod decide;
+mod forgotten;
 mod gather;
 mod disk;
 pub(crate) mod global;
@@ -79,7 +81,7 @@ pub use held::{Held, Hold, Told};
 pub use key::Key;
 pub use once::Once;
 pub use pairs::{Join, Pair, Pairs, Within};
-pub use part::{Part, State, Step};
+pub use part::{Part, State, Step, Tick};
 pub use process::{Ending, Stage};
 pub use query::Query;
 pub use references::References;

@@ -18,10 +18,12 @@
 //! ```
 //!
 //! Generated services have a function beside `run` that gives what a [`Harness`] is made from. Pauses between tries take no
-//! time here; everything else is what happens on a cluster, the bytes of records included.
+//! time here; everything else is what happens on a cluster, the bytes of records included. What a flow keeps comes back from its
+//! changelogs before each record, so every test is also one of a crash.
 
 #[cfg(feature = "streams")]
 mod given;
+mod quiet;
 pub(crate) mod script;
 mod written;
 
@@ -104,6 +106,8 @@ pub struct Harness {
     /// Records of topics that the service reads as well.
     for_itself: VecDeque<(&'static str, Given)>,
     now: Duration,
+    /// When the last record came to each partition for which time passes without records, by the first topic of its part.
+    heard: BTreeMap<(&'static str, i32), Duration>,
     /// When records are tried again, and from which topic.
     later: Vec<(Duration, &'static str, Given)>,
     /// What state has come to, and the topics that tell it.
@@ -158,6 +162,7 @@ impl Harness {
             retries: 0,
             for_itself: VecDeque::new(),
             now: Duration::ZERO,
+            heard: BTreeMap::new(),
             later: Vec::new(),
             #[cfg(feature = "streams")]
             kept: parts.kept,
@@ -267,10 +272,10 @@ impl Harness {
         self.handle(topic.name(), vec![record])
     }
 
-    /// Lets time pass, and tries the records again that are due by then. Says what became of each.
+    /// Lets time pass, and tries the records again that are due by then. Says what became of each. With `idle`, windows end and timers
+    /// ring meanwhile; what goes wrong with that is among the outcomes.
     pub fn advance(&mut self, time: Duration) -> Vec<Outcome> {
-        self.now += time;
-        let mut outcomes = Vec::new();
+        let mut outcomes = self.pass(time);
         while let Some(next) = self.later.iter().position(|(due, ..)| *due <= self.now) {
             let (_, topic, record) = self.later.remove(next);
             outcomes.push(self.handle(topic, vec![record]));
@@ -307,6 +312,12 @@ impl Harness {
     /// The offset at which the service would go on in `topic` after a restart: the first record has 0.
     pub fn committed<K: Format, V: Format>(&self, topic: &Topic<K, V>) -> i64 {
         self.committed.get(topic.name()).copied().unwrap_or_default()
+    }
+
+    /// What the service has kept.
+    #[cfg(all(test, feature = "streams"))]
+    pub(crate) fn changelogs(&self) -> &crate::stream::changelog::Memory {
+        &self.kept
     }
 
     /// Begins with what another version of the service has kept.
@@ -357,7 +368,12 @@ impl Harness {
                 records.iter().try_for_each(|record| past.happen_in(&self.kept, &crate::group::Raw::given(record)));
             return happened.map_or_else(|failure| Outcome::Stopped(failure.to_string()), |()| Outcome::Done);
         }
-        let mut outcome = self.handle_alone(topic, records);
+        let outcome = self.handle_alone(topic, records);
+        self.hand_on(outcome)
+    }
+
+    /// Handles what the service has written for itself. Says the first outcome that is not [`Outcome::Done`], beginning with this one.
+    fn hand_on(&mut self, mut outcome: Outcome) -> Outcome {
         while let Some((topic, record)) = self.for_itself.pop_front() {
             let next = self.handle_alone(topic, vec![record]);
             if outcome == Outcome::Done {
@@ -380,11 +396,23 @@ impl Harness {
 
     fn handle_alone(&mut self, topic: &'static str, records: Vec<Given>) -> Outcome {
         let partition = records.first().map(|record| record.partition).unwrap_or_default();
+        self.hear(topic, partition);
+        self.run_task((topic, partition), records, None)
+    }
+
+    /// Runs the task of a partition: for records, or after a while without any.
+    fn run_task(
+        &mut self,
+        (topic, partition): (&'static str, i32),
+        records: Vec<Given>,
+        quiet: Option<Duration>,
+    ) -> Outcome {
         let (ending, metrics) = (Ending::new(), Metrics::new().consumed(topic));
         let tools = Arc::new(Tools {
             on_error: self.on_error,
             aside: self.aside.clone(),
             ending: ending.clone(),
+            quiet,
             ..Tools::plain(context(self.info), Arc::clone(&metrics))
         });
         let (queue, taken) = unbounded_channel();

@@ -21,6 +21,7 @@ mod rename;
 mod replicas;
 mod schema;
 mod silence;
+mod state;
 mod up;
 mod users;
 

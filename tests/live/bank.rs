@@ -30,6 +30,7 @@ pub(crate) fn accounts_are_what_their_history_says(_: &mut Story) {
     send(&mut bank, r#"{"Withdraw": {"amount": 5}}"#, &["--expect", "1"]).expect_code(1);
     // Nobody has the account that it goes to, so it comes back.
     send(&mut bank, r#"{"Transfer": {"to": "nobody", "amount": 120}}"#, &[]).expect_code(0);
+    bank.kill("transfers");
     let history = poll::until("the money comes back", 60, || {
         let history = bank.run(&["history", "account", "eve", "--format", "json"]).expect_code(0).stdout;
         let history: Value = serde_json::from_str(&history).expect("it is JSON");
@@ -41,6 +42,10 @@ pub(crate) fn accounts_are_what_their_history_says(_: &mut Story) {
         .map(|event| format!("{} {} {}", event["version"], event["name"], event["state"]["balance"]))
         .collect();
     assert_eq!(story, [r#"1 "Opened" 0"#, r#"2 "Deposited" 500"#, r#"3 "Sent" 380"#, r#"4 "Deposited" 500"#]);
+    for at in ["2", events[1]["time"].as_str().expect("it has a time")] {
+        let then = bank.run(&["history", "account", "eve", "--at", at]).expect_code(0).stdout;
+        assert!(then.contains(r#""balance":500"#) && !then.contains("Sent"), "{at}: {then}");
+    }
     // Somebody else writes an event: the account knows nothing of it, and goes on.
     let foreign = ["topic", "produce", "account-events", "--key", "eve", r#"{"Deposited": {"amount": 7}}"#];
     let warned = bank.run(&foreign).expect_code(0);

@@ -44,5 +44,30 @@ pub(crate) fn rows_find_those_that_they_refer_to(_: &mut Story) {
     // Nobody commits how far a global table was read.
     let positions = warehouse.run(&["offsets", "show", "till"]).expect_code(0).stdout;
     assert!(positions.contains("sales") && !positions.contains("articles"), "{positions}");
+    a_load_is_told_although_nothing_comes_after_it(&mut warehouse);
     warehouse.take_up().end_well();
+}
+
+/// Its time is that of its value, and passes for a process that has not seen any record.
+fn a_load_is_told_although_nothing_comes_after_it(warehouse: &mut Story) {
+    let delivery = r#"{"town": "Kiel", "pieces": 3, "left_at": "2026-01-01T00:00:07Z"}"#;
+    warehouse
+        .run(&["topic", "produce", "deliveries", "--key", "salt", "--header", "carrier=post", delivery])
+        .expect_code(0);
+    let records = |warehouse: &mut Story, topic: &str, key: &str| {
+        poll::until(&format!("{topic} has {key}"), 60, || {
+            let tail =
+                warehouse.run(&["topic", "tail", topic, "--from", "earliest", "--until-end", "--format", "json"]);
+            let all = tail.stdout.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
+            let found: Vec<Value> = all.filter(|record| record["key"] == key).collect();
+            if found.is_empty() { Err(tail.transcript()) } else { Ok(found) }
+        })
+    };
+    assert_eq!(records(warehouse, "postage", "salt")[0]["value"], 500);
+    warehouse.kill("shipping");
+    let loads = records(warehouse, "loads", "Kiel");
+    assert!(
+        loads.len() == 1 && loads[0]["value"] == 3 && loads[0].to_string().contains("2026-01-01T00:00:07"),
+        "{loads:?}"
+    );
 }

@@ -8,6 +8,7 @@ mod dlq;
 mod offsets;
 mod replay;
 mod site;
+mod state;
 mod topic;
 #[path = "../services/wire.rs"]
 mod wire;

@@ -23,10 +23,12 @@ use crate::clusters::{self, Embedded, Mortal};
 use crate::fleet::Fleet;
 use crate::kills::number;
 use crate::load::Load;
+use crate::process::Service;
 
 const ORDERS: Topic<Nothing, Utf8> = Topic::new("orders");
 const COMMANDS: Topic<Utf8, Utf8> = Topic::new("account-commands");
 const EVENTS: Topic<Utf8, Utf8> = Topic::new("account-events");
+const CHANGELOG: &str = "accounts-state-changelog";
 
 const PARTITIONS: i32 = 6;
 const ACCOUNTS: i64 = 40;
@@ -86,7 +88,7 @@ impl State for Accounts {
     }
 
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
-        see("accounts-state-changelog", &mut self.accounts);
+        see(CHANGELOG, &mut self.accounts);
     }
 
     fn show(&self, query: &mut runtime::stream::Query) {
@@ -159,13 +161,34 @@ pub(crate) fn accounts_come_through_kills_on_apache_kafka() {
     survive("Apache Kafka", clusters::apache(), 4);
 }
 
-/// Kills brokers and instances so many times under load, and looks for every cent.
+/// They would write events with versions that they have had.
+pub(crate) fn accounts_do_not_begin_anew_when_their_changelog_is_lost() {
+    let cluster = admin::cluster();
+    make_topics(&cluster);
+    let account = Service::start("account", &cluster, &[]);
+    account.wait_ready();
+    assert_eq!(account.post("/commands?key=ada", &"deposit 1".into()).0, 200);
+    account.end_well();
+    admin::delete(&cluster, CHANGELOG);
+    admin::create(&cluster, CHANGELOG, PARTITIONS, &[("cleanup.policy", "compact")]);
+    let mut account = Service::start("account", &cluster, &[]);
+    assert_eq!(account.wait_end(), 1);
+    let said = account.said();
+    assert!(said.contains("each would begin anew") && said.contains("`topology aggregates rebuild`"), "{said}");
+}
+
+fn make_topics(cluster: &dyn admin::Servers) {
+    for topic in ["orders", COMMANDS.name(), EVENTS.name()] {
+        admin::create(cluster, topic, PARTITIONS, &[]);
+    }
+    admin::create(cluster, CHANGELOG, PARTITIONS, &[("cleanup.policy", "compact")]);
+}
+
+/// Kills brokers and instances so many times under load, and looks for every cent. Events stay, so what was wrong after any of the kills
+/// is wrong in the end.
 fn survive(name: &str, mut cluster: impl Mortal, times: usize) {
     let (times, seed) = (number("TOPOLOGY_TEST_KILLS", times), number("TOPOLOGY_TEST_SEED", 7));
-    for topic in ["orders", COMMANDS.name(), EVENTS.name()] {
-        admin::create(&cluster, topic, PARTITIONS, &[]);
-    }
-    admin::create(&cluster, "accounts-state-changelog", PARTITIONS, &[("cleanup.policy", "compact")]);
+    make_topics(&cluster);
     let load = Load::begin(&cluster, "orders", |number| number.to_string());
     let mut fleets = [("account", 2), ("transfers", 2), ("caller", 1)];
     let mut fleets = fleets.each_mut().map(|(role, count)| Fleet::start(role, *count, &cluster));

@@ -1,4 +1,4 @@
-//! Services that cannot do their work end with 1 and say why.
+//! How services end: those that cannot do their work with 1, and say why.
 
 use broker::{Fault, Mishap, RequestFault};
 
@@ -38,4 +38,29 @@ pub(crate) fn a_writer_that_the_cluster_rejects_for_good_ends() {
     let mut service = Service::start("writer", &cluster, &[(WRITE, "1:10")]);
     assert_eq!(service.wait_end(), 1);
     assert!(service.said().contains("the Kafka client gave up"), "{}", service.said());
+}
+
+/// Nobody else hears of it, and nothing is handled twice.
+pub(crate) fn an_instance_that_is_back_in_time_has_its_partitions_again() {
+    let cluster = admin::cluster();
+    admin::create(&cluster, "orders", 2, &[]);
+    let start = |instance| {
+        Service::start("reader", &cluster, &[("TOPOLOGY_REJOIN_WITHIN", "1m"), ("TOPOLOGY_INSTANCE", instance)])
+    };
+    let stays = start("0");
+    stays.wait_for("owns orders[0] orders[1]", 1);
+    let goes = start("1");
+    goes.wait_for("owns orders[", 1);
+    let (partition, moves) =
+        (i32::from(goes.said().contains("owns orders[1]")), stays.said().matches(" owns ").count());
+    assert_eq!(goes.end(), 0);
+    admin::write(&cluster, "orders", partition, &["meanwhile"]);
+    let back = start("1");
+    back.wait_for("handled meanwhile", 1);
+    let said = stays.said();
+    assert!(
+        !said.contains("meanwhile")
+            && !said.split(" owns ").skip(moves + 1).any(|owned| owned.starts_with("orders[0] orders[1]")),
+        "{said}"
+    );
 }

@@ -42,6 +42,10 @@ type Claim = (&'static str, fn());
 const CLAIMS: &[Claim] = &[
     ("a_setting_that_is_not_understood_ends_a_service", ends::a_setting_that_is_not_understood_ends_a_service),
     ("a_reader_that_was_fenced_ends", ends::a_reader_that_was_fenced_ends),
+    (
+        "an_instance_that_is_back_in_time_has_its_partitions_again",
+        ends::an_instance_that_is_back_in_time_has_its_partitions_again,
+    ),
     ("a_writer_that_the_cluster_rejects_for_good_ends", ends::a_writer_that_the_cluster_rejects_for_good_ends),
     ("a_handler_that_hangs_is_named_until_it_comes_back", handlers::a_handler_that_hangs_is_named),
     ("handlers_that_block_every_thread_are_named", handlers::handlers_that_block_every_thread_are_named),
@@ -84,6 +88,10 @@ const CLAIMS: &[Claim] = &[
         accounts::accounts_come_through_kills_on_the_embedded_cluster,
     ),
     ("accounts_come_through_kills_on_apache_kafka", accounts::accounts_come_through_kills_on_apache_kafka),
+    (
+        "accounts_do_not_begin_anew_when_their_changelog_is_lost",
+        accounts::accounts_do_not_begin_anew_when_their_changelog_is_lost,
+    ),
     ("a_command_in_protobuf_is_sent_as_json", commands::a_command_in_protobuf_is_sent_as_json),
     (
         "a_replay_that_nobody_waits_for_changes_nothing_and_another_one_does",

@@ -7,6 +7,7 @@ mod against;
 mod audience;
 mod declared;
 mod progress;
+mod state;
 
 use std::collections::BTreeMap;
 
@@ -20,9 +21,10 @@ pub use against::{NOT_COMPARED, Promise, ROLL_OUT, SUBJECT_REMOVED, against};
 pub use audience::{Audience, audiences};
 pub use declared::{Compared, Declared};
 pub use progress::STARTS_OVER;
+pub use state::{STATE_CHANGED, STATE_LEFT_BEHIND};
 
 /// What only a comparison with an earlier revision finds, and a manifest may allow.
-pub(crate) const CODES: [&str; 3] = [ROLL_OUT, SUBJECT_REMOVED, STARTS_OVER];
+pub(crate) const CODES: [&str; 5] = [ROLL_OUT, SUBJECT_REMOVED, STARTS_OVER, STATE_CHANGED, STATE_LEFT_BEHIND];
 
 /// The code of two schemas that are not of one format.
 pub const FORMAT_CHANGED: &str = "schema::format-changed";

@@ -15,6 +15,8 @@ mod renames;
 mod cycle;
 mod stages;
 mod state;
+mod time;
+mod sources;
 mod aggregates;
 mod joins;
 mod rows;
@@ -51,6 +53,8 @@ pub fn lint(topology: &Topology) -> Vec<Diagnostic> {
     cycle::check(topology, &flows, &mut findings);
     stages::check(topology, &mut findings);
     state::check(topology, &mut findings);
+    time::check(topology, &mut findings);
+    sources::check(topology, &mut findings);
     aggregates::check(topology, &flows, &mut findings);
     joins::check(topology, &mut findings);
     rows::check(topology, &mut findings);
@@ -78,6 +82,8 @@ pub(crate) fn rules() -> impl Iterator<Item = &'static Rule> {
         cycle::RULES,
         stages::RULES,
         state::RULES,
+        time::RULES,
+        sources::RULES,
         aggregates::RULES,
         joins::RULES,
         rows::RULES,

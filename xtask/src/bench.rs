@@ -6,7 +6,7 @@
 //! * `schema`: schemas read, written and compared, beside `apache-avro` and Java's Avro; `lint --against` of 5,000.
 //! * `services`: generated services beside the same work by hand on rdkafka.
 //! * `streams`: generated stream processors beside Kafka Streams.
-//! * `aggregates`: accounts that decide about commands, beside the same by hand; a part of `streams`.
+//! * `aggregates`: accounts that decide about commands, beside Axon and the same by hand; a part of `streams`.
 //! * `registry`: the registry's start, memory, lookups and registrations.
 //! * `console`: the console beside 10,000 topics and 1,000 groups; with `kafka` on Apache Kafka.
 //! * `provision`: a large cluster planned, applied and imported, beside the same one resource at a time; with `kafka` on Apache Kafka.

@@ -13,7 +13,7 @@ use topology_bench::meter::Meter;
 use crate::job::{COMMANDS, HISTORY, OWNERS};
 use crate::node::Node;
 use crate::records;
-use crate::side::{self, Service};
+use crate::side::{self, Peer, Service};
 
 const PATIENCE: Duration = Duration::from_secs(30);
 /// How much one transaction of the loop by hand takes.
@@ -38,6 +38,7 @@ pub(crate) fn run(node: &Node) {
     let meter = Meter::begin(std::process::id());
     by_hand(node);
     print("  by hand, on rdkafka", COMMANDS, meter.end());
+    print("  Axon, with its events in memory", COMMANDS, Peer::axon(COMMANDS, 10_000).cost());
     let (median, high) = call(&service);
     println!("a caller is answered, {RATE} commands a second: {median:.0} ms (p50), {high:.0} ms (p99)");
     drop(service);

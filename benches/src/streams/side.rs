@@ -158,7 +158,7 @@ impl Application {
     }
 }
 
-/// Kafka Streams at work. Dropping it ends it.
+/// Kafka Streams or Axon at work. Dropping it ends it.
 pub(crate) struct Peer {
     process: Child,
     said: Lines<BufReader<ChildStdout>>,
@@ -182,6 +182,20 @@ impl Peer {
         let mut command = Command::new(&distribution().java.program);
         command.arg("-cp").arg(path).args(["Jobs", &node.server, job, guarantee, &id]);
         command.arg(node.folder().join("state")).args([&read.to_string(), &output]).args(inputs);
+        Self::of(command, output)
+    }
+
+    /// Accounts in Axon, which get so many commands. They write no topic.
+    pub(crate) fn axon(commands: u32, accounts: u32) -> Self {
+        let mut command = Command::new(&distribution().java.program);
+        command.arg("-cp").arg(jars::fetch("benches/java/axon/pom.xml", "bench-streams/axon").join("*"));
+        command
+            .arg(repository().join("benches/java/axon/Accounts.java"))
+            .args([commands, accounts].map(|number| number.to_string()));
+        Self::of(command, String::new())
+    }
+
+    fn of(mut command: Command, output: String) -> Self {
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
         let mut process = command.spawn().expect("java starts");
         let said = BufReader::new(process.stdout.take().expect("it is piped")).lines();
@@ -205,7 +219,7 @@ impl Peer {
 
     pub(crate) fn wait_for(&mut self, word: &str) {
         let said = self.said.by_ref().map_while(Result::ok).find(|line| line == word);
-        assert!(said.is_some(), "Kafka Streams says `{word}`");
+        assert!(said.is_some(), "the peer says `{word}`");
     }
 }
 

@@ -1,8 +1,11 @@
 //! `plan`: the difference between the manifest and a cluster with its registry.
 //!
-//! * [`kept`]: aggregates that have to be made anew; [`price`]: what the changes do to the estimate.
+//! * [`kept`]: state that has to be made anew; [`keys`]: joins that cannot find their records; [`latest`]: what tells both.
+//! * [`price`]: what the changes do to the estimate.
 
 mod kept;
+mod keys;
+mod latest;
 mod price;
 
 use provision::claims::Deletion;
@@ -88,6 +91,7 @@ pub(crate) async fn compare(
     let mut plan = provision::plan_with_claims(&desired, &observed, &claims);
     if !plan.destroys {
         plan.notices.extend(kept::outdated(topology, &observed, connection).await);
+        plan.notices.extend(keys::misplaced(topology, &observed, connection).await);
     }
     Ok((plan, Compared { desired, observed }))
 }

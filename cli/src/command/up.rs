@@ -132,7 +132,11 @@ impl Job<'_> {
         let is_urgent = |notice: &&Notice| {
             matches!(
                 notice,
-                Notice::ProgressLeftBehind { .. } | Notice::StateOutdated { .. } | Notice::UsersNotCompared { .. }
+                Notice::ProgressLeftBehind { .. }
+                    | Notice::StateOutdated { .. }
+                    | Notice::StageOutdated { .. }
+                    | Notice::KeysElsewhere { .. }
+                    | Notice::UsersNotCompared { .. }
             )
         };
         for notice in plan.notices.iter().filter(is_urgent) {

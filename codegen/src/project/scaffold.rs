@@ -1,7 +1,7 @@
 //! The binaries that a person fills in, and the workspace.
 //!
 //! They compile and run as they are: a producer sends an example a second, a consumer logs what it gets, a processor
-//! has nothing to fill in. Once written they belong to the person.
+//! has nothing to fill in unless it asks other systems. Once written they belong to the person.
 
 use proc_macro2::{Ident, TokenStream};
 use quote::{format_ident, quote};
@@ -15,6 +15,7 @@ use crate::crates::{ServiceCrates, rust_name, service_crates};
 use crate::file::File;
 use crate::package::{Dependency, Package};
 use crate::render;
+use crate::services::flow::Method;
 use crate::services::head::{output_type, service_type};
 use crate::services::names::{Names, ident};
 
@@ -48,7 +49,7 @@ pub fn files(topology: &Topology) -> Vec<File> {
             ServiceKind::Producer(node) => {
                 (vec![Dependency::version("tokio", "1", &["time"])], producer(&names, crates, node))
             }
-            ServiceKind::Processor(node) => (Vec::new(), processor(crates, node)),
+            ServiceKind::Processor(node) => (Vec::new(), processor(&names, crates, node)),
             ServiceKind::Consumer(node) => {
                 (vec![Dependency::version("tracing", "0.1", &[])], consumer(&names, crates, node))
             }
@@ -72,7 +73,11 @@ fn binary(crates: &ServiceCrates, doc: Option<&str>, others: Vec<Dependency>, ma
     ]
 }
 
-fn processor(crates: &ServiceCrates, processor: &Processor) -> syn::File {
+fn processor(names: &Names<'_>, crates: &ServiceCrates, processor: &Processor) -> syn::File {
+    let methods = Method::all(names, processor);
+    if !methods.is_empty() {
+        return enricher(crates, &methods);
+    }
     let library = ident(&rust_name(&crates.library));
     let rules = processor.functions.as_ref().filter(|_| processor.aggregate().is_some());
     let what =
@@ -85,6 +90,40 @@ fn processor(crates: &ServiceCrates, processor: &Processor) -> syn::File {
 
         fn main() -> ExitCode {
             #library::run()
+        }
+    }
+}
+
+/// A processor that asks other systems. Nobody can guess what they say, so records fail until somebody has written it.
+fn enricher(crates: &ServiceCrates, methods: &[Method]) -> syn::File {
+    let (library, handler) = (ident(&rust_name(&crates.library)), service_type(&crates.service));
+    let title = format!(" The service `{}`: what its flow asks other systems.", crates.service);
+    let methods = methods.iter().map(|Method { name, key, event, made, .. }| {
+        let unwritten = format!("`{name}` in {}/src/main.rs asks nobody yet", crates.binary_folder);
+        quote! {
+            async fn #name(&self, _key: #key, _event: #event) -> Result<#made, HandlerError> {
+                Err(HandlerError::reject(#unwritten))
+            }
+        }
+    });
+    let methods: TokenStream = methods.collect();
+    let events = methods.to_string().contains("events ::").then(|| quote!(events,));
+    parse_quote! {
+        #![doc = #title]
+
+        use std::process::ExitCode;
+
+        use #library::{#handler, HandlerError, #events};
+
+        fn main() -> ExitCode {
+            #library::run(Clients)
+        }
+
+        /// Put here what the calls need, such as a client of HTTP or a pool of connections.
+        struct Clients;
+
+        impl #handler for Clients {
+            #methods
         }
     }
 }

@@ -123,7 +123,7 @@ fn library(names: &Names<'_>, service: &Service, consumer: &Consumer) -> syn::Fi
 }
 
 /// A number of records as the runtime takes it.
-fn at_most(records: NonZeroU32) -> TokenStream {
+pub(super) fn at_most(records: NonZeroU32) -> TokenStream {
     let records = Literal::u32_unsuffixed(records.get());
     quote!(const { std::num::NonZeroUsize::new(#records).unwrap() })
 }

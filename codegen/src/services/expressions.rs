@@ -74,6 +74,8 @@ enum Makes {
         keeps: Payload,
         into: Payload,
     },
+    /// The time of a record.
+    Time,
     /// Nothing that anybody wants.
     Effect,
 }
@@ -82,8 +84,8 @@ enum Makes {
 pub(crate) fn sites<'a>(names: &Names<'_>, processor: &'a Processor, stages: &StageNames) -> Vec<Site<'a>> {
     let mut sites = Vec::new();
     for (index, stage) in processor.flow.iter().enumerate() {
-        // What an expression sees is what its stage reads; a source reads no stage and has no expression.
-        let Some(from) = processor.inputs(stage).next() else { continue };
+        // What an expression sees is what its stage reads: another stage, or a topic.
+        let from = processor.inputs(stage).next().unwrap_or(stage);
         let site = |function, expression: &'a Expression, makes, title| Site {
             function,
             expression,
@@ -99,11 +101,18 @@ pub(crate) fn sites<'a>(names: &Names<'_>, processor: &'a Processor, stages: &St
         let of_stage = |expression: &'a Expression, makes, what: &str| {
             site(stages.stage(index), expression, makes, format!("the {what} of stage `{}`", stage.name))
         };
+        sites.extend(stage.time.iter().map(|time| of_stage(time, Makes::Time, "time")));
+        sites.extend(stage.headers.iter().enumerate().map(|(position, header)| {
+            let title = format!("the header `{}` of stage `{}`", header.field.value, stage.name);
+            // Anything that can be written as a text, as a key can.
+            site(stages.field(index, position), &header.expression, Makes::Key(Payload::String), title)
+        }));
         match &stage.operation {
             Operation::Source { .. }
             | Operation::Table { .. }
             | Operation::Global { .. }
             | Operation::Sink { .. }
+            | Operation::Enrich(_)
             | Operation::Merge
             | Operation::Late
             | Operation::Else
@@ -230,7 +239,7 @@ pub(crate) fn module(
         ));
     }
     let hidden = hidden(processor, &sites);
-    file.items.extend(sites.iter().map(|site| syn::Item::Fn(function(names, site, &hidden))));
+    file.items.extend(sites.iter().map(|site| syn::Item::Fn(function(names, (site, processor), &hidden))));
     Some(file)
 }
 
@@ -240,7 +249,7 @@ fn hidden<'p>(processor: &'p Processor, sites: &[Site<'_>]) -> Vec<&'p str> {
     functions.filter(|name| sites.iter().any(|site| site.function == name)).map(String::as_str).collect()
 }
 
-fn function(names: &Names<'_>, site: &Site<'_>, hidden: &[&str]) -> ItemFn {
+fn function(names: &Names<'_>, (site, processor): (&Site<'_>, &Processor), hidden: &[&str]) -> ItemFn {
     let name = &site.function;
     let key = passed(names, site.key);
     let event = passed(names, site.event);
@@ -266,11 +275,17 @@ fn function(names: &Names<'_>, site: &Site<'_>, hidden: &[&str]) -> ItemFn {
     let expression = syntax(site.expression);
     let used = Used::of(&expression);
     let imports = hidden.iter().filter(|name| used.contains(name)).map(|name| ident(name));
+    let header = asks_for_header(names, site, processor).then(|| {
+        quote!(
+            use ::topology_runtime::header;
+        )
+    });
     let bindings = bindings(site.seen(names), &used);
     let mut function: ItemFn = parse_quote! {
         #[doc = #doc]
         pub(crate) fn #name(key: #key, #seen #other #before #process) #returns {
             #(use crate::functions::#imports;)*
+            #header
             #bindings
         }
     };
@@ -280,6 +295,14 @@ fn function(names: &Names<'_>, site: &Site<'_>, hidden: &[&str]) -> ItemFn {
         _ => Stmt::Expr(yielding(names, site, expression), None),
     });
     function
+}
+
+/// Whether an expression means the runtime's `header`, and no field or function of that name.
+pub(super) fn asks_for_header(names: &Names<'_>, site: &Site<'_>, processor: &Processor) -> bool {
+    const HEADER: &str = "header";
+    let is_function = processor.functions.as_ref().is_some_and(|functions| functions.names.contains(HEADER));
+    let is_used = site.expression.text.contains(HEADER) && Used::of(&syntax(site.expression)).contains(HEADER);
+    is_used && !is_function && site.seen(names).iter().all(|field| field.ident != HEADER)
 }
 
 /// The expression in a function of [`module`].
@@ -298,6 +321,7 @@ fn returned(names: &Names<'_>, makes: &Makes) -> Option<TokenStream> {
     Some(match makes {
         Makes::Effect => return None,
         Makes::Condition => quote!(bool),
+        Makes::Time => quote!(impl ::topology_runtime::Moment),
         Makes::Calls { .. } => quote!(impl ::topology_runtime::stream::Ending),
         Makes::Field(field) => field.made.clone(),
         Makes::Argument(returned) => returned.clone(),

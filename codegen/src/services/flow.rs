@@ -11,13 +11,19 @@
 //! * `join`: those of tables and joins.
 //! * `rows`: those of stages that follow how the rows of a table change.
 //! * `process`: what a person has written, with a value and a timer for each key.
+//! * `enrich`: what other systems say about records.
+//! * `idle`: time that passes without records.
 //! * `decide`: aggregates.
 //! * `references`: joins of rows with those that they refer to.
 //! * `sink`: the ways to write to a topic.
 //! * `subtotals`: records that are added up before they are handed on.
 //! * `state`: what the flow keeps, and the topics of its own.
+//! * `form`: the number by which kept bytes are known for what they mean.
 
 mod decide;
+mod enrich;
+mod form;
+mod idle;
 mod join;
 mod operation;
 mod process;
@@ -38,6 +44,7 @@ use topology::ir::{
 
 use super::fields;
 use super::names::{Names, StageNames, ident};
+pub(crate) use enrich::Method;
 pub(super) use join::is_whole;
 use state::StateNames;
 
@@ -153,7 +160,7 @@ pub(super) fn module(flow: &Flow<'_>, service: &Service) -> syn::File {
         _ => None,
     });
     let subtotals = (0..flow.processor.flow.len()).filter_map(|stage| flow.subtotal_function(stage));
-    let functions: Vec<TokenStream> = stages.chain(subtotals).chain(again).collect();
+    let functions: Vec<TokenStream> = stages.chain(subtotals).chain(again).chain(flow.ticks()).collect();
     let uses = |word: &str| functions.iter().any(|function| mentions(function, word));
     let own = ["events", "expressions", "state", "topics"].into_iter().filter(|word| {
         // A variable is called `state` as well.
@@ -233,7 +240,10 @@ impl Flow<'_> {
                 }
             });
             let past = part.stages.iter().filter_map(|stage| self.past(*stage));
-            parts.push(quote!(.part(topology_runtime::stream::Part::<state::#state>::new() #(#inputs)* #(#past)*)));
+            let idle = self.idle(part);
+            parts.push(
+                quote!(.part(topology_runtime::stream::Part::<state::#state>::new() #(#inputs)* #(#past)* #idle)),
+            );
         }
         flows.into_values().chain(parts).collect()
     }
@@ -303,8 +313,19 @@ impl Flow<'_> {
             self.names.borrowed(*value)
         };
         let lent = self.lent_value(stage);
+        let onward = if stage == part { self.timed(stage, onward) } else { onward.clone() };
         let body = quote!(#lent #onward);
         self.signature(&quote!(pub(crate) fn #name), doc, &key, ("event", &event), part, &body)
+    }
+
+    /// Lets what follows go by the time that the value has, if the stage says where that is. A tombstone keeps its own.
+    fn timed(&self, stage: usize, onward: &TokenStream) -> TokenStream {
+        if self.processor.flow[stage].time.is_none() {
+            return onward.clone();
+        }
+        let time = self.call_expression(stage, StageId(stage));
+        let time = if self.facts[stage].tombstones { quote!(event.map(|event| #time)) } else { time };
+        quote!(output.timed(#time, |output| { #onward }))
     }
 
     /// Lends the variable `event` where it may be none.

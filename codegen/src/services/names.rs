@@ -108,8 +108,8 @@ const VARIABLES: [&str; 20] = [
 ];
 
 /// What comes behind the name of a stage in the names of what else it has.
-const DERIVED: [&str; 11] =
-    ["again", "other", "pair", "row", "on", "questions", "answers", "references", "call", "made", "subtotal"];
+const DERIVED: [&str; 12] =
+    ["again", "other", "pair", "row", "on", "questions", "answers", "references", "call", "made", "subtotal", "tick"];
 
 /// What comes behind the name of a function in the names of those for the named arguments of a fold.
 const BESIDE: [&str; 2] = ["merge", "remove"];
@@ -138,7 +138,7 @@ impl StageNames {
                 Operation::Aggregate(Aggregate { results: Results::Fields(fields), .. }) => {
                     fields.iter().map(|(field, _)| format!("{}_{}", unraw(name), field.value)).collect()
                 }
-                _ => Vec::new(),
+                _ => stage.headers.iter().map(|header| format!("{}_{}", unraw(name), header.field.value)).collect(),
             };
             fields.push(claim(&wanted, &mut taken));
         }
@@ -183,6 +183,11 @@ impl StageNames {
         ident(&self.derived["call"][stage])
     }
 
+    /// The function that lets time pass for the part that begins with a stage.
+    pub(crate) fn tick(&self, stage: usize) -> Ident {
+        ident(&self.derived["tick"][stage])
+    }
+
     /// The function that makes a value of what is kept.
     pub(crate) fn made(&self, stage: usize) -> Ident {
         ident(&self.derived["made"][stage])
@@ -223,7 +228,7 @@ impl StageNames {
         ident(&unraw(&names[role.stage().0]).to_uppercase())
     }
 
-    /// The function of a field of a map or an aggregate.
+    /// The function of a field of a map or an aggregate, or of a header of a sink.
     pub(crate) fn field(&self, stage: usize, field: usize) -> Ident {
         ident(&self.fields[stage][field])
     }

@@ -1,7 +1,8 @@
-//! The crate of a processor: its flow, and `run`. A person has nothing to add.
+//! The crate of a processor: its flow, and `run`. A person adds only what asks other systems.
 
 use std::collections::BTreeMap;
 
+use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 use syn::parse_quote;
 use topology::ir::{Guarantee, Processor, Service, ServiceKind, TopicId};
@@ -20,12 +21,20 @@ pub(super) fn modules(names: &Names<'_>, service: &Service, processor: &Processo
     let state = flow::state::module(&flow, service).map(|file| ("src/state.rs", file));
     let aggregate = rules::module(names, service).map(|file| (rules::PATH, file));
     let others: Vec<Module> = expressions.into_iter().chain(state).chain(aggregate).collect();
-    let modules =
-        [("src/flow.rs", flow::module(&flow, service)), ("src/lib.rs", library(names, service, &flow, &others))];
+    let sites = expressions::sites(names, processor, &stages);
+    let has_headers = sites.iter().any(|site| expressions::asks_for_header(names, site, processor));
+    let headers = has_headers.then(|| quote!(.with_headers()));
+    let library = library(names, service, (&flow, headers.as_ref()), &others);
+    let modules = [("src/flow.rs", flow::module(&flow, service)), ("src/lib.rs", library)];
     modules.into_iter().chain(others).collect()
 }
 
-fn library(names: &Names<'_>, service: &Service, flow: &Flow<'_>, others: &[Module]) -> syn::File {
+fn library(
+    names: &Names<'_>,
+    service: &Service,
+    (flow, headers): (&Flow<'_>, Option<&TokenStream>),
+    others: &[Module],
+) -> syn::File {
     let Some(reading) = service.reading() else { return parse_quote!() };
     let aggregate = service.processor().and_then(Processor::aggregate);
     let rules = aggregate.map(|_| {
@@ -41,15 +50,15 @@ fn library(names: &Names<'_>, service: &Service, flow: &Flow<'_>, others: &[Modu
         quote!(.commands(topics::#constant))
     });
     let sources = flow.inputs();
-    let head = names.library_head(
-        &service.name,
-        service.doc.as_deref(),
-        if aggregate.is_some() {
-            "What it does is what its rules say; call [`run`]."
-        } else {
-            "What it does is the flow of the manifest; call [`run`]."
-        },
-    );
+    let enricher = flow.enricher();
+    let usage = match (&enricher, aggregate) {
+        (Some((name, _)), _) => format!("Implement [`{name}`] and pass it to [`run`]."),
+        (None, Some(_)) => "What it does is what its rules say; call [`run`].".to_owned(),
+        (None, None) => "What it does is the flow of the manifest; call [`run`].".to_owned(),
+    };
+    let head = names.library_head(&service.name, service.doc.as_deref(), &usage);
+    let [enricher, parameter, argument, shared] = enricher.map(with_handler).unwrap_or_default();
+    let enrichments = flow.enrichments();
     let events = names.events_export();
     let constant = names.service_constant(&service.name);
     let settings = settings::of(service);
@@ -101,23 +110,28 @@ fn library(names: &Names<'_>, service: &Service, flow: &Flow<'_>, others: &[Modu
 
         #failures
 
+        #enricher
+
         /// Runs the service until the process is asked to end, or until a record that fails stops it.
         ///
         #[doc = #crash_doc]
         ///
         #[doc = #error_doc]
-        pub fn run() -> ExitCode {
-            processor().run()
+        pub fn run(#parameter) -> ExitCode {
+            processor(#argument).run()
         }
 
         /// The service before it runs: what a test makes a [`Harness`](testing::Harness) from.
-        pub fn processor() -> Processor {
+        pub fn processor(#parameter) -> Processor {
+            #shared
             Processor::new(SERVICE, #group)
                 .start(#start)
                 .on_error(#on_error)
                 #guarantee
                 #failure_topics
                 #(#sources)*
+                #(#enrichments)*
+                #headers
                 #commands
                 #standby
                 .stages(&[#(#stages),*])
@@ -126,6 +140,12 @@ fn library(names: &Names<'_>, service: &Service, flow: &Flow<'_>, others: &[Modu
                 #(.repartition(state::#repartitions))*
         }
     }
+}
+
+/// What a service has that takes an implementation of its trait: the trait, the parameter, the argument, and what shares it.
+fn with_handler((name, item): (Ident, TokenStream)) -> [TokenStream; 4] {
+    let item = quote!(pub use topology_runtime::HandlerError; #item);
+    [item, quote!(handler: impl #name), quote!(handler), quote!(let handler = std::sync::Arc::new(handler);)]
 }
 
 /// What a crash means for records. A flow that remembers is exactly once, whatever the manifest says.

@@ -106,6 +106,20 @@ pub enum Notice {
         /// The aggregate.
         aggregate: String,
     },
+    /// A stage keeps something else than what is kept for it: its processor does not start with that.
+    StageOutdated {
+        /// The processor.
+        processor: String,
+        /// The stage.
+        stage: String,
+    },
+    /// Records of a topic are in other partitions than those of the same keys in a topic that is read together with it.
+    KeysElsewhere {
+        /// The processor that reads both.
+        processor: String,
+        /// The topic.
+        topic: String,
+    },
     /// A registry took a schema and dropped what is declared beside it.
     NotKept {
         /// The subject.

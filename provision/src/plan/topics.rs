@@ -5,7 +5,7 @@ use topology::name::TopicName;
 use super::findings::{Findings, Notice, Problem, Step};
 use super::placement::Placer;
 use super::{Change, CreateTopic, configs, partitions, replicas};
-use crate::desired::{Desired, DesiredTopic};
+use crate::desired::{Desired, DesiredReader, DesiredTopic};
 use crate::observed::Observed;
 
 pub(super) fn compare(desired: &Desired, observed: &Observed, findings: &mut Findings) {
@@ -77,10 +77,21 @@ fn begins_with_nothing(changelog: &TopicName, desired: &Desired, observed: &Obse
     } else {
         ""
     };
+    let is_aggregate = desired.aggregates.values().any(|aggregate| aggregate == service);
+    let command = if is_aggregate { "aggregates rebuild" } else { "processors reset" };
+    let renamed = left_behind(reader, desired, observed)
+        .map(|stage| format!(" If it was called `{stage}`, write `was: {stage}`."));
     Some(format!(
         "Processor `{service}` has read records before that this stage will not know: what it keeps begins with nothing. \
-         `topology processors reset {service}` lets it read them again.{until_then}"
+         `topology {command} {service}` lets it read them again.{until_then}{}",
+        renamed.unwrap_or_default()
     ))
+}
+
+/// A stage that a processor has not any more, and of which the cluster still has what it kept.
+fn left_behind<'o>(reader: &DesiredReader, desired: &Desired, observed: &'o Observed) -> Option<&'o str> {
+    let mut undeclared = observed.topics.keys().filter(|name| desired.topic(name).is_none());
+    undeclared.find_map(|name| name.strip_prefix(&reader.group)?.strip_prefix('-')?.strip_suffix("-changelog"))
 }
 
 fn too_many_replicas(name: &TopicName, replicas: u32, brokers: u32) -> Problem {

@@ -76,6 +76,12 @@ impl Lane {
         self.last.store(offset, Ordering::Relaxed);
     }
 
+    /// The offset behind the last record that the task has taken, if it has taken any.
+    pub(crate) fn taken(&self) -> Option<i64> {
+        let last = self.last.load(Ordering::Relaxed);
+        (last >= 0).then_some(last + 1)
+    }
+
     /// The task has come to a record of this time.
     pub(crate) fn reach(&self, time: i64) {
         self.time.store(time, Ordering::Relaxed);

@@ -122,8 +122,8 @@ pub(crate) async fn run(
     let topics: Vec<&'static str> = names(&routes);
     let mut config = kafka::consumer_config(service, group);
     let beside = Beside::of(&routes);
-    if !beside.is_empty() {
-        // Whoever reads several partitions together has to know when one of them has nothing more.
+    if !beside.is_empty() || routes.iter().any(|route| route.passes_time()) {
+        // Whoever reads several partitions together, or lets time pass without records, has to know when one of them has nothing more.
         config.set("enable.partition.eof", "true");
     }
     let led: Vec<&'static str> = topics.iter().copied().filter(|topic| !beside.has(topic)).collect();
@@ -144,12 +144,16 @@ pub(crate) async fn run(
     start::position(service, &client, start, &sources).await?;
     service.waits_quietly(Need::Group, &format!("joining group `{group}`"));
     service.readiness().started();
-    let ending = service.ending().clone();
+    let (ending, stays) = (service.ending().clone(), config.get("group.instance.id").is_some());
     let (ended, end) = oneshot::channel();
     let polling = move || {
         let outcome = poll_until_ended(&client, &led, &topics, &ending);
         // Leaving the group happens here, on this thread, before the service is told.
-        leave(client);
+        if stays {
+            close(client)
+        } else {
+            leave(client)
+        }
         ended.send(outcome).ok();
     };
     thread::Builder::new().name("consumer".to_owned()).spawn(polling).map_err(ServiceError::Threads)?;
@@ -164,10 +168,15 @@ fn leave(client: Arc<Client>) {
     while held.assignment().is_ok_and(|owned| owned.count() > 0) && Instant::now() < deadline {
         held.poll(POLL);
     }
-    // The client closes when it goes, and waits for brokers then, however long. A service that is asked to end does so all the same.
+    close(held);
+}
+
+/// A client closes when it goes, and waits for brokers then, however long. A service that is asked to end does so all the same. A static
+/// member keeps its place in the group.
+fn close(client: Arc<Client>) {
     let (gone, going) = channel::<()>();
     let closing = move || {
-        drop(held);
+        drop(client);
         drop(gone);
     };
     if thread::Builder::new().name("closing".to_owned()).spawn(closing).is_ok() {
@@ -259,6 +268,7 @@ impl Member {
                 width: membership.concurrency.map_or(1, NonZeroUsize::get),
                 permits: permits.clone(),
                 transactions: membership.transactions.clone(),
+                quiet: None,
                 context: service.context(),
                 ending: service.ending().clone(),
                 registry: service.registry().clone(),

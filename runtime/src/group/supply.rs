@@ -11,7 +11,7 @@ use tokio::sync::mpsc::UnboundedReceiver;
 use merged::Merged;
 
 use crate::group::raw::{Given, Raw};
-use crate::native::{Batch, PartitionQueue};
+use crate::native::{Batch, Fetched, PartitionQueue};
 
 /// The records of one partition that wait to be handled.
 #[derive(Debug)]
@@ -60,8 +60,19 @@ impl Supply {
     pub(crate) fn merged(mut supplies: Vec<Self>) -> Self {
         match supplies.pop() {
             Some(only) if supplies.is_empty() => only,
-            last => Self::Merged(Box::new(Merged::new(supplies.into_iter().chain(last).collect()))),
+            last => Self::with_ends(supplies.into_iter().chain(last).collect()),
         }
+    }
+
+    /// The same, which knows the [`ends`](Self::ends) of however few.
+    #[cfg(feature = "streams")]
+    pub(crate) fn with_ends(supplies: Vec<Self>) -> Self {
+        Self::Merged(Box::new(Merged::new(supplies)))
+    }
+
+    /// Where each partition ends, if all have told that nothing more is there.
+    pub(crate) fn ends(&self) -> Option<Vec<i64>> {
+        if let Self::Merged(merged) = self { merged.ends() } else { None }
     }
 
     /// Up to `limit` records that are there. Never waits.
@@ -117,6 +128,11 @@ impl Records {
             From::Shared(shares) => shares.get(index).map_or(0, |share| share.input),
             From::Fetched(_) | From::Given(_) => 0,
         }
+    }
+
+    /// The offset at which the client has something to say in the place of a record.
+    fn offset(&self, index: usize) -> Option<i64> {
+        if let From::Fetched(batch) = &self.from { batch.get(index).map(Fetched::offset) } else { None }
     }
 
     /// The record at `index`, or what the client has to say in its place.

@@ -9,10 +9,12 @@
 //! * [`run`]: records that wait together for what they have sent.
 //! * [`failing`]: what follows when a try fails.
 //! * [`given_up`]: what follows when no other try does.
+//! * [`quiet`]: time that passes without records.
 //! * [`together`]: records that a handler takes many at a time.
 
 mod failing;
 mod given_up;
+mod quiet;
 mod run;
 mod together;
 
@@ -44,6 +46,7 @@ use crate::readiness::Readiness;
 use crate::registry::Registry;
 use crate::service::Ending;
 
+use quiet::Quiet;
 use run::Run;
 
 /// How many records are taken at once.
@@ -70,6 +73,8 @@ pub(crate) struct Tools {
     pub(crate) permits: Option<Arc<Semaphore>>,
     /// What commits, where that is not the client's business.
     pub(crate) transactions: Option<Arc<Transactions>>,
+    /// For how long no record has come when a task begins: only a test knows that.
+    pub(crate) quiet: Option<Duration>,
     pub(crate) context: Context,
     pub(crate) ending: Ending,
     pub(crate) registry: Registry,
@@ -87,6 +92,7 @@ impl Tools {
             width: 1,
             permits: None,
             transactions: None,
+            quiet: None,
             context,
             ending: Ending::new(),
             registry: Registry::new(None),
@@ -126,6 +132,8 @@ pub(crate) struct Worker<H: Handle> {
     /// Rung when all that a run has sent has its fate.
     settled: Arc<Notify>,
     laps: Laps,
+    /// None where time passes with records only.
+    quiet: Option<Quiet>,
     /// Whether something was handled that is not in flight and will not be committed.
     has_failed: bool,
 }
@@ -137,7 +145,7 @@ impl<H: Handle> Worker<H> {
 
     /// For the same partition of several topics, whose records `supply` tells apart by their inputs.
     pub(crate) fn of(handle: Arc<H>, partitions: Vec<(Arc<Lane>, Arc<Tools>)>, supply: Supply) -> Self {
-        let scratch = handle.scratch();
+        let (scratch, quiet) = (handle.scratch(), handle.passes_time().then(Quiet::new));
         let (lanes, topics): (Vec<_>, Vec<_>) = partitions.into_iter().unzip();
         let tools = Arc::clone(&topics[0]);
         let context = tools.context.apart();
@@ -154,6 +162,7 @@ impl<H: Handle> Worker<H> {
             context,
             settled,
             laps: Laps::new(),
+            quiet,
             has_failed: false,
         }
     }
@@ -162,6 +171,9 @@ impl<H: Handle> Worker<H> {
     pub(crate) async fn run(mut self) {
         if let Err(error) = self.handle.begin(&mut self.scratch, &self.lanes[0], &self.tools).await {
             return self.tools.ending.fail(error);
+        }
+        if let Some(quiet) = self.tools.quiet {
+            self.pass_time(quiet, Vec::new()).await.ok();
         }
         while self.step().await.is_ok() {}
         if let Some(run) = self.open.take() {
@@ -225,8 +237,13 @@ impl<H: Handle> Worker<H> {
         if let Some(run) = self.open.take() {
             return self.close(run).await;
         }
+        let tick = self.quiet.as_ref().map(Quiet::next_tick).filter(|_| has_room);
+        if tick.is_some_and(|tick| tick <= Instant::now()) {
+            return Box::pin(self.tick()).await;
+        }
         tokio::select! {
             biased;
+            () = quiet::until(tick) => Ok(()),
             () = self.settled.notified() => Ok(()),
             filled = self.supply.filled(), if has_room => filled.map_err(|_| Halted),
             () = self.handle.asked(&mut self.scratch) => Ok(()),
@@ -250,6 +267,7 @@ impl<H: Handle> Worker<H> {
         if together > 1 {
             return self.work_together(&records, together).await;
         }
+        self.handle.look_ahead(&records, &mut self.scratch);
         let mut run = self.open.take().unwrap_or_else(|| self.run_of(&records));
         let mut outcome = Ok(());
         for index in 0..records.len() {
@@ -293,6 +311,7 @@ impl<H: Handle> Worker<H> {
             }
         }
         self.laps.finish(&self.tools.metrics);
+        self.quiet.iter_mut().for_each(Quiet::begin_anew);
         self.handle.publish(&mut self.scratch);
         // Who waits for an answer waits for no other records.
         if outcome.is_ok() && self.gathers(&run) && !run.tally.is_awaited() {
@@ -339,10 +358,12 @@ impl<H: Handle> Worker<H> {
     }
 
     /// All that the run has sent is known now.
-    async fn close(&mut self, mut run: Run) -> Result<(), Halted> {
-        if run.count == 0 {
-            return Ok(());
-        }
+    async fn close(&mut self, run: Run) -> Result<(), Halted> {
+        if run.count == 0 { Ok(()) } else { self.send_off(run).await }
+    }
+
+    /// Lets a run wait for its acknowledgements, with what state has changed by.
+    async fn send_off(&mut self, mut run: Run) -> Result<(), Halted> {
         let partition = self.lane().partition();
         if let Err(error) = self.handle.finish(&mut self.scratch, partition, &mut run.tally).await {
             self.tools.ending.fail(error);

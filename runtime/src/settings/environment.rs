@@ -183,6 +183,18 @@ impl Environment {
         }
     }
 
+    pub(super) fn rejoin_within(&mut self) -> Option<Duration> {
+        const WITHIN: &str = "TOPOLOGY_REJOIN_WITHIN";
+        // What brokers take by default.
+        let possible = Duration::from_secs(6)..=Duration::from_mins(30);
+        let text = self.take(WITHIN)?;
+        let time = duration(&text).filter(|time| possible.contains(time));
+        if time.is_none() {
+            self.problem(WITHIN, format!("expected a time from 6s to 30m, such as 2m, found `{text}`"));
+        }
+        time
+    }
+
     pub(super) fn stuck_after(&mut self) -> Option<Duration> {
         const AFTER: &str = "TOPOLOGY_STUCK_AFTER";
         match self.take(AFTER).as_deref() {

@@ -134,11 +134,10 @@ macro_rules! extremes {
         }
 
         impl<T: PartialOrd + Clone> $name<T> {
-            /// Compares with one more. What has no order, as a `NaN` has none, counts for nothing.
+            /// Compares with one more. What has no order, as a `NaN` has none, counts until there is something else.
             pub fn add(&mut self, value: impl Into<T>) {
                 let value = value.into();
-                let has_order = value.partial_cmp(&value).is_some();
-                if has_order && self.0.as_ref().is_none_or(|best| value $order *best) {
+                if self.0.as_ref().is_none_or(|best| value $order *best || best.partial_cmp(best).is_none()) {
                     self.0 = Some(value);
                 }
             }

@@ -17,7 +17,11 @@ pub(crate) enum Changelogs {
 
 /// The last change of each key, by topic.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Memory(Arc<Mutex<BTreeMap<Place, Change>>>);
+pub(crate) struct Memory {
+    changes: Arc<Mutex<BTreeMap<Place, Change>>>,
+    /// The time of the latest record, by part and partition.
+    latest: Arc<Mutex<BTreeMap<(usize, i32), i64>>>,
+}
 
 /// A topic, a partition and a key; the value and its time.
 type Place = (&'static str, i32, Vec<u8>);
@@ -25,7 +29,15 @@ type Change = (Option<Vec<u8>>, i64);
 
 impl Memory {
     pub(crate) fn put(&self, topic: &'static str, partition: i32, key: Vec<u8>, change: Change) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).insert((topic, partition, key), change);
+        self.changes.lock().unwrap_or_else(PoisonError::into_inner).insert((topic, partition, key), change);
+    }
+
+    /// Sets the time of the latest record that a part has had in a partition, given what was set before. Says what it is then.
+    pub(super) fn latest(&self, part: usize, partition: i32, set: impl FnOnce(Option<i64>) -> i64) -> i64 {
+        let mut all = self.latest.lock().unwrap_or_else(PoisonError::into_inner);
+        let latest = set(all.get(&(part, partition)).copied());
+        all.insert((part, partition), latest);
+        latest
     }
 
     /// Hands on what is kept for a partition.
@@ -34,7 +46,7 @@ impl Memory {
         partition: i32,
         mut see: impl FnMut(&str, &[u8], Option<&[u8]>, i64) -> Result<(), E>,
     ) -> Result<(), E> {
-        let kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let kept = self.changes.lock().unwrap_or_else(PoisonError::into_inner);
         let of_partition = kept.iter().filter(|((_, of, _), _)| *of == partition);
         of_partition
             .into_iter()
@@ -43,7 +55,7 @@ impl Memory {
 
     /// Each as the record that tells it.
     pub(crate) fn all(&self) -> Vec<(&'static str, Given)> {
-        let kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let kept = self.changes.lock().unwrap_or_else(PoisonError::into_inner);
         let record = |((topic, partition, key), (value, time)): (&Place, &Change)| {
             let (key, value, timestamp) = (Some(key.clone()), value.clone(), Some(*time));
             (*topic, Given { partition: *partition, key, value, timestamp, ..Given::default() })

@@ -228,16 +228,4 @@ pub fn happen<R: Rules, K: Key<Borrowed = R::Id>>(
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn what_is_kept_comes_back() {
-        let mut aggregate = Sourced { version: 3, state: Some(7_i64), ..Sourced::default() };
-        (0..150).for_each(|command| aggregate.remember(command));
-        let mut bytes = Vec::new();
-        aggregate.encode(&mut bytes);
-        assert_eq!(Sourced::decode(&mut Cursor::new(&bytes)), Ok(aggregate.clone()));
-        assert_eq!((aggregate.behind(49), aggregate.behind(50), aggregate.recent.len()), (None, Some(3), REMEMBERED));
-    }
-}
+mod tests;

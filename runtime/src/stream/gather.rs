@@ -13,7 +13,7 @@ use tokio::task::JoinHandle;
 
 use super::changelog::Changelogs;
 use super::copies::Copies;
-use super::part::{Input, Part, Stages, State};
+use super::part::{Part, Stages, State};
 use crate::context::Context;
 use crate::error::HandlerError;
 use crate::group::bench::{Alone, Bench};
@@ -28,8 +28,8 @@ use crate::schemas::TopicSchemas;
 /// A part that waits for its partitions.
 pub(crate) struct Gathering<S> {
     /// Its number among those of the processor.
-    part: usize,
-    inputs: Vec<Arc<dyn Input<S>>>,
+    number: usize,
+    part: Part<S>,
     stages: OnceLock<Arc<Stages<S>>>,
     waiting: Mutex<HashMap<i32, Partition>>,
 }
@@ -46,7 +46,7 @@ struct Partition {
 
 impl<S: State> Gathering<S> {
     pub(crate) fn new(number: usize, part: Part<S>) -> Arc<Self> {
-        Arc::new(Self { part: number, inputs: part.inputs, stages: OnceLock::new(), waiting: Mutex::default() })
+        Arc::new(Self { number, part, stages: OnceLock::new(), waiting: Mutex::default() })
     }
 
     /// Gives up a partition that was still waiting. Says whether it was.
@@ -56,7 +56,7 @@ impl<S: State> Gathering<S> {
 
     /// The topics that the part reads.
     pub(crate) fn schemas(&self) -> impl Iterator<Item = &TopicSchemas> {
-        self.inputs.iter().map(|input| input.schemas())
+        self.part.inputs.iter().map(|input| input.schemas())
     }
 
     /// The route of one of its topics.
@@ -66,7 +66,15 @@ impl<S: State> Gathering<S> {
                 Changelogs::Cluster(cluster) => cluster.stands_by.as_ref().map(|ending| Copies::begin(cluster, ending)),
                 Changelogs::Memory(_) => None,
             };
-            Arc::new(Stages { part: self.part, inputs: self.inputs.clone(), fittings, copies })
+            let Part { inputs, idle, events, .. } = &self.part;
+            Arc::new(Stages {
+                part: self.number,
+                inputs: inputs.clone(),
+                idle: *idle,
+                events: *events,
+                fittings,
+                copies,
+            })
         });
         Arc::new(Seat { gathering: Arc::clone(self), input })
     }
@@ -80,7 +88,7 @@ struct Seat<S> {
 
 impl<S: State> Route for Seat<S> {
     fn schemas(&self) -> &TopicSchemas {
-        self.gathering.inputs[self.input].schemas()
+        self.gathering.part.inputs[self.input].schemas()
     }
 
     fn delay(&self) -> Duration {
@@ -89,6 +97,10 @@ impl<S: State> Route for Seat<S> {
 
     fn together(&self) -> Vec<&'static str> {
         self.gathering.schemas().map(|schemas| schemas.topic).collect()
+    }
+
+    fn passes_time(&self) -> bool {
+        self.gathering.part.idle.is_some()
     }
 
     fn handle_once<'a>(
@@ -112,7 +124,7 @@ impl<S: State> Route for Seat<S> {
         let number = lane.partition();
         let mut waiting = self.gathering.waiting.lock().unwrap_or_else(PoisonError::into_inner);
         let partition = waiting.entry(number).or_insert_with(|| Partition {
-            seats: self.gathering.inputs.iter().map(|_| None).collect(),
+            seats: self.gathering.part.inputs.iter().map(|_| None).collect(),
             end: watch::Sender::new(()),
         });
         partition.seats[self.input] = Some((Arc::clone(&lane), tools, supply));
@@ -122,7 +134,8 @@ impl<S: State> Route for Seat<S> {
         {
             let seats = seats.into_iter().flatten().map(|(lane, tools, supply)| ((lane, tools), supply));
             let (partitions, supplies): (Vec<_>, Vec<_>) = seats.unzip();
-            let worker = Worker::of(Arc::clone(stages), partitions, Supply::merged(supplies));
+            let supply = if self.passes_time() { Supply::with_ends(supplies) } else { Supply::merged(supplies) };
+            let worker = Worker::of(Arc::clone(stages), partitions, supply);
             return runtime.spawn(async move {
                 worker.run().await;
                 drop(end);

@@ -32,7 +32,7 @@ use std::marker::PhantomData;
 use topology_codec::{Decode, Encode};
 
 use super::key::Key;
-use super::series::Series;
+use super::series::{Place, Series};
 use super::store::{Foreign, Store, Tell};
 use super::table::written;
 
@@ -45,11 +45,11 @@ pub struct Hold {
     pub most: usize,
 }
 
-/// The last value of each key that has changed.
-pub struct Held<K, V> {
+/// The last value of each key that has changed. With `i64` for `W`, that of each key and window.
+pub struct Held<K, V, W = ()> {
     hold: Hold,
     /// The time is that of the first change that is held back, and beside each value is when it came.
-    series: Series<(), (i64, Option<V>)>,
+    series: Series<W, (i64, Option<V>)>,
     key: Vec<u8>,
     keys: PhantomData<fn() -> K>,
 }
@@ -68,15 +68,32 @@ pub struct Told<K, V> {
 impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Held<K, V> {
     /// One that holds nothing back. `form` differs between values that mean different things.
     pub fn new(form: u32, hold: Hold) -> Self {
-        Self { hold, series: Series::new(form, |(), first| first), key: Vec::new(), keys: PhantomData }
+        Self::empty(form, hold)
     }
 
     /// Holds a value back, in the place of the one before it.
     pub fn put(&mut self, key: &K::Borrowed, time: i64, value: Option<V>) {
+        self.put_in(key, (), time, value);
+    }
+}
+
+impl<K: Key, V: Encode + Decode + Clone + Send + Sync, W: Place> Held<K, V, W> {
+    /// As [`new`](Held::new), with or without windows.
+    pub fn empty(form: u32, hold: Hold) -> Self {
+        Self { hold, series: Series::new(form, |_, first| first), key: Vec::new(), keys: PhantomData }
+    }
+
+    /// Holds a value back, in the place of the one before it in the window that begins there.
+    pub fn put_in(&mut self, key: &K::Borrowed, window: W, time: i64, value: Option<V>) {
         self.series.pass(time);
         let key = written::<K>(&mut self.key, key);
-        let first = self.series.get(key, ()).map_or(time, |(_, first)| first);
-        self.series.replace(key, (), first, Some((time, value)));
+        let first = self.series.get(key, window).map_or(time, |(_, first)| first);
+        self.series.replace(key, window, first, Some((time, value)));
+    }
+
+    /// The clock goes on without a record.
+    pub fn pass(&mut self, time: i64) {
+        self.series.pass(time);
     }
 
     /// The next value that is told now. All of them must be taken before the record in work is done.
@@ -93,7 +110,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Held<K, V> {
     }
 }
 
-impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Held<K, V> {
+impl<K: Key, V: Encode + Decode + Clone + Send + Sync, W: Place> Store for Held<K, V, W> {
     fn keep(&mut self) {
         self.series.keep();
     }
@@ -114,12 +131,16 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Held<K, V> {
         self.series.restore(key, value, time)
     }
 
+    fn now(&self) -> Option<i64> {
+        Some(self.series.now())
+    }
+
     fn len(&self) -> usize {
         self.series.len()
     }
 }
 
-impl<K, V> fmt::Debug for Held<K, V> {
+impl<K, V, W> fmt::Debug for Held<K, V, W> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Held").field("hold", &self.hold).field("values", &self.series).finish_non_exhaustive()
     }
@@ -145,6 +166,16 @@ mod tests {
         assert_eq!(put(&mut held, "a", 9, 2), []);
         assert_eq!(put(&mut held, "b", 10, 3), [("a".to_owned(), 2, 9)]);
         assert_eq!(put(&mut held, "a", 11, 4), []);
+    }
+
+    #[test]
+    fn each_window_of_a_key_has_its_own_last_value() {
+        let mut held = Held::<Utf8, i64, i64>::empty(1, Hold { wait: 10, most: 100 });
+        for (window, time, value) in [(0, 57, 1), (0, 59, 2), (60, 61, 7)] {
+            held.put_in("a", window, time, Some(value));
+        }
+        held.pass(71);
+        assert_eq!(std::iter::from_fn(|| held.next_due()?.value).collect::<Vec<_>>(), [2, 7]);
     }
 
     #[test]

@@ -151,8 +151,9 @@ where
         pairs.into_iter()
     }
 
-    /// Lets go of the records that nothing comes for any more. Says which of them are to be told, the earliest first.
-    fn over(&mut self, time: i64) -> Vec<Pair<K::Value, L, R>> {
+    /// The clock goes on, which lets go of the records that nothing comes for any more. Says which of them are to be told, the
+    /// earliest first.
+    pub fn over(&mut self, time: i64) -> Vec<Pair<K::Value, L, R>> {
         self.left.pass(time);
         self.right.pass(time);
         let (left_open, right_open) = (self.left_open(), self.right_open());
@@ -242,6 +243,10 @@ where
         self.left.restore_clock(time);
         self.right.restore_clock(time);
         if number < RIGHT { self.left.restore(key, value, time) } else { self.right.restore(key, value, time) }
+    }
+
+    fn now(&self) -> Option<i64> {
+        Some(self.left.now())
     }
 
     fn len(&self) -> usize {

@@ -11,11 +11,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::mpsc::UnboundedReceiver;
-use topology_codec::TimestampMillis;
 
 use super::calls::{Answer, Terms};
 use super::changelog::{Changelogs, Changes};
 use super::copies::{Copies, Copy, Here};
+use super::forgotten;
 use super::key::Key;
 use super::past::Past;
 use super::queries::Pending;
@@ -28,16 +28,18 @@ use crate::error::{HandlerError, SendError};
 use crate::format::{Bytes, Format, Nullable};
 use crate::group::bench::Room;
 use crate::group::lane::Lane;
+use crate::group::supply::Records;
 use crate::group::worker::Tools;
 use crate::group::{Failure, Handle, Raw};
 use crate::metrics::Metrics;
 use crate::native::{Earlier, Outgoing};
-use crate::output::{Output, now};
+use crate::output::Output;
 use crate::panics;
 use crate::producer::Tally;
 use crate::reader::Fittings;
 use crate::schemas::TopicSchemas;
 use crate::service::ServiceError;
+use crate::time::{self, Horizon};
 use crate::topic::Topic;
 
 /// What a part of a flow keeps for one partition. Generated code implements it.
@@ -56,9 +58,16 @@ pub trait State: Send + Sync + 'static {
 pub type Step<K, V, S> =
     fn(&<K as Format>::Borrowed, &<V as Format>::Borrowed, &mut S, &mut Output) -> Result<(), HandlerError>;
 
+/// What is done when a time has come without a record. Says whether anything was due.
+pub type Tick<S> = fn(i64, &mut S, &mut Output) -> Result<bool, HandlerError>;
+
 /// A part of a flow with state.
 pub struct Part<S> {
     pub(crate) inputs: Vec<Arc<dyn Input<S>>>,
+    /// After how long without records time passes all the same, and what follows from that.
+    pub(crate) idle: Option<(Duration, Tick<S>)>,
+    /// The topic of its events, if it decides about commands.
+    pub(crate) events: Option<&'static str>,
     pub(crate) past: Option<Past>,
 }
 
@@ -66,7 +75,15 @@ impl<S: State> Part<S> {
     /// One that reads nothing yet.
     #[expect(clippy::new_without_default, reason = "a part that reads nothing is no default")]
     pub fn new() -> Self {
-        Self { inputs: Vec::new(), past: None }
+        Self { inputs: Vec::new(), idle: None, events: None, past: None }
+    }
+
+    /// Lets time pass without records: `tick` is called every second with the time of the latest record, plus how long ago the last
+    /// one came, less `idle`. Default: time passes with records only.
+    #[must_use]
+    pub fn idle(mut self, idle: Duration, tick: Tick<S>) -> Self {
+        self.idle = Some((idle, tick));
+        self
     }
 
     /// Applies `step` to the records of `topic`.
@@ -148,21 +165,19 @@ pub(super) struct Stages<S> {
     /// Its number among those of the processor.
     pub(super) part: usize,
     pub(super) inputs: Vec<Arc<dyn Input<S>>>,
+    pub(super) idle: Option<(Duration, Tick<S>)>,
+    pub(super) events: Option<&'static str>,
     pub(super) fittings: Fittings,
     /// What other instances keep, if this one stands by.
     pub(super) copies: Option<Arc<Copies<S>>>,
 }
 
-/// How far ahead of this machine's clock the time of a record can be: where time is that of the records, a later one would end
-/// whatever others still belong to. Clocks and time zones differ by less.
-const AHEAD: Duration = Duration::from_hours(24);
-
 /// What the task of a partition has.
 pub(crate) struct Desk<S> {
     state: S,
     output: Output,
-    /// The latest time that no record needs to be looked at for; none where nothing goes by their time.
-    soon: Option<i64>,
+    /// The time of the latest record.
+    latest: i64,
     sizes: Sizes,
     /// What the state contained when it had come back.
     marks: Marks,
@@ -201,6 +216,16 @@ impl<S: State> Stages<S> {
         &self.inputs[raw.input]
     }
 
+    /// The time of the latest record, as far as state that has come back tells it. A test has a task for each record, and remembers.
+    fn latest(&self, state: &mut S, partition: i32) -> i64 {
+        let mut latest = i64::MIN;
+        state.each(&mut |_, store| latest = latest.max(store.now().unwrap_or(i64::MIN)));
+        match &self.fittings.changelogs {
+            Changelogs::Memory(memory) => memory.latest(self.part, partition, |known| known.unwrap_or(latest)),
+            Changelogs::Cluster(_) => latest,
+        }
+    }
+
     /// Up to where a changelog was written since this was last called.
     fn written(&self, changelog: &'static str, partition: i32) -> i64 {
         self.fittings.producer.as_ref().and_then(|producer| producer.take_end(changelog, partition)).unwrap_or_default()
@@ -213,13 +238,14 @@ impl<S: State> Handle for Stages<S> {
     fn scratch(&self) -> Desk<S> {
         let sizes = Sizes { metrics: Arc::clone(&self.fittings.metrics), told: Vec::new() };
         let waiting = Waiting::begin(&self.fittings.changelogs);
-        let (output, marks) = (self.fittings.output(), Marks::new());
+        let (mut output, marks) = (self.fittings.output(), Marks::new());
         let mut state = S::new();
         let mut has_clock = false;
         state.each(&mut |_, store| has_clock |= store.has_clock());
-        // A test has the times that it likes.
-        let soon = (has_clock && matches!(self.fittings.changelogs, Changelogs::Cluster(_))).then_some(i64::MIN);
-        Desk { state, output, soon, sizes, marks, here: None, waiting, queries: None, asked: None }
+        if has_clock && matches!(self.fittings.changelogs, Changelogs::Cluster(_)) {
+            output.horizon = Horizon::TOMORROW;
+        }
+        Desk { state, output, latest: i64::MIN, sizes, marks, here: None, waiting, queries: None, asked: None }
     }
 
     fn schemas(&self) -> &TopicSchemas {
@@ -247,6 +273,10 @@ impl<S: State> Handle for Stages<S> {
         let (here, copy) = self.copies.as_ref().map(|copies| copies.take(partition)).unzip();
         desk.here = here;
         desk.marks = restore::restore(&self.fittings.changelogs, copy.flatten(), &mut desk.state, lane, tools).await?;
+        if let (Changelogs::Cluster(cluster), Some(events)) = (&self.fittings.changelogs, self.events) {
+            forgotten::check(cluster, events, &mut desk.state, lane).await?;
+        }
+        desk.latest = self.latest(&mut desk.state, partition);
         desk.waiting = None;
         for (topic, _) in &desk.marks {
             self.written(topic, partition);
@@ -286,6 +316,9 @@ impl<S: State> Handle for Stages<S> {
     }
 
     async fn finish(&self, desk: &mut Desk<S>, partition: i32, tally: &mut Tally) -> Result<(), ServiceError> {
+        if let Changelogs::Memory(memory) = &self.fittings.changelogs {
+            memory.latest(self.part, partition, |_| desk.latest);
+        }
         let Some(producer) = &self.fittings.producer else { return Ok(()) };
         let mut changes = Changes::default();
         let (mut topics, sizes, mut fault) = (Vec::new(), &mut desk.sizes, None);
@@ -337,10 +370,35 @@ impl<S: State> Handle for Stages<S> {
         promise.into_iter().for_each(|promise| tally.promise(promise));
     }
 
+    fn look_ahead(&self, records: &Records, desk: &mut Desk<S>) {
+        desk.output.intake.look_ahead(records, |input| self.inputs[input].schemas());
+    }
+
+    fn passes_time(&self) -> bool {
+        self.idle.is_some()
+    }
+
+    async fn pass_time(&self, quiet: Duration, desk: &mut Desk<S>, tally: &mut Tally) -> Result<bool, Failure> {
+        let Desk { state, output, latest, .. } = desk;
+        let Some((idle, tick)) = self.idle.filter(|_| *latest > i64::MIN) else { return Ok(false) };
+        let time = latest.saturating_add(time::milliseconds(quiet)).saturating_sub(time::milliseconds(idle));
+        output.clear();
+        let outcome = match catch_unwind(AssertUnwindSafe(|| tick(time, state, output))) {
+            Ok(Ok(is_due)) => output.write(None, tally).await.map(|()| is_due),
+            Ok(Err(error)) => Err(Failure::Handler(error)),
+            Err(payload) => Err(Failure::Handler(HandlerError::reject(panics::message(&*payload)))),
+        };
+        // Clocks go on only with something to commit: a quiet topic leads to no transactions, and no record is late for nothing.
+        let is_due = matches!(outcome, Ok(true));
+        state.each(&mut |_, store| if is_due { store.keep() } else { store.undo() });
+        outcome
+    }
+
     async fn handle(&self, raw: &Raw<'_>, _: &Context, desk: &mut Desk<S>, tally: &mut Tally) -> Result<(), Failure> {
-        let Desk { state, output, soon, .. } = desk;
+        let Desk { state, output, latest, .. } = desk;
+        output.intake.take(raw, self.input(raw).schemas()).await?;
         output.begin(raw);
-        check_time(output.time(), soon)?;
+        output.horizon.check(output.time()).map_err(Failure::Handler)?;
         if self.fittings.calls.is_some() {
             output.command(raw);
         }
@@ -358,6 +416,9 @@ impl<S: State> Handle for Stages<S> {
         };
         let outcome = outcome.map_err(|failure| of_timer(state, failure));
         let is_done = outcome.is_ok();
+        if is_done {
+            *latest = output.time_of_record().max(*latest);
+        }
         for stage in output.left_out().iter().filter(|_| is_done) {
             if self.fittings.metrics.late(stage) {
                 tracing::warn!(
@@ -379,21 +440,6 @@ impl<S: State> Handle for Stages<S> {
         }
         outcome
     }
-}
-
-/// Refuses a record that is too far ahead. The clock of this machine is looked at only for one that is later than was found to be
-/// `soon` enough.
-fn check_time(time: i64, soon: &mut Option<i64>) -> Result<(), Failure> {
-    let Some(soon) = soon.as_mut().filter(|soon| time > **soon) else { return Ok(()) };
-    *soon = now().saturating_add_unsigned(AHEAD.as_millis() as u64);
-    if time <= *soon {
-        return Ok(());
-    }
-    let time = TimestampMillis(time);
-    Err(Failure::Handler(HandlerError::reject(format!(
-        "its time is {time}, more than a day ahead of this machine's clock: windows, joins and timers would be over, and all \
-         records that follow too late"
-    ))))
 }
 
 /// The failure of a record, or that of the timer that rang before it.

@@ -17,7 +17,7 @@ use super::places::Places;
 use super::store::{Foreign, Form, Tell};
 
 /// Where a value stands among those of its key.
-pub(super) trait Place: Copy + Ord + Send + Sync {
+pub trait Place: Copy + Ord + Send + Sync {
     /// One that has no value while its key has no other.
     const NOWHERE: Self;
 

@@ -113,6 +113,11 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sessions<K, V> 
         self.merged.pop()
     }
 
+    /// The clock goes on without a record.
+    pub fn pass(&mut self, time: i64) {
+        self.series.pass(time);
+    }
+
     /// The next final value of the sessions that the record in work has closed.
     pub fn next_final(&mut self) -> Option<Final<K::Value, V>> {
         let open = self.open();
@@ -156,6 +161,10 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Sessi
 
     fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), Foreign> {
         self.series.restore(key, value, time)
+    }
+
+    fn now(&self) -> Option<i64> {
+        Some(self.series.now())
     }
 
     fn len(&self) -> usize {

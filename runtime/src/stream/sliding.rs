@@ -135,6 +135,11 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sliding<K, V> {
         self.series.update(key, start, if is_in { time } else { i64::MIN }, V::default, change)
     }
 
+    /// The clock goes on without a record.
+    pub fn pass(&mut self, time: i64) {
+        self.series.pass(time);
+    }
+
     /// The next final value of the windows that the record in work has closed.
     pub fn next_final(&mut self) -> Option<Final<K::Value, V>> {
         let from = self.next.unwrap_or((self.open(self.series.before()), 0));
@@ -209,6 +214,10 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Slidi
 
     fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), Foreign> {
         self.series.restore(key, value, time)
+    }
+
+    fn now(&self) -> Option<i64> {
+        Some(self.series.now())
     }
 
     fn len(&self) -> usize {

@@ -71,6 +71,12 @@ pub trait Store: Send + Sync + fmt::Debug {
         true
     }
 
+    /// What time it is there, if something can be due in it.
+    #[doc(hidden)]
+    fn now(&self) -> Option<i64> {
+        None
+    }
+
     /// The time of the timer whose call is in work.
     #[doc(hidden)]
     fn rings(&self) -> Option<i64> {

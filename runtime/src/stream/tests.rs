@@ -197,6 +197,7 @@ fn count(key: &str, value: &i64, kept: &mut Kept, output: &mut Output) -> Result
 async fn a_task_answers_between_records_and_while_none_comes() {
     let (queries, metrics) = (Arc::new(Queries::default()), Arc::new(Metrics::new()));
     let fittings = Fittings {
+        wishes: Arc::default(),
         producer: None,
         deadline: None,
         changelogs: Changelogs::Memory(Memory::default()),

@@ -304,6 +304,10 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Timers<K, V> {
         self.rings
     }
 
+    fn now(&self) -> Option<i64> {
+        Some(self.clock.now())
+    }
+
     fn len(&self) -> usize {
         self.slots.len()
     }

@@ -96,6 +96,12 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
         slots.update(written::<K>(&mut self.key, key), time, V::default, change)
     }
 
+    /// The clock goes on without a record.
+    pub fn pass(&mut self, time: i64) {
+        self.clock.pass(time);
+        self.close();
+    }
+
     /// The next final value of the windows that the record in work has closed.
     pub fn next_final(&mut self) -> Option<Final<K::Value, V>> {
         while let Some(closed) = self.closed.get(self.told) {
@@ -200,6 +206,10 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
             }
         }
         Ok(())
+    }
+
+    fn now(&self) -> Option<i64> {
+        Some(self.clock.now())
     }
 
     fn len(&self) -> usize {

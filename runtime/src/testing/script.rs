@@ -7,13 +7,13 @@
 //! |---|---|
 //! | `{"ids": {SUBJECT: ID}}` | which schemas have which ids; always first |
 //! | `{"kept": KEPT}` | what the process before this one has left on the cluster |
-//! | a record: `topic`, `partition`, `timestamp`, `key`, `value` | the processor reads it |
+//! | a record: `topic`, `partition`, `timestamp`, `key`, `value`, `headers` | the processor reads it |
 //! | `{"wait": MILLISECONDS}` | time passes |
 //! | `{"crash": true}` | the process ends |
 //!
 //! | goes | means |
 //! |---|---|
-//! | a record, with `headers` as well | the processor has written it |
+//! | a record | the processor has written it |
 //! | `{"rejected": RECORD, "reason": REASON}` | an aggregate has refused a command |
 //! | `{"outcomes": [{"outcome": .., "reason": ..}]}` | the line is done with, and what became of each record that was tried |
 //! | `{"kept": KEPT}` | what a cluster would have kept when the process ended |
@@ -120,6 +120,7 @@ impl Harness {
         json!({
             "now": millis(self.now),
             "ends": self.ends,
+            "heard": self.heard.keys().collect::<Vec<_>>(),
             "later": later.collect::<Vec<_>>(),
             "changes": changes.collect::<Vec<_>>(),
             "globals": globals.collect::<Vec<_>>(),
@@ -131,6 +132,9 @@ impl Harness {
         self.now = Duration::from_millis(kept["now"].as_u64()?);
         for (topic, end) in kept["ends"].as_object()? {
             self.ends.insert(self.read_topic(topic)?, end.as_i64()?);
+        }
+        for place in kept["heard"].as_array()? {
+            self.hear(self.read_topic(place[0].as_str()?)?, i32::try_from(place[1].as_i64()?).ok()?);
         }
         for later in kept["later"].as_array()? {
             let (topic, record) = self.record(&later[1])?;

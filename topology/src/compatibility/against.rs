@@ -58,6 +58,7 @@ pub fn against(
     }
     found.extend(removed(new, &now, &before));
     found.extend(left_behind(new, old));
+    found.extend(super::state::changes(new, old));
     allowance::settle(new, found, |code| CODES.contains(&code))
 }
 

@@ -123,6 +123,23 @@ topics: { areas: { value: order } }
         fix: "",
     },
     Rule {
+        code: crate::compatibility::STATE_CHANGED,
+        severity: Severity::Warning,
+        summary: "A stage that keeps another schema, other keys, functions or windows than at an earlier revision.",
+        why: "What is kept was made by the earlier flow. The service does not start with it, or mixes old results with new ones. \
+              `topology replay` makes it anew.",
+        example: "",
+        fix: "",
+    },
+    Rule {
+        code: crate::compatibility::STATE_LEFT_BEHIND,
+        severity: Severity::Warning,
+        summary: "A stage with a new name, where one that kept the same is gone.",
+        why: "State belongs to a stage by its name, so it begins with nothing. `was: OLD-NAME` lets it go on.",
+        example: "",
+        fix: "",
+    },
+    Rule {
         code: "service::no-topics",
         severity: Severity::Error,
         summary: "A service without topics.",

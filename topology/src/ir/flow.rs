@@ -1,5 +1,6 @@
 //! The stages of a processor's flow.
 
+use std::num::NonZeroU32;
 use std::time::Duration;
 
 use super::{Payload, SchemaId, TopicId};
@@ -24,6 +25,10 @@ pub struct Stage {
     pub inputs: Vec<Spanned<StageId>>,
     /// What it does.
     pub operation: Operation,
+    /// Of a source or a table, the Rust expression for the time of a record. Default: the time that it was written with.
+    pub time: Option<Expression>,
+    /// Of a sink, the headers that it adds, each with the Rust expression for its text.
+    pub headers: Vec<FieldMapping>,
     /// What keys are after it.
     pub key: Payload,
     /// What values are after it.
@@ -76,6 +81,8 @@ pub enum Operation {
         /// What each new value is (`into`).
         into: Spanned<Payload>,
     },
+    /// Makes a new value of each value by a method of the service, which can wait for other systems.
+    Enrich(Enrich),
     /// Gives each record a new key.
     KeyBy {
         /// The Rust expression for the key.
@@ -122,6 +129,17 @@ pub enum Operation {
     },
 }
 
+/// How other systems are asked about records.
+#[derive(Clone, Debug)]
+pub struct Enrich {
+    /// How many calls of an instance are under way at most. Default: 16.
+    pub concurrency: NonZeroU32,
+    /// How long one may take. Default: as long as it needs.
+    pub deadline: Option<Duration>,
+    /// What the new value is (`into`).
+    pub into: Spanned<Payload>,
+}
+
 /// An event that nobody writes any more, and the one that it reads as.
 #[derive(Clone, Debug)]
 pub struct Upcast {
@@ -140,10 +158,10 @@ pub enum Mapping {
     Fields(Vec<FieldMapping>),
 }
 
-/// How a map makes one field.
+/// How a map makes one field, or a sink one header.
 #[derive(Clone, Debug)]
 pub struct FieldMapping {
-    /// The field's name in the schema, which has it.
+    /// The field's name in the schema, which has it, or that of the header.
     pub field: Spanned<String>,
     /// The Rust expression for its value.
     pub expression: Expression,
@@ -355,6 +373,7 @@ impl Operation {
             Self::Peek { .. } => "peek",
             Self::Map { .. } => "map",
             Self::FlatMap { .. } => "flat_map",
+            Self::Enrich(_) => "enrich",
             Self::KeyBy { .. } => "key_by",
             Self::Merge => "merge",
             Self::Dedupe { .. } => "dedupe",

@@ -73,6 +73,8 @@ pub struct Processor {
     pub state: Option<Spanned<Medium>>,
     /// Where it says that every instance also has what the others keep, if it does.
     pub standby: Option<Location>,
+    /// After how long without records time passes all the same. Default: it passes with records only.
+    pub idle: Option<Spanned<Duration>>,
     /// What it is to make of which records.
     pub tests: Vec<Test>,
 }

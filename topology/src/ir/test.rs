@@ -55,6 +55,8 @@ pub struct GivenRecord {
     pub key: Option<Datum>,
     /// Its value; a null is a tombstone.
     pub value: Datum,
+    /// Its headers, each a name and a text.
+    pub headers: Vec<(String, String)>,
 }
 
 /// What a topic has at the end of a test.
@@ -77,6 +79,8 @@ pub struct ExpectedRecord {
     pub value: Option<Datum>,
     /// Its time, in milliseconds since 1970.
     pub at: Option<Spanned<i64>>,
+    /// Some of its headers, each a name and a text.
+    pub headers: Vec<(String, String)>,
 }
 
 /// A record that a processor is to give up, or a command that it is to refuse.

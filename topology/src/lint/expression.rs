@@ -44,16 +44,21 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     let rust = RustTypes::new(&topology.avro);
     let types = Types::of(topology, &rust);
     for (_, processor) in topology.processors() {
-        for stage in &processor.flow {
-            // What an expression sees is what its stage reads; a source reads no stage and has no expression.
-            let Some(input) = processor.inputs(stage).next() else { continue };
+        for (stage, has_headers) in processor.flow.iter().zip(processor.sees_headers()) {
+            // What an expression sees is what its stage reads: another stage, or a topic.
+            let input = processor.inputs(stage).next().unwrap_or(stage);
             let functions = processor.functions.as_ref().map(|functions| &functions.names);
-            let scope = Scope { functions, ..scope(&types, input) };
+            let scope = Scope { has_headers, functions, ..scope(&types, input) };
+            // Whether they make a time and texts, the compiler knows.
+            for expression in stage.time.iter().chain(stage.headers.iter().map(|header| &header.expression)) {
+                made(expression, &scope, findings);
+            }
             match &stage.operation {
                 Operation::Source { .. }
                 | Operation::Table { .. }
                 | Operation::Global { .. }
                 | Operation::Sink { .. }
+                | Operation::Enrich(_)
                 | Operation::Merge
                 | Operation::Late
                 | Operation::Else
@@ -108,6 +113,7 @@ fn scope<'s>(types: &'s Types<'s>, from: &Stage) -> Scope<'s> {
         other: None,
         is_optional: false,
         may_assign: false,
+        has_headers: false,
         functions: None,
     }
 }
@@ -127,7 +133,8 @@ fn made(expression: &Expression, scope: &Scope<'_>, findings: &mut Vec<Diagnosti
 
 /// What an aggregate takes of each record, and what it says of all.
 fn outcomes(stage: &Stage, aggregate: &Aggregate, scope: &Scope<'_>, findings: &mut Vec<Diagnostic>) {
-    let of_all = |also| Scope { event: Payload::Nothing, record: None, is_of_all: true, also, ..*scope };
+    let of_all =
+        |also| Scope { event: Payload::Nothing, record: None, is_of_all: true, has_headers: false, also, ..*scope };
     let shared = of_all(if aggregate.window.is_some() { &["window"] } else { &[] });
     let of_results = of_all(&["before", "other"]);
     findings.extend(aggregate::format(stage, aggregate, scope.types));

@@ -63,17 +63,18 @@ const GAPS: Rule = Rule {
 const SUPPRESSED: Rule = Rule {
     code: "flow::suppressed-windows",
     severity: Severity::Error,
-    summary: "A `suppress` behind an aggregate over windows.",
-    why: "It keeps one value for each key, and a key has one in each window: only that of the last window would be left.",
+    summary: "A second `suppress` behind an aggregate over windows.",
+    why: "It keeps one value for each key, and a key has one in each window: only that of the last window would be left. The first \
+          one knows the windows.",
     example: clicks!(
         "string",
-        "      minutes: { from: clicks, window: { tumbling: 1m }, aggregate: count(), into: long }\n      counts: { from: minutes, suppress: 5m }\n",
+        "      minutes: { from: clicks, window: { tumbling: 1m }, aggregate: count(), into: long }\n      few: { from: minutes, suppress: 5s }\n      counts: { from: few, suppress: 5s }\n",
         ""
     ),
     fix: clicks!(
         "string",
-        "      counts: { from: clicks, window: { tumbling: 1m, emit: final }, aggregate: count(), into: long }\n",
-        ""
+        "      minutes: { from: clicks, window: { tumbling: 1m }, aggregate: count(), into: long }\n      counts: { from: minutes, suppress: 10s }\n",
+        "    idle: 1m\n"
     ),
 };
 
@@ -208,20 +209,16 @@ fn gaps(stage: &Stage, aggregate: &Aggregate) -> Option<Diagnostic> {
 }
 
 fn suppressed(processor: &Processor, stage: &Stage) -> Option<Diagnostic> {
-    let mut from = processor.inputs(stage).next()?;
-    while let Operation::Filter { .. } | Operation::Else | Operation::Peek { .. } | Operation::Map { .. } =
-        from.operation
-    {
-        from = processor.inputs(from).next()?;
-    }
-    let Operation::Aggregate(Aggregate { window: Some(window), .. }) = &from.operation else { return None };
+    let (_, first) = processor.mapped_from(stage)?;
+    let (_, window) =
+        processor.windows_before(first).filter(|_| matches!(first.operation, Operation::Suppress { .. }))?;
     Some(
         SUPPRESSED
             .finding(format!("stage `{}` would leave out windows", stage.name))
             .label(stage.declared, "one value for each key")
             .label(window.declared, "but a key has one in each window")
             .note("Of several windows only the value of the last one would be left.")
-            .help("remove the stage, and write `emit: final` to have each window once"),
+            .help(format!("remove the stage, and let `{}` wait for longer", first.name)),
     )
 }
 

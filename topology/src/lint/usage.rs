@@ -110,6 +110,8 @@ fn used_schemas(topology: &Topology) -> BTreeSet<SchemaId> {
     let made = stages.flat_map(|stage| match &stage.operation {
         Operation::Map { into, .. } | Operation::FlatMap { into, .. } => vec![into.value],
         Operation::Aggregate(aggregate) => vec![aggregate.into.value],
+        Operation::Enrich(enrich) => vec![enrich.into.value],
+        Operation::Join(join) => vec![join.into.value],
         Operation::Process { keeps, into, .. } => vec![keeps.value, into.value],
         Operation::Decide { state, .. } => vec![state.value],
         _ => Vec::new(),

@@ -6,6 +6,7 @@
 //! * [`mapping`]: expressions, and what a `map` makes.
 //! * [`aggregate`]: what the records of a key come to, and over which time.
 //! * [`join`]: what a record is put beside.
+//! * [`enrich`]: how other systems are asked.
 //! * [`functions`]: a file with functions of its own.
 //! * [`decided`]: aggregates, whose flow is always the same.
 //! * [`order`]: every stage after those that it reads.
@@ -13,6 +14,7 @@
 
 mod aggregate;
 mod decided;
+mod enrich;
 mod functions;
 mod join;
 mod mapping;
@@ -29,8 +31,9 @@ use super::fields::{Field, Fields, Shape, either, list, name};
 use super::service::{ServiceNames, instances, principal, reading, was};
 use super::setting::settings;
 use crate::diagnostic::Diagnostic;
+use crate::expression::Expression;
 use crate::findings::Findings;
-use crate::ir::{Operation, Payload, Processor, Service, ServiceKind, Stage, Topic, TopicId};
+use crate::ir::{FieldMapping, Operation, Payload, Processor, Service, ServiceKind, Stage, Topic, TopicId};
 use crate::name::{StageName, TopologyName};
 use crate::source::{Location, Spanned};
 use crate::syntax::Value;
@@ -50,6 +53,7 @@ const PROCESSOR: Shape = Shape {
         "functions",
         "state",
         "standby",
+        "idle",
         "flow",
         "tests",
         "allow",
@@ -63,12 +67,14 @@ const STAGE: Shape = Shape {
         "table",
         "global",
         "history",
+        "time",
         "from",
         "filter",
         "else",
         "peek",
         "map",
         "flat_map",
+        "enrich",
         "key_by",
         "merge",
         "dedupe",
@@ -84,12 +90,13 @@ const STAGE: Shape = Shape {
         "keeps",
         "into",
         "sink",
+        "headers",
         "was",
         "allow",
     ],
-    later: &["time", "doc"],
+    later: &["doc"],
 };
-const OPERATIONS: [&str; 17] = [
+const OPERATIONS: [&str; 18] = [
     "source",
     "table",
     "global",
@@ -98,6 +105,7 @@ const OPERATIONS: [&str; 17] = [
     "peek",
     "map",
     "flat_map",
+    "enrich",
     "key_by",
     "merge",
     "dedupe",
@@ -109,9 +117,11 @@ const OPERATIONS: [&str; 17] = [
     "sink",
 ];
 /// Keys that go with some operations only.
-const COMPANIONS: [(&str, &[&str]); 7] = [
+const COMPANIONS: [(&str, &[&str]); 9] = [
     ("history", &["table"]),
-    ("into", &["map", "flat_map", "key_by", "aggregate", "join", "process"]),
+    ("time", &["source", "table"]),
+    ("headers", &["sink"]),
+    ("into", &["map", "flat_map", "enrich", "key_by", "aggregate", "join", "process"]),
     ("keeps", &["process"]),
     ("window", &["aggregate"]),
     ("kind", &["join"]),
@@ -136,6 +146,8 @@ struct Draft<'t> {
     /// The fields that name the stages that it reads.
     inputs: Vec<Field<'t>>,
     operation: Operation,
+    time: Option<Expression>,
+    headers: Vec<FieldMapping>,
     /// What keys are after it, if not what they were.
     key: Option<Payload>,
 }
@@ -172,6 +184,8 @@ fn processor<'t>(
     let settings = settings(&fields, findings);
     let state = fields.get("state").and_then(|field| field.word(findings));
     let standby = standby(&fields, findings);
+    let idle = fields.get("idle");
+    let idle = idle.and_then(|field| Some(Spanned::new(aggregate::duration(&field, findings)?, field.key.location())));
     let functions = fields.get("functions").map(|field| functions::resolve(&field, project, findings));
     let (reading, flow) = (reading?, flow?);
     let tests = fields.get("tests").map(|field| {
@@ -184,6 +198,7 @@ fn processor<'t>(
         functions: functions.map_or(Some(None), |functions| functions.map(Some))?,
         state,
         standby,
+        idle,
         tests: tests.unwrap_or_default(),
     });
     Some(Service { name: name?, declared: entry.key.location(), doc, was, principal, instances, settings, kind })
@@ -255,6 +270,10 @@ fn draft<'t>(entry: &Field<'t>, scope: &Scope<'_, 't>, findings: &mut Findings) 
         _ => fields.require("from", "STAGE", findings).map(|from| vec![from]),
     };
     let was = fields.get("was").and_then(|field| field.name("stage", findings));
+    let time = fields.get("time").filter(|_| matches!(word, "source" | "table"));
+    let time = time.and_then(|field| mapping::expression(&field, findings));
+    let headers = fields.get("headers").filter(|_| word == "sink");
+    let headers = headers.map(|field| mapping::headers(&field, findings)).unwrap_or_default();
     let mut key = None;
     let operation = match word {
         "source" => Operation::Source { topic: scope.declared.find(&operation, findings)? },
@@ -281,6 +300,7 @@ fn draft<'t>(entry: &Field<'t>, scope: &Scope<'_, 't>, findings: &mut Findings) 
             let into = mapping::into(&fields, scope.contracts, findings);
             Operation::FlatMap { values: mapping::expression(&operation, findings)?, into: into? }
         }
+        "enrich" => Operation::Enrich(enrich::resolve(&fields, &operation, scope.contracts, findings)?),
         "process" => {
             let keeps = mapping::keeps(&fields, scope.contracts, findings);
             let into = mapping::into(&fields, scope.contracts, findings);
@@ -292,7 +312,7 @@ fn draft<'t>(entry: &Field<'t>, scope: &Scope<'_, 't>, findings: &mut Findings) 
             Operation::Map { mapping, into }
         }
     };
-    Some(Draft { name: name?, declared, was, inputs: inputs?, operation, key })
+    Some(Draft { name: name?, declared, was, inputs: inputs?, operation, time, headers, key })
 }
 
 /// The fields that name the stages of a `merge`.
@@ -347,6 +367,8 @@ fn misplaced(field: &Field<'_>, operation: &Field<'_>) -> Diagnostic {
         }
         "from" => finding.note("A source reads a topic and no stage.").help("remove `from`"),
         "history" => finding.note("It says for how long a table knows its old values.").help("remove `history`"),
+        "time" => finding.note("A record has its time from where it is read.").help("move `time` to the `source`"),
+        "headers" => finding.note("They are added where a record is written.").help("move `headers` to the `sink`"),
         "window" => finding.note("A window says over which time an `aggregate` goes.").help("remove `window`"),
         "keeps" => finding.note("It says what a `process` remembers for each key.").help("remove `keeps`"),
         "kind" | "on" | "within" => finding.note("It says how a `join` finds records.").help(format!("remove `{key}`")),

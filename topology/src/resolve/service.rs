@@ -53,7 +53,7 @@ const MOST_INSTANCES: u32 = 1000;
 /// Far more than anybody waits for.
 const MOST_RETRIES: u32 = 1_000_000;
 /// Far more than one process can wait for.
-const MOST_AT_A_TIME: u32 = 10_000;
+pub(super) const MOST_AT_A_TIME: u32 = 10_000;
 /// As many as the runtime takes from the client at once.
 const LARGEST_BATCH: u32 = 1024;
 /// Names of generated crates that are no services.
@@ -254,7 +254,7 @@ fn list<'t>(
 }
 
 /// How long a handler may be at one record.
-fn deadline(field: &Field<'_>, findings: &mut Findings) -> Option<Duration> {
+pub(super) fn deadline(field: &Field<'_>, findings: &mut Findings) -> Option<Duration> {
     let text = field.text("a duration such as `30s`", findings)?.value;
     match unit::duration(text) {
         Ok(Duration::ZERO) => {

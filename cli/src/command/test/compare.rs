@@ -48,6 +48,7 @@ struct Came {
     name: Option<String>,
     timestamp: Option<i64>,
     error: String,
+    headers: Vec<(String, String)>,
 }
 
 /// A record that is expected, and how much of it.
@@ -57,6 +58,7 @@ struct Wanted<'t> {
     value: Option<&'t Datum>,
     at: Option<i64>,
     error: Option<&'t str>,
+    headers: &'t [(String, String)],
 }
 
 /// Everything that a test did not find as it should be.
@@ -141,7 +143,14 @@ fn table(
         let key = formats.key(topic, &name.value).unwrap_or_default();
         let key = formats.as_read(topic, Side::Key, &key);
         let last = came.iter().rev().find(|record| record.key == key).filter(|record| !record.value.is_null());
-        let wanted = Wanted { location: name.location, key: key.clone(), value: Some(value), at: None, error: None };
+        let wanted = Wanted {
+            location: name.location,
+            key: key.clone(),
+            value: Some(value),
+            at: None,
+            error: None,
+            headers: &[],
+        };
         let is_absent = formats.value(topic, Side::Value, value).is_null();
         if !(is_absent && last.is_none()) {
             pairs.extend(pair(topic, &key, Some(&wanted), last, formats));
@@ -232,6 +241,7 @@ fn pair(
             let (expected, came) = (moment(Some(at)), moment(came.timestamp));
             fields.push(Field { name: "at".to_owned(), is_same: expected == came, expected, came });
         }
+        fields.extend(wanted.headers.iter().map(|header| came.compare(header)));
         if let Some(error) = wanted.error {
             let is_same = came.error.contains(error);
             fields.push(Field {
@@ -292,6 +302,17 @@ impl Unmet {
 }
 
 impl Came {
+    /// The last header of a name beside the one that is expected.
+    fn compare(&self, (name, text): &(String, String)) -> Field {
+        let came = self.headers.iter().rfind(|(known, _)| known == name).map(|(_, text)| text.as_str());
+        Field {
+            name: format!("header {name}"),
+            expected: text.as_str().into(),
+            came: came.into(),
+            is_same: came == Some(text),
+        }
+    }
+
     fn of(record: &Written, topic: TopicId, formats: &mut Formats) -> Self {
         Self {
             key: formats.read(topic, Side::Key, record.key.as_deref()),
@@ -299,6 +320,7 @@ impl Came {
             name: record.value.as_deref().and_then(|bytes| formats.name_of(bytes)).map(str::to_owned),
             timestamp: record.timestamp,
             error: record.header("topology-error").to_owned(),
+            headers: record.headers.clone(),
         }
     }
 }
@@ -312,6 +334,7 @@ impl<'t> Wanted<'t> {
             value: record.value.as_ref(),
             at: record.at.as_ref().map(|at| at.value),
             error: None,
+            headers: &record.headers,
         }
     }
 }

@@ -98,12 +98,15 @@ impl Player<'_> {
                                 .map(|bytes| bytes.map(|bytes| BASE64.encode(bytes)))
                         };
                         let misfit = |misfit| Failure::findings("a value does not fit its topic").because(&misfit);
+                        let headers =
+                            record.headers.iter().map(|(name, text)| [name, text].map(|part| BASE64.encode(part)));
                         lines.push(json!({
                             "topic": formats.name(record.topic.value),
                             "partition": record.partition,
                             "timestamp": record.at,
                             "key": bytes(Side::Key, record.key.as_ref()).map_err(misfit)?,
                             "value": bytes(Side::Value, Some(&record.value)).map_err(misfit)?,
+                            "headers": headers.collect::<Vec<_>>(),
                         }));
                     }
                 }

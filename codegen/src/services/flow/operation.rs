@@ -58,6 +58,7 @@ impl Flow<'_> {
                 Some(self.stage_function(index, &doc, &body))
             }
             (Operation::Suppress { wait }, Some(from)) => Some(self.suppress(index, from, *wait)),
+            (Operation::Enrich(_), Some(from)) => Some(self.enrich(index, from)),
             (Operation::Filter { predicate }, Some(from)) => {
                 let doc = format!(" Stage `{name}`: passes on what `{}` holds for.", one_line(&predicate.text));
                 Some(self.filter(index, from, &doc))
@@ -250,30 +251,61 @@ impl Flow<'_> {
         self.stage_function(index, doc, &self.with_value(from, &body))
     }
 
-    /// Passes on the last value that each key had in a while.
+    /// Passes on the last value that each key had in a while, or each key and window.
     fn suppress(&self, index: usize, from: StageId, wait: Duration) -> TokenStream {
         let (stage, store) = (&self.processor.flow[index], self.stages.stage(index));
         let doc = format!(" Stage `{}`: passes on the last value of each key that came within {wait:?}.", stage.name);
-        let has_tombstones = self.facts[index].tombstones;
-        let kept = self.held(stage.value, has_tombstones);
-        let event = self.lend_on(stage.value, &quote!(due.value));
-        let event = if has_tombstones {
+        let kept = self.held(stage.value, self.facts[index].tombstones);
+        let put = if self.processor.windows_before(stage).is_some() {
+            quote!(put_in(key, output.window(), output.time(), #kept))
+        } else {
+            quote!(put(key, output.time(), #kept))
+        };
+        let due = self.held_long_enough(index, from, &TokenStream::new());
+        let body = quote! {
+            state.#store.#put;
+            #due
+            Ok(())
+        };
+        self.stage_function(index, &doc, &body)
+    }
+
+    /// Passes on what a `suppress` has held back for long enough. `note` comes before each.
+    pub(super) fn held_long_enough(&self, index: usize, from: StageId, note: &TokenStream) -> TokenStream {
+        let event = self.lend_on(self.processor.flow[index].value, &quote!(due.value));
+        let event = if self.facts[index].tombstones {
             quote!(let event = #event;)
         } else {
             quote!(let Some(event) = #event else { continue };)
         };
-        let key = self.borrow_key(from, &quote!(due.key));
+        let (store, key) = (self.stages.stage(index), self.borrow_key(from, &quote!(due.key)));
         let onward = self.onward(index, &quote!(key), &quote!(event));
-        let body = quote! {
-            state.#store.put(key, output.time(), #kept);
+        quote! {
             while let Some(due) = state.#store.next_due() {
+                #note
                 let key = #key;
                 #event
                 output.at(due.time, |output| { #onward })?;
             }
-            Ok(())
-        };
-        self.stage_function(index, &doc, &body)
+        }
+    }
+
+    /// Passes on what the windows of an aggregate have come to that are over. `note` comes before each.
+    pub(super) fn finals(
+        &self,
+        (index, from): (usize, StageId),
+        aggregate: &Aggregate,
+        note: &TokenStream,
+    ) -> TokenStream {
+        let (store, key) = (self.stages.stage(index), self.borrow_key(from, &quote!(closed.key)));
+        let pass_on = self.pass_on(index, aggregate);
+        quote! {
+            while let Some(closed) = state.#store.next_final() {
+                #note
+                let (key, window, kept, time) = (#key, closed.window, &closed.value, closed.time);
+                #pass_on?;
+            }
+        }
     }
 
     /// A key that a store has given, as stages take it.
@@ -337,7 +369,7 @@ impl Flow<'_> {
                 },
             ),
             Some(Emit::Final) => {
-                let closed_key = self.borrow_key(from, &quote!(closed.key));
+                let finals = self.finals((index, from), aggregate, &TokenStream::new());
                 (
                     "puts the records of each key and window together, and passes on what that is when the window is over",
                     quote! {
@@ -346,10 +378,7 @@ impl Flow<'_> {
                         for window in windows {
                             state.#store.update(key, window, time, #change);
                         }
-                        while let Some(closed) = state.#store.next_final() {
-                            let (key, window, kept, time) = (#closed_key, closed.window, &closed.value, closed.time);
-                            #pass_on?;
-                        }
+                        #finals
                         Ok(())
                     },
                 )
@@ -380,8 +409,14 @@ impl Flow<'_> {
         let made = self.stages.made(index);
         let window = aggregate.window.is_some().then(|| quote!(window,));
         let onward = self.onward(index, &quote!(key), &quote!(&event));
+        let is_held = |stage: &Stage| {
+            matches!(stage.operation, Operation::Suppress { .. })
+                && self.processor.windows_before(stage).is_some_and(|(aggregate, _)| aggregate.0 == index)
+        };
+        let told = self.processor.flow.iter().any(is_held).then(|| quote!(output.set_window(window);));
         quote! {
             let event = #made(key, #window kept);
+            #told
             output.at(time, |output| { #onward })
         }
     }
@@ -448,7 +483,21 @@ impl Flow<'_> {
             }
             (true, true) => send.value_or_tombstone(),
         };
-        self.stage_function(index, &doc, &body)
+        self.stage_function(index, &doc, &self.with_headers(index, from, body))
+    }
+
+    /// Adds the headers of a sink to what it has written. A tombstone gets none.
+    fn with_headers(&self, index: usize, from: StageId, written: TokenStream) -> TokenStream {
+        let (headers, arguments) = (&self.processor.flow[index].headers, self.arguments(from));
+        if headers.is_empty() {
+            return written;
+        }
+        let headers = headers.iter().enumerate().map(|(position, header)| {
+            let (name, function) = (header.field.value.as_str(), self.stages.field(index, position));
+            quote!(output.header(#name, expressions::#function(#arguments));)
+        });
+        let headers = self.with_value(from, &quote!(#(#headers)* Ok(())));
+        quote!(#written?; #headers)
     }
 
     pub(super) fn call_expression(&self, index: usize, from: StageId) -> TokenStream {

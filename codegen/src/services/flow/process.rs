@@ -11,7 +11,7 @@ use super::operation::{argument, one_line};
 impl Flow<'_> {
     pub(super) fn process(&self, index: usize, from: StageId, step: &Expression, keeps: Payload) -> TokenStream {
         let (store, call) = (self.stages.stage(index), self.stages.call(index));
-        let due_key = self.borrow_key(from, &quote!(due.key));
+        let timers = self.timers(index, from, &TokenStream::new());
         let deletes = quote! {
             if event.is_none() {
                 state.#store.forget(key);
@@ -22,9 +22,7 @@ impl Flow<'_> {
             if self.facts[from.0].tombstones { (Some(deletes), quote!(event)) } else { (None, quote!(Some(event))) };
         let body = quote! {
             state.#store.pass(output.time());
-            while let Some(due) = state.#store.next_due()? {
-                output.at(due.time, |output| #call(#due_key, None, state, output))?;
-            }
+            #timers
             #deletes
             #call(key, #event, state, output)
         };
@@ -35,6 +33,18 @@ impl Flow<'_> {
         );
         let (all, one) = (self.stage_function(index, &doc, &body), self.call_of_process(index, from, keeps));
         quote!(#all #one)
+    }
+
+    /// Calls for each key whose time has come. `note` comes before each.
+    pub(super) fn timers(&self, index: usize, from: StageId, note: &TokenStream) -> TokenStream {
+        let (store, call) = (self.stages.stage(index), self.stages.call(index));
+        let key = self.borrow_key(from, &quote!(due.key));
+        quote! {
+            while let Some(due) = state.#store.next_due()? {
+                #note
+                output.at(due.time, |output| #call(#key, None, state, output))?;
+            }
+        }
     }
 
     /// The function for one call.

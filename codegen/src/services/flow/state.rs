@@ -6,15 +6,15 @@ use std::time::Duration;
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
 use schema::Document;
-use schema::avro::Type;
 use syn::parse_quote;
 use topology::Topology;
 use topology::ir::{
-    Aggregate, FlowRole, FlowTopic, Gives, Join, JoinKind, Medium, Operation, Part, Payload, Processor, Service, Side,
-    StageId, Window, WindowShape,
+    Aggregate, FlowRole, FlowTopic, Gives, Join, JoinKind, Medium, Operation, Part, Processor, Service, Side, StageId,
+    Window, WindowShape,
 };
 
 use super::Flow;
+use super::form::number;
 use super::operation::argument;
 use super::rows::own;
 use crate::services::aggregate::Result;
@@ -194,7 +194,7 @@ impl Flow<'_> {
                 Operation::Join(Join { on: Some(on), .. }) => on.text.split_whitespace().collect(),
                 _ => String::new(),
             };
-            let form = form(&format!("references {on}"));
+            let form = Literal::u32_unsuffixed(number(&format!("references {on}")));
             fields.push(quote!(pub(crate) #store: stream::References<#referred, #by>));
             news.push(quote!(#store: stream::References::new(#form)));
             shown.push(quote!(see(#changelog, &mut self.#store);));
@@ -263,49 +263,38 @@ impl Flow<'_> {
     /// The type of a stage's store, and an empty one.
     fn store(&self, id: StageId) -> Option<(TokenStream, TokenStream)> {
         let stage = self.processor.stage(id);
-        let key = self.names.format(stage.key);
-        match &stage.operation {
-            Operation::Table { history, .. } => {
-                let (value, meaning) = (self.kept_type(stage.value), meaning(self.names, stage.value));
-                Some(match history.map(milliseconds) {
-                    None => (quote!(stream::Table<#key, #value>), self.empty_table(&form(&meaning))),
-                    // Its keys have times.
-                    Some(history) => {
-                        let form = form(&format!("versions {meaning}"));
-                        (quote!(stream::Versions<#key, #value>), quote!(stream::Versions::new(#form, #history)))
-                    }
-                })
+        let (key, value) = (self.names.format(stage.key), self.kept_type(stage.value));
+        let form = Literal::u32_unsuffixed(self.form(id)?);
+        Some(match &stage.operation {
+            Operation::Table { history: Some(history), .. } => {
+                let history = milliseconds(*history);
+                (quote!(stream::Versions<#key, #value>), quote!(stream::Versions::new(#form, #history)))
             }
-            Operation::Join(Join { on: Some(_), .. }) => {
-                let (value, form) = (self.kept_type(stage.value), form(&meaning(self.names, stage.value)));
-                Some((quote!(stream::Table<#key, #value>), self.empty_table(&form)))
+            Operation::Table { .. } | Operation::Join(Join { on: Some(_), .. }) => {
+                (quote!(stream::Table<#key, #value>), self.empty_table(&form))
             }
             Operation::Suppress { wait } => {
-                let value = self.kept_type(stage.value);
-                let form = form(&format!("held {}", meaning(self.names, stage.value)));
                 let wait = milliseconds(*wait);
                 let hold = quote!(stream::Hold { wait: #wait, most: usize::MAX });
-                Some((quote!(stream::Held<#key, #value>), quote!(stream::Held::new(#form, #hold))))
+                match self.processor.windows_before(stage) {
+                    None => (quote!(stream::Held<#key, #value>), quote!(stream::Held::new(#form, #hold))),
+                    Some(_) => (quote!(stream::Held<#key, #value, i64>), quote!(stream::Held::empty(#form, #hold))),
+                }
             }
             Operation::Process { keeps, .. } => {
-                let (value, form) =
-                    (self.kept_type(keeps.value), form(&format!("process {}", meaning(self.names, keeps.value))));
-                Some((quote!(stream::Timers<#key, #value>), quote!(stream::Timers::new(#form))))
+                let value = self.kept_type(keeps.value);
+                (quote!(stream::Timers<#key, #value>), quote!(stream::Timers::new(#form)))
             }
             Operation::Decide { state, .. } => {
                 let value = self.kept_type(state.value);
-                let form = Literal::u32_unsuffixed(form_of_aggregate(self.names, state.value));
-                Some((quote!(stream::Table<#key, stream::Sourced<#value>>), self.empty_table(&form)))
+                (quote!(stream::Table<#key, stream::Sourced<#value>>), self.empty_table(&form))
             }
             Operation::Dedupe { within } => {
-                let (form, within) = (form("once"), milliseconds(*within));
-                Some((quote!(stream::Once<#key>), quote!(stream::Once::new(#form, #within))))
+                let within = milliseconds(*within);
+                (quote!(stream::Once<#key>), quote!(stream::Once::new(#form, #within)))
             }
             Operation::Join(Join { within: Some(within), kind, .. }) => {
-                let sides: Vec<Payload> = self.processor.inputs(stage).map(|side| side.value).collect();
-                let types = sides.iter().map(|side| self.kept_type(*side));
-                let meanings: Vec<String> = sides.iter().map(|side| meaning(self.names, *side)).collect();
-                let form = form(&meanings.join("\n"));
+                let types = self.processor.inputs(stage).map(|side| self.kept_type(side.value));
                 let [before, after, grace] = [within.before, within.after, within.grace].map(milliseconds);
                 let kind = match kind.value {
                     JoinKind::Inner => quote!(Inner),
@@ -314,20 +303,20 @@ impl Flow<'_> {
                 };
                 let within = quote!(stream::Within { before: #before, after: #after, grace: #grace });
                 let new = quote!(stream::Pairs::new(#form, #within, stream::Join::#kind));
-                Some((quote!(stream::Pairs<#key, #(#types),*>), new))
+                (quote!(stream::Pairs<#key, #(#types),*>), new)
             }
             Operation::Aggregate(aggregate) => {
-                let (kept, form) = (self.state.kept[id.0].as_ref()?, self.form(id.0, aggregate));
-                Some(match &aggregate.window {
+                let kept = self.state.kept[id.0].as_ref()?;
+                match &aggregate.window {
                     None => (quote!(stream::Table<#key, #kept>), self.empty_table(&form)),
                     Some(window) => {
                         let (store, shape) = shape(window);
                         (quote!(stream::#store<#key, #kept>), quote!(stream::#store::new(#form, #shape)))
                     }
-                })
+                }
             }
-            _ => None,
-        }
+            _ => return None,
+        })
     }
 
     /// An empty table.
@@ -335,14 +324,6 @@ impl Flow<'_> {
         let is_on_disk = self.processor.state.as_ref().is_some_and(|state| state.value == Medium::Disk);
         let on_disk = is_on_disk.then(|| quote!(.on_disk()));
         quote!(stream::Table::new(#form) #on_disk)
-    }
-
-    /// A number that differs between kept bytes that mean different things.
-    fn form(&self, index: usize, aggregate: &Aggregate) -> Literal {
-        let results = Result::all(self.names, aggregate, self.stages, index);
-        let mut meaning: Vec<String> = results.iter().filter_map(|result| result.form(self.names)).collect();
-        meaning.extend(aggregate.window.as_ref().map(|window| format!("{:?}", window.shape)));
-        form(&meaning.join("\n"))
     }
 }
 
@@ -395,31 +376,6 @@ fn shape(window: &Window) -> (Ident, TokenStream) {
     (ident(store), shape)
 }
 
-fn milliseconds(time: Duration) -> Literal {
+pub(super) fn milliseconds(time: Duration) -> Literal {
     Literal::u64_unsuffixed(u64::try_from(time.as_millis()).unwrap_or(u64::MAX))
-}
-
-/// What decides whether a kept value still means the same.
-fn meaning(names: &Names<'_>, payload: Payload) -> String {
-    let topology = names.topology;
-    let schemas = topology.schemas_of(payload).into_iter().map(|schema| match topology[schema].avro_root() {
-        Some(root) => format!("{:x}", topology.avro.fingerprint(&Type::Named(root))),
-        None => topology.record_name(schema).unwrap_or_default(),
-    });
-    format!("{} {}", names.owned(payload), schemas.collect::<Vec<_>>().join(" "))
-}
-
-/// The number before what is kept of an aggregate.
-pub(in crate::services) fn form_of_aggregate(names: &Names<'_>, state: Payload) -> u32 {
-    number(&format!("decide {}", meaning(names, state)))
-}
-
-fn form(meaning: &str) -> Literal {
-    Literal::u32_unsuffixed(number(meaning))
-}
-
-/// FNV-1a, which is the same in every release.
-pub(super) fn number(meaning: &str) -> u32 {
-    let fold = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
-    meaning.bytes().fold(0x811c_9dc5, fold)
 }

@@ -12,7 +12,7 @@ use syn::Expr;
 use topology::ir::{Aggregate, FlowRole, Function, Gives, Operation, Outcome, Payload, StageId, Then};
 
 use super::Flow;
-use super::state::number;
+use super::form::number;
 use crate::services::aggregate::Result;
 
 impl Flow<'_> {

@@ -21,6 +21,7 @@ topics:
   copies: { key: string, value: message, cleanup: compact }
   smalls: { key: string, value: small, cleanup: compact }
   texts: { key: string, value: string, cleanup: compact }
+  a-b-small: { key: string, value: small }
   sums: { key: string, value: sums }
   numbers: { key: string, value: int, cleanup: compact }
   asked: { key: bytes, value: string }
@@ -215,3 +216,27 @@ processors:
       kept: { from: call, process: "if event.is_none() { stage.send(key) }", keeps: message, into: string }
       stage: { from: kept, sink: texts }
       unread: { from: by-size, process: stage.sleep(), keeps: small, into: small }
+  # Whatever waits: for other systems, and for time to pass.
+  handler-error:
+    idle: 1500ms
+    flow:
+      texts: { source: texts, time: "event.parse::<i64>().ok()" }
+      table: { table: numbers, time: i64::from(event) }
+      long: { from: texts, filter: 'event.len() > 3 && header("kind").is_none()' }
+      short: { else: long }
+      handler: { from: short, enrich: { concurrency: 2, deadline: 1s }, into: string }
+      header: { from: handler, sink: texts, headers: { content-type: '"text"', 1st: 'header("x").unwrap_or_default()' } }
+      numbers: { source: self, time: event }
+      type: { from: numbers, enrich: {}, into: long }
+      back: { from: type, sink: self, headers: { key: key } }
+      smalls: { source: smalls }
+      whole: { from: smalls, enrich: {}, into: small }
+      some: { from: whole, sink: a-b-small, headers: { name: name } }
+      by-length: { from: long, key_by: event.len() }
+      passes: { from: by-length, window: { sliding: 1m, emit: final }, aggregate: count(), into: int }
+      sessions: { from: passes, window: { session: 1m, emit: final }, aggregate: sum(event), into: int }
+      minutes: { from: sessions, window: { hopping: 2m, every: 1m }, aggregate: max(event), into: int }
+      time: { from: minutes, suppress: 10s }
+      alone: { from: time, join: passes, kind: outer, within: 1m, into: int, map: event.or(other).unwrap_or_default() }
+      called: { from: alone, process: "stage.send(event.unwrap_or_default())", keeps: int, into: int }
+      out: { from: called, sink: numbers }

@@ -27,6 +27,8 @@ struct Input {
     next: usize,
     /// Whether the partition has told that it ends, and has had no record since.
     is_at_end: bool,
+    /// Where it has told that last.
+    end: Option<i64>,
     is_closed: bool,
 }
 
@@ -36,7 +38,7 @@ impl Merged {
         let input = |supply: Supply| {
             // Only a cluster tells where a partition ends.
             let is_at_end = !matches!(supply, Supply::Fetched(_));
-            Input { supply, records: Arc::new(Records::none()), next: 0, is_at_end, is_closed: false }
+            Input { supply, records: Arc::new(Records::none()), next: 0, is_at_end, end: None, is_closed: false }
         };
         Self(supplies.into_iter().map(input).collect())
     }
@@ -59,6 +61,11 @@ impl Merged {
             }
         }
         taken
+    }
+
+    /// Where each partition ends, if none has more.
+    pub(super) fn ends(&self) -> Option<Vec<i64>> {
+        self.0.iter().map(|input| input.end.filter(|_| input.is_at_end)).collect()
     }
 
     /// Resolves when one of the partitions without a record may have some.
@@ -103,7 +110,9 @@ impl Input {
                     self.is_at_end = !matches!(self.supply, Supply::Fetched(_));
                     return Some(raw.timestamp.unwrap_or_default());
                 }
-                Err(RDKafkaErrorCode::PartitionEOF) => self.is_at_end = true,
+                Err(RDKafkaErrorCode::PartitionEOF) => {
+                    (self.is_at_end, self.end) = (true, self.records.offset(self.next))
+                }
                 // Whatever it is, the worker reports it.
                 Err(_) => return Some(i64::MIN),
             }

@@ -17,7 +17,7 @@ pub(super) struct Run {
     /// The same for each topic that is read together.
     pub(super) counts: Vec<u64>,
     /// For each topic that is read together the offset behind its last record.
-    ends: Vec<Option<i64>>,
+    pub(super) ends: Vec<Option<i64>>,
     /// The places of its records, if they were handled by one call: then nobody knows which of them has sent what.
     pub(super) together: Vec<usize>,
     pub(super) began: Instant,

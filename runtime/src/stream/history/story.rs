@@ -62,10 +62,15 @@ impl History {
     /// happen again, those before it are told all the same.
     pub(super) async fn tell(&self, wish: &Wish, service: &Service) -> Result<(), ServiceError> {
         let (mut replay, mut last, mut hidden) = (self.past.begin(), VecDeque::new(), 0_u64);
-        let (own, mut key) = (wish.key.clone(), Vec::new());
+        let (own, mut key, mut is_over) = (wish.key.clone(), Vec::new(), false);
         let of_key = move |partitions: i32| vec![partition_of(&own, partitions)];
         let happened = self.events(service, of_key, |raw| {
-            if raw.key != Some(&wish.key) || !wish.has(raw) {
+            if raw.key != Some(&wish.key) {
+                return Ok(());
+            }
+            // Events have the times of their commands, which need not be in order. What follows a later one is later too.
+            is_over |= !wish.has(raw);
+            if is_over {
                 return Ok(());
             }
             replay.happen(raw)?;

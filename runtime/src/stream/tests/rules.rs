@@ -22,7 +22,7 @@
 //! | 20 | a row leaves its old group before it comes to the new one | `change::a_row_that_changes_its_group_leaves_one_before_it_comes_to_the_other` |
 //! | 21 | a late answer to a foreign key says nothing | `references::an_answer_to_an_older_version_is_late` |
 //! | 22 | a final value is told once, after a restart too | `a_window_tells_its_value_once_when_its_grace_is_over` |
-//! | 23 | what is held back needs time to go on | `held::nothing_is_told_while_time_stands_still` |
+//! | 23 | what is held back needs time to go on, by records or by `idle` | `held::nothing_is_told_while_time_stands_still`, `the_last_window_ends_without_a_record_only_with_idle` |
 //! | 24 | how much is committed at once changes no last value | `slots::tells_the_last_value_of_each_key_once`, and every comparison of `streams` |
 //! | 25 | a key finds its partition as Java's does | `native::places::a_key_has_the_partition_that_java_gives_it` |
 //! | 26 | what is committed ends behind what was read, whatever lies between the records | [`simulation`] |
@@ -35,7 +35,7 @@
 //! | 37 | whoever is at a record for long stays in the group | `services::a_handler_that_hangs_is_named_until_it_comes_back` |
 //! | 38 | a duplicate is one after a restart too | `once::a_record_that_failed_has_not_come` |
 //! | 39 | a dead letter is committed with the position behind its record | `simulation::a_record_that_is_given_up_is_among_the_dead_letters_once` |
-//! | 40 | the topics of a flow keep the times of records, whatever the cluster does by default | `provision::plan::risks::what_is_stricter_than_what_holds_is_a_risk` |
+//! | 40 | the topics of a flow keep the times of records, whatever the cluster does by default | the rule `flow::append-time`, `provision::plan::risks::what_is_stricter_than_what_holds_is_a_risk` |
 //! | 41 | nothing is committed of which something was not written | [`simulation`] |
 //! | 42 | positions are committed again while nothing comes, and never move back by that | [`simulation`] |
 //!
@@ -47,9 +47,11 @@
 //! | 100,000 open windows | `a_hundred_thousand_windows_are_open_at_once_and_come_back` |
 //! | state of an older flow | `simulation::state_of_another_flow_stops_the_service_and_stays` |
 //! | a full disk | `disk::tells_of_a_full_disk_and_keeps_what_it_has`, [`simulation`] |
-//! | a changelog that was deleted | `plan`: `state_that_begins_with_nothing_behind_what_was_read_is_a_risk` |
+//! | a changelog that was deleted | `plan`: `state_that_begins_with_nothing_behind_what_was_read_is_a_risk`; of an aggregate: `services::accounts_do_not_begin_anew_when_their_changelog_is_lost` |
 //!
 //! [`simulation`]: super::simulation
+
+use std::time::Duration;
 
 use super::*;
 use crate::stream::aggregate::Count;
@@ -208,4 +210,28 @@ fn windows_that_are_over_are_gone_from_the_changelog() {
         });
     }
     assert_eq!(changelog.values().filter(|has_value| **has_value).count(), 1);
+}
+
+#[test]
+fn the_last_window_ends_without_a_record_only_with_idle() {
+    let tick = |time: i64, kept: &mut Kept, output: &mut Output| {
+        kept.minutes.pass(time);
+        let Some(closed) = kept.minutes.next_final() else { return Ok(false) };
+        output.at(closed.time, |output| output.send(&MINUTES, &closed.key, &closed.value.total.value())).map(|()| true)
+    };
+    let part = Part::new().input(SALES, sale).idle(Duration::from_secs(5), tick);
+    let (mut patient, mut idle) = (harness(), Harness::from(processor(part).sink(TOTALS).sink(MINUTES)));
+    let after = |harness: &mut Harness, seconds: u64| {
+        assert_eq!(harness.advance(Duration::from_secs(seconds)), []);
+        written(harness, &MINUTES)
+    };
+    for harness in [&mut patient, &mut idle] {
+        harness.send_at(1, &SALES, "tea", &2);
+        assert_eq!(after(harness, 5), []);
+        // Nothing was due, so it is not late.
+        harness.send_at(0, &SALES, "tea", &3);
+        assert_eq!(after(harness, 5), []);
+    }
+    assert_eq!((after(&mut patient, 1), after(&mut idle, 1)), (vec![], vec![("tea".to_owned(), 5, 1)]));
+    assert_eq!(after(&mut idle, 60), []);
 }

@@ -393,7 +393,7 @@ fn a_record_from_next_year_ends_no_window() {
         minutes.sort_by(|one, other| one.key.cmp(&other.key));
         minutes.into_iter().map(|record| (record.key, record.value)).collect::<Vec<_>>()
     };
-    let next_year = crate::output::now() + 365 * 24 * 3_600_000;
+    let next_year = crate::time::now() + 365 * 24 * 3_600_000;
     let mut input = input();
     let expected = run(input.clone());
     let stray = Given { timestamp: Some(next_year), ..input[20].clone() };

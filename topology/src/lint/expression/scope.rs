@@ -25,6 +25,7 @@ pub(super) enum Defined {
 }
 
 /// What one expression sees.
+#[expect(clippy::struct_excessive_bools, reason = "each is a fact of its own")]
 pub(super) struct Scope<'s> {
     pub(super) types: &'s Types<'s>,
     pub(super) event: Payload,
@@ -41,6 +42,8 @@ pub(super) struct Scope<'s> {
     pub(super) is_optional: bool,
     /// Whether it can change what it sees.
     pub(super) may_assign: bool,
+    /// Whether it is about the record that was read, whose headers it can ask for.
+    pub(super) has_headers: bool,
     /// The functions that the processor has of its own.
     pub(super) functions: Option<&'s BTreeSet<String>>,
 }
@@ -127,7 +130,9 @@ impl<'s> Scope<'s> {
 
     /// Whether a name stands for something.
     pub(super) fn has(&self, name: &str) -> bool {
-        let is_there = self.also.contains(&name) || (self.other.is_some() && name == "other");
+        let is_there = self.also.contains(&name)
+            || (self.other.is_some() && name == "other")
+            || (self.has_headers && name == "header");
         is_there || self.functions.is_some_and(|functions| functions.contains(name)) || self.name(name).is_some()
     }
 

@@ -147,6 +147,15 @@ impl Walk<'_> {
             return;
         }
         let finding = UNKNOWN_NAME.finding(format!("`{name}` is not known in this expression"));
+        if name == "header" {
+            self.findings.push(
+                finding
+                    .label(self.at(ident), "these records have no headers of their own")
+                    .note("What a flow keeps has none: rows of tables, aggregates, and what has waited for a join or a time.")
+                    .help("put the header into the value with a `map` before that"),
+            );
+            return;
+        }
         if scope.also.contains(&"other") {
             self.findings.push(
                 finding

@@ -73,8 +73,15 @@ fn aggregate<'t>(
         test::tests(&field, &subject, findings)
     });
     let tests = tests.unwrap_or_default();
-    let kind =
-        ServiceKind::Processor(Processor { reading, flow, functions: Some(functions?), state: None, standby, tests });
+    let kind = ServiceKind::Processor(Processor {
+        reading,
+        flow,
+        functions: Some(functions?),
+        state: None,
+        standby,
+        idle: None,
+        tests,
+    });
     Some(Service { name: name?, declared: entry.key.location(), doc, was, principal, instances, settings, kind })
 }
 
@@ -93,6 +100,8 @@ fn flow<'t>(fields: &Fields<'t>, scope: &Scope<'_, 't>, findings: &mut Findings)
         was: None,
         inputs: inputs.iter().map(|input| Spanned::new(StageId(*input), declared)).collect(),
         operation,
+        time: None,
+        headers: Vec::new(),
         key: read.key.value,
         value: value.value.value,
     };

@@ -52,6 +52,16 @@ pub(super) fn resolve<'t>(
     }
 }
 
+/// The headers that a sink adds.
+pub(super) fn headers(field: &Field<'_>, findings: &mut Findings) -> Vec<FieldMapping> {
+    let entries = field.named_entries(findings).unwrap_or_default();
+    let header = |entry: &Field<'_>| {
+        let field = Spanned::new(entry.key.text().to_owned(), entry.key.location());
+        Some(FieldMapping { field, expression: expression(entry, findings)? })
+    };
+    entries.iter().filter_map(header).collect()
+}
+
 /// What a stage makes: `into`, a schema or a word for plain data.
 pub(super) fn into<'t>(
     fields: &Fields<'t>,

@@ -124,6 +124,7 @@ impl<'s, 't> Order<'s, 't> {
                 Some((key, _)),
             ) => (key, into.value),
             (Operation::Aggregate(aggregate), Some((key, _))) => (key, aggregate.into.value),
+            (Operation::Enrich(enrich), Some((key, _))) => (key, enrich.into.value),
             (Operation::Join(join), Some((key, _))) => (key, join.into.value),
             // They are those that the aggregate has read.
             (Operation::Late, Some(passed)) => {
@@ -148,7 +149,8 @@ impl<'s, 't> Order<'s, 't> {
         if let (Operation::Join(join), Some(other)) = (&mut operation, inputs.get(1)) {
             join.is_global = matches!(self.stages[other.value.0].operation, Operation::Global { .. });
         }
-        Some(Stage { name: draft.name.clone(), declared: draft.declared, was, inputs, operation, key, value })
+        let (name, time, headers) = (draft.name.clone(), draft.time.clone(), draft.headers.clone());
+        Some(Stage { name, declared: draft.declared, was, inputs, operation, time, headers, key, value })
     }
 
     /// Reports stages whose records cannot be merged, because they are not of one kind.

@@ -19,9 +19,9 @@ use crate::syntax::{Kind, Value};
 
 const TEST: Shape = Shape { noun: "test", keys: &["given", "expect", "dead_letters", "rejected"], later: &["tables"] };
 const GIVEN: Shape =
-    Shape { noun: "a record of test", keys: &["in", "key", "value", "at", "partition"], later: &["headers"] };
+    Shape { noun: "a record of test", keys: &["in", "key", "value", "at", "partition", "headers"], later: &[] };
 const WAIT: Shape = Shape { noun: "a step of test", keys: &["wait"], later: &[] };
-const EXPECTED: Shape = Shape { noun: "a record of test", keys: &["key", "value", "at"], later: &["headers"] };
+const EXPECTED: Shape = Shape { noun: "a record of test", keys: &["key", "value", "at", "headers"], later: &[] };
 const REJECTED: Shape = Shape { noun: "a rejected command of test", keys: &["key", "value", "error"], later: &[] };
 const LETTER: Shape = Shape { noun: "a dead letter of test", keys: &["in", "key", "value", "error"], later: &[] };
 
@@ -118,6 +118,7 @@ impl<'t> Subject<'_, 't> {
         let topic = fields.require("in", "TOPIC", findings).and_then(|field| self.read_topic(&field, findings));
         let at = fields.get("at").map(|field| time(&field, findings));
         let value = fields.require("value", "VALUE", findings).and_then(|field| datum_of(&field));
+        let headers = headers(fields, findings);
         let topic = topic?;
         let key = self.key(fields, topic.value, findings);
         let last = self.scope.topics[topic.value.index()].partitions.value.get() - 1;
@@ -125,7 +126,7 @@ impl<'t> Subject<'_, 't> {
         let partition = partition.map_or(Some(0), |number| i32::try_from(number?.value).ok());
         let at = at.map_or(Some(*clock), |at| Some(at?.value))?;
         *clock = at.max(*clock);
-        Some(GivenRecord { topic, partition: partition?, at, key: key?, value: value? })
+        Some(GivenRecord { topic, partition: partition?, at, key: key?, value: value?, headers })
     }
 
     /// The key of a record, which it has exactly if its topic has keys.
@@ -188,7 +189,7 @@ impl<'t> Subject<'_, 't> {
             None => None,
             Some(field) => Some(time(&field, findings)?),
         };
-        Some(ExpectedRecord { location: fields.place, key: key?, value, at })
+        Some(ExpectedRecord { location: fields.place, key: key?, value, at, headers: headers(fields, findings) })
     }
 
     fn dead_letters(&self, field: &Field<'t>, findings: &mut Findings) -> Option<Vec<DeadLetter>> {
@@ -275,6 +276,14 @@ impl<'t> Subject<'_, 't> {
         }
         finding.help(format!("it {verb}s {}", list(&names)))
     }
+}
+
+/// The headers of a record, each a name and a text.
+fn headers(fields: &Fields<'_>, findings: &mut Findings) -> Vec<(String, String)> {
+    let entries = fields.get("headers").and_then(|field| field.named_entries(findings)).unwrap_or_default();
+    let header =
+        |entry: &Field<'_>| Some((entry.key.text().to_owned(), entry.verbatim("a text", findings)?.value.to_owned()));
+    entries.iter().filter_map(header).collect()
 }
 
 /// A time since the beginning, or any moment.

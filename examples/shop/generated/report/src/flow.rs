@@ -198,3 +198,25 @@ pub(crate) fn by_word_again(
         }
     }
 }
+
+/// Time has passed without a record: what is due from stage `minutes` on.
+pub(crate) fn minutes_tick(
+    time: i64,
+    state: &mut state::MinutesState,
+    output: &mut Output,
+) -> Result<bool, HandlerError> {
+    let mut passes = false;
+    state.minutes.pass(time);
+    while let Some(closed) = state.minutes.next_final() {
+        passes = true;
+        let (key, window, kept, time) = (
+            closed.key.as_str(),
+            closed.window,
+            &closed.value,
+            closed.time,
+        );
+        let event = minutes_made(key, window, kept);
+        output.at(time, |output| { revenue(key, &event, state, output) })?;
+    }
+    Ok(passes)
+}

@@ -50,7 +50,8 @@ pub fn processor() -> Processor {
         .flow(topics::PAYMENTS, flow::payments)
         .part(
             topology_runtime::stream::Part::<state::MinutesState>::new()
-                .input(state::BY_REGION, flow::by_region_again),
+                .input(state::BY_REGION, flow::by_region_again)
+                .idle(Duration::from_secs(30), flow::minutes_tick),
         )
         .part(
             topology_runtime::stream::Part::<state::CountsState>::new()

@@ -209,3 +209,26 @@ pub(crate) fn by_article_again(
 ) -> Result<(), HandlerError> {
     stock(key, change, state, output)
 }
+
+/// Time has passed without a record: what is due from stage `settled` on.
+pub(crate) fn settled_tick(
+    time: i64,
+    state: &mut state::StockState,
+    output: &mut Output,
+) -> Result<bool, HandlerError> {
+    let mut passes = false;
+    state.settled.pass(time);
+    while let Some(due) = state.settled.next_due() {
+        passes = true;
+        let key = due.key.as_str();
+        let Some(event) = due.value.as_ref() else { continue };
+        output.at(due.time, |output| { orders(key, event, state, output) })?;
+    }
+    state.overdue.pass(time);
+    while let Some(due) = state.overdue.next_due()? {
+        passes = true;
+        output
+            .at(due.time, |output| overdue_call(due.key.as_str(), None, state, output))?;
+    }
+    Ok(passes)
+}

@@ -54,7 +54,8 @@ pub fn processor() -> Processor {
         )
         .part(
             topology_runtime::stream::Part::<state::StockState>::new()
-                .input(state::BY_ARTICLE, flow::by_article_again),
+                .input(state::BY_ARTICLE, flow::by_article_again)
+                .idle(Duration::from_secs(3600), flow::settled_tick),
         )
         .standby()
         .stages(

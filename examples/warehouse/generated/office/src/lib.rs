@@ -474,6 +474,54 @@ impl Office {
         self.producer.send(&topics::SALES, key, &value).await
     }
 
+    /// Queues a record for `deliveries`. `.await` resolves once it is queued.
+    ///
+    /// By article.
+    ///
+    /// This is the way to send many. What cannot be written later is reported by the next call, by `flush` or by the
+    /// exit code.
+    pub fn queue_deliveries<'a>(
+        &'a self,
+        key: &'a str,
+        value: &'a events::Delivery,
+    ) -> topology_runtime::Queueing<'a, format::Utf8, format::Avro<events::Delivery>> {
+        self.producer
+            .queue(
+                &topics::DELIVERIES,
+                topology_runtime::producer::Payload::Lent(key),
+                topology_runtime::producer::Payload::Lent(value),
+            )
+    }
+
+    /// Queues each pair of key and value for `deliveries`.
+    pub async fn queue_all_deliveries(
+        &self,
+        records: impl IntoIterator<Item = (String, events::Delivery)>,
+    ) -> Result<(), SendError> {
+        self.producer.queue_all(&topics::DELIVERIES, records).await
+    }
+
+    /// Queues each pair of key and value for `deliveries` as it comes.
+    pub async fn queue_stream_deliveries(
+        &self,
+        records: impl topology_runtime::Stream<Item = (String, events::Delivery)>,
+    ) -> Result<(), SendError> {
+        self.producer.queue_stream(&topics::DELIVERIES, records).await
+    }
+
+    /// Sends a record to `deliveries`. Resolves when the brokers have it.
+    ///
+    /// By article.
+    ///
+    /// One after the other, each costs a round trip.
+    pub async fn send_deliveries(
+        &self,
+        key: &str,
+        value: &events::Delivery,
+    ) -> Result<Delivery, SendError> {
+        self.producer.send(&topics::DELIVERIES, key, value).await
+    }
+
     /// Waits until the brokers have everything that was queued.
     ///
     /// # Errors
@@ -522,4 +570,5 @@ fn producer() -> ProducerService {
         .topic(topics::SHELVES)
         .topic(topics::PRICES)
         .topic(topics::SALES)
+        .topic(topics::DELIVERIES)
 }

@@ -29,3 +29,8 @@ pub const PRICES: Topic<format::Utf8, format::Nullable<format::Long>> = Topic::n
 
 /// Pieces that were sold, by article.
 pub const SALES: Topic<format::Utf8, format::Long> = Topic::new("sales");
+
+/// By article.
+pub const DELIVERIES: Topic<format::Utf8, format::Avro<events::Delivery>> = Topic::new(
+    "deliveries",
+);

@@ -121,6 +121,120 @@ impl ::std::convert::From<ArticleView<'_>> for Article {
     }
 }
 
+/// Pieces of an article have left the warehouse.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[cfg_attr(
+    feature = "serde",
+    derive(::topology_codec::serde::Serialize, ::topology_codec::serde::Deserialize),
+    serde(crate = "::topology_codec::serde")
+)]
+pub struct Delivery {
+    /// The field `town`.
+    pub town: ::std::string::String,
+    /// The field `pieces`.
+    pub pieces: i64,
+    /// Scanners tell it later, when they are back in their cradles.
+    pub left_at: ::topology_codec::TimestampMillis,
+}
+
+impl Delivery {
+    /// A record of these fields. The others have the schema's defaults, or are `None`.
+    pub fn new(
+        town: impl ::std::convert::Into<::std::string::String>,
+        pieces: i64,
+        left_at: ::topology_codec::TimestampMillis,
+    ) -> Self {
+        Self {
+            town: ::std::convert::Into::into(town),
+            pieces,
+            left_at,
+        }
+    }
+}
+
+impl ::topology_codec::Encode for Delivery {
+    #[inline(always)]
+    fn encode(&self, out: &mut ::std::vec::Vec<u8>) {
+        ::topology_codec::encode::string(&self.town, out);
+        ::topology_codec::encode::long(self.pieces, out);
+        ::topology_codec::Encode::encode(&self.left_at, out);
+    }
+}
+
+impl ::topology_codec::Decode for Delivery {
+    fn decode(
+        cursor: &mut ::topology_codec::Cursor<'_>,
+    ) -> ::std::result::Result<Self, ::topology_codec::DecodeError> {
+        Ok(Self {
+            town: cursor.string()?,
+            pieces: cursor.long()?,
+            left_at: ::topology_codec::Decode::decode(cursor)?,
+        })
+    }
+}
+
+impl ::topology_codec::Record for Delivery {
+    const NAME: &'static str = "com.example.warehouse.Delivery";
+
+    const SCHEMA: &'static str = r#"{"type":"record","name":"Delivery","namespace":"com.example.warehouse","doc":"Pieces of an article have left the warehouse.","fields":[{"name":"town","type":"string"},{"name":"pieces","type":"long"},{"name":"left_at","type":{"type":"long","logicalType":"timestamp-millis"},"doc":"Scanners tell it later, when they are back in their cradles."}]}"#;
+
+    const FINGERPRINT: u64 = 0xb40d_658e_9a0b_ed05;
+}
+
+impl ::topology_codec::Viewable for Delivery {
+    type View<'a> = DeliveryView<'a>;
+
+    fn view(
+        _: usize,
+        bytes: &[u8],
+    ) -> ::std::result::Result<DeliveryView<'_>, ::topology_codec::ReadError> {
+        DeliveryView::from_bytes(bytes)
+    }
+}
+
+/// [`Delivery`] as a view of its bytes.
+#[derive(Clone, Copy, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct DeliveryView<'a> {
+    /// The field `town`.
+    pub town: &'a str,
+    /// The field `pieces`.
+    pub pieces: i64,
+    /// Scanners tell it later, when they are back in their cradles.
+    pub left_at: ::topology_codec::TimestampMillis,
+}
+
+impl<'a> DeliveryView<'a> {
+    /// The view of the record that the bytes are the encoding of. Bytes after it are an error.
+    pub fn from_bytes(
+        bytes: &'a [u8],
+    ) -> ::std::result::Result<Self, ::topology_codec::ReadError> {
+        ::topology_codec::view::whole(bytes, Self::decode)
+    }
+
+    /// Reads a view and leaves the cursor behind it.
+    #[inline(always)]
+    pub fn decode(
+        cursor: &mut ::topology_codec::Cursor<'a>,
+    ) -> ::std::result::Result<Self, ::topology_codec::DecodeError> {
+        Ok(Self {
+            town: cursor.view_str()?,
+            pieces: cursor.long()?,
+            left_at: ::topology_codec::Decode::decode(cursor)?,
+        })
+    }
+}
+
+impl ::std::convert::From<DeliveryView<'_>> for Delivery {
+    fn from(view: DeliveryView<'_>) -> Self {
+        Self {
+            town: ::std::string::String::from(view.town),
+            pieces: view.pieces,
+            left_at: view.left_at,
+        }
+    }
+}
+
 /// What customers see of an article.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[cfg_attr(

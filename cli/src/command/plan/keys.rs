@@ -1,0 +1,51 @@
+//! Whether topics that are read together have their keys in the same partitions: no setting tells by which rule producers choose.
+
+use std::collections::BTreeSet;
+
+use provision::plan::Notice;
+use provision::{Connection, Observed};
+use records::partitioner::partition_of;
+use topology::Topology;
+use topology::ir::{Input, Part, Service};
+
+use super::latest::{self, Latest};
+
+/// A notice for each topic whose last records are elsewhere than their keys say, while those of another input are not.
+pub(super) async fn misplaced(topology: &Topology, observed: &Observed, connection: &Connection) -> Vec<Notice> {
+    let parts = topology.processors().flat_map(|(service, processor)| {
+        let together = processor.parts().into_iter().filter(|part| part.inputs.len() > 1 && part.has_state(processor));
+        together.map(move |part| (service, part))
+    });
+    let parts: Vec<(&Service, Part)> = parts.collect();
+    let topics: BTreeSet<&str> = parts.iter().flat_map(|(_, part)| declared(topology, part)).collect();
+    let latest = latest::records(topics.into_iter(), observed, connection).await;
+    let mut notices = Vec::new();
+    for (service, part) in &parts {
+        let follows = |topic: &str| follows_keys(topic, &latest, observed);
+        // Topics of the flow's own follow the rule. Where none is known to, all may have another one in common.
+        let is_own = |input: &Input| matches!(input, Input::Own(_));
+        if part.inputs.iter().any(is_own) || declared(topology, part).any(|topic| follows(topic) == Some(true)) {
+            let others = declared(topology, part).filter(|topic| follows(topic) == Some(false));
+            let processor = || service.name.to_string();
+            notices
+                .extend(others.map(|topic| Notice::KeysElsewhere { processor: processor(), topic: topic.to_owned() }));
+        }
+    }
+    notices
+}
+
+fn declared<'t>(topology: &'t Topology, part: &'t Part) -> impl Iterator<Item = &'t str> {
+    part.inputs.iter().filter_map(|input| match input {
+        Input::Topic(topic, _) => Some(topology[*topic].name.as_str()),
+        Input::Own(_) => None,
+    })
+}
+
+/// Whether each record is where Java's client and ours put its key; none without a record that has a key.
+fn follows_keys(topic: &str, latest: &Latest, observed: &Observed) -> Option<bool> {
+    let count = i32::try_from(observed.topics.get(topic)?.partitions).ok()?;
+    let records = latest.get(topic)?.values().flatten();
+    let follows =
+        records.filter_map(|record| Some(partition_of(record.key.as_ref()?, count)? == record.place.partition));
+    follows.reduce(|all, one| all && one)
+}

@@ -1,0 +1,49 @@
+//! The last records of topics, for what only records can tell.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use provision::{Connection, Observed};
+use records::partitions::{Bounds, PartitionId};
+use records::read::Range;
+use records::{Cluster, Partitions, Reader, Record};
+
+use crate::site;
+
+/// How long they are waited for.
+const PATIENCE: Duration = Duration::from_secs(5);
+
+/// How many offsets of a partition are read, and how many partitions of a topic.
+const OFFSETS: i64 = 20;
+const PARTITIONS: usize = 8;
+
+/// Records by topic and partition, in their order.
+pub(super) type Latest = BTreeMap<String, BTreeMap<i32, Vec<Record>>>;
+
+/// Some of the last records of each topic that is there. What cannot be read is left out: a plan needs no right to that.
+pub(super) async fn records<'t>(
+    topics: impl Iterator<Item = &'t str>,
+    observed: &Observed,
+    connection: &Connection,
+) -> Latest {
+    let partitions = topics.filter_map(|name| Some((name, observed.topics.get(name)?))).flat_map(|(name, topic)| {
+        (0..).take(PARTITIONS.min(topic.partitions as usize)).map(move |number| (name.to_owned(), number))
+    });
+    let (partitions, mut latest): (Vec<PartitionId>, _) = (partitions.collect(), Latest::new());
+    if !partitions.is_empty() {
+        drop(tokio::time::timeout(PATIENCE, read(&site::cluster(connection), &partitions, &mut latest)).await);
+    }
+    latest
+}
+
+async fn read(cluster: &Cluster, partitions: &[PartitionId], latest: &mut Latest) -> Result<(), records::Error> {
+    let bounds = tokio::task::block_in_place(|| Partitions::connect(cluster, None)?.bounds(partitions))?;
+    let range = |(partition, bounds): (PartitionId, Bounds)| {
+        (partition, Range { from: bounds.first.max(bounds.end - OFFSETS), to: Some(bounds.end) })
+    };
+    let mut reader = Reader::open(cluster, bounds.into_iter().map(range).collect())?;
+    while let Some(record) = reader.next().await? {
+        latest.entry(record.place.topic.clone()).or_default().entry(record.place.partition).or_default().push(record);
+    }
+    Ok(())
+}

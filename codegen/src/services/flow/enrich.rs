@@ -1,0 +1,129 @@
+//! What other systems say about records: the trait that a person implements, how the runtime calls it, and the stage that takes the answer.
+
+use proc_macro2::{Ident, Literal, TokenStream};
+use quote::quote;
+use topology::ir::{Enrich, Operation, Payload, Processor, StageId};
+
+use super::Flow;
+use crate::services::consumer::at_most;
+use crate::services::head;
+use crate::services::names::{Names, StageNames};
+
+/// The method of an `enrich`.
+pub(crate) struct Method {
+    pub(crate) name: Ident,
+    /// The types of its parameters, and of what it makes.
+    pub(crate) key: TokenStream,
+    pub(crate) event: TokenStream,
+    pub(crate) made: TokenStream,
+    doc: String,
+}
+
+impl Method {
+    /// One for each `enrich` of a processor.
+    pub(crate) fn all(names: &Names<'_>, processor: &Processor) -> Vec<Self> {
+        let stages = StageNames::new(processor);
+        let method = |(id, enrich): (StageId, &Enrich)| {
+            let stage = processor.stage(id);
+            let from = processor.inputs(stage).next()?;
+            let doc = format!(
+                " Stage `{}`: what becomes of a record of `{}`. Up to {} calls are under way at a time.",
+                stage.name, from.name, enrich.concurrency
+            );
+            let (key, event, made) =
+                (names.borrowed(from.key), names.borrowed(from.value), names.owned(enrich.into.value));
+            Some(Self { name: stages.stage(id.0), key, event, made, doc })
+        };
+        processor.enrichers().filter_map(method).collect()
+    }
+}
+
+impl Flow<'_> {
+    /// The trait of the service, with its name; none where no stage asks anybody.
+    pub(in crate::services) fn enricher(&self) -> Option<(Ident, TokenStream)> {
+        self.processor.enrichers().next()?;
+        let name = head::service_type(&self.service.name);
+        let methods = Method::all(self.names, self.processor).into_iter().map(|Method { name, key, event, made, doc }| {
+            quote! {
+                #[doc = #doc]
+                fn #name(&self, key: #key, event: #event) -> impl Future<Output = Result<#made, HandlerError>> + Send;
+            }
+        });
+        let doc = format!(" What `{}` asks other systems.", self.service.name);
+        let item = quote! {
+            #[doc = #doc]
+            #[doc = ""]
+            #[doc = " Calls are made ahead of the record in work and in any order; after an error or a crash, some are made again."]
+            pub trait #name: Send + Sync + 'static {
+                #(#methods)*
+            }
+        };
+        Some((name, item))
+    }
+
+    /// What tells the runtime to call the variable `handler`.
+    pub(in crate::services) fn enrichments(&self) -> Vec<TokenStream> {
+        self.processor.enrichers().filter_map(|(id, enrich)| self.enrichment(id, enrich)).collect()
+    }
+
+    fn enrichment(&self, id: StageId, enrich: &Enrich) -> Option<TokenStream> {
+        let topic = self.processor.chosen_from(self.processor.stage(id))?.operation.source()?.value;
+        let (constant, method) = (self.names.constant(topic), self.stages.stage(id.0));
+        let concurrency = at_most(enrich.concurrency);
+        let deadline = enrich.deadline.map(head::duration).map_or(quote!(None), |deadline| quote!(Some(#deadline)));
+        let value = self.names.topology[topic].tombstones.then(|| quote!(let event = event?;));
+        let (call, answer) = (self.stages.call(id.0), quote!(async move { handler.#method(&key, &event).await }));
+        let answer = match self.conditions(id.0) {
+            Some(_) if self.is_reached(id.0) => quote!(flow::#call(&key, &event).then_some(#answer)),
+            _ => quote!(Some(#answer)),
+        };
+        Some(quote! {
+            .enrich(topics::#constant, topology_runtime::Bounds { concurrency: #concurrency, deadline: #deadline }, {
+                let handler = std::sync::Arc::clone(&handler);
+                move |key, event| {
+                    #value
+                    let handler = std::sync::Arc::clone(&handler);
+                    #answer
+                }
+            })
+        })
+    }
+
+    /// What has to hold for a record to come from its source to a stage; none if all do.
+    fn conditions(&self, index: usize) -> Option<TokenStream> {
+        let (mut conditions, mut is_left_out) = (Vec::new(), false);
+        for (id, stage) in self.processor.upstream(&self.processor.flow[index]) {
+            if let (Operation::Filter { .. }, Some(from)) = (&stage.operation, stage.inputs.first()) {
+                let holds = self.call_expression(id.0, from.value);
+                conditions.insert(0, if is_left_out { quote!(!#holds) } else { holds });
+            }
+            is_left_out = matches!(stage.operation, Operation::Else);
+        }
+        (!conditions.is_empty()).then(|| quote!(#(#conditions)&&*))
+    }
+
+    /// The function that takes the answer, and the one that says which records are asked about.
+    pub(super) fn enrich(&self, index: usize, from: StageId) -> TokenStream {
+        let stage = &self.processor.flow[index];
+        let number = self.processor.enrichers().take_while(|(id, _)| id.0 < index).count();
+        let (number, made) = (Literal::usize_unsuffixed(number), self.names.owned(stage.value));
+        let answer = quote!(output.enriched::<#made>(#number));
+        let (answer, passed) = match (self.facts[index].tombstones, stage.value) {
+            (false, _) => (answer, quote!(&answer)),
+            (true, Payload::String | Payload::Bytes) => {
+                (quote!(event.map(|_| #answer).transpose()), quote!(answer.as_deref()))
+            }
+            (true, _) => (quote!(event.map(|_| #answer).transpose()), quote!(answer.as_ref())),
+        };
+        let onward = self.onward(index, &quote!(key), &passed);
+        let doc = format!(" Stage `{}`: passes on what its method has made of each value.", stage.name);
+        let function = self.stage_function(index, &doc, &quote!(let answer = #answer?; #onward));
+        let chosen = self.conditions(index).map(|conditions| {
+            let (name, from) = (self.stages.call(index), self.processor.stage(from));
+            let (key, event) = (self.names.borrowed(from.key), self.names.borrowed(from.value));
+            let doc = format!(" Stage `{}`: whether a record will come to it.", stage.name);
+            quote!(#[doc = #doc] pub(crate) fn #name(key: #key, event: #event) -> bool { #conditions })
+        });
+        quote!(#function #chosen)
+    }
+}

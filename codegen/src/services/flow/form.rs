@@ -1,0 +1,55 @@
+//! The number before every value in a changelog, which differs between bytes that mean different things.
+//!
+//! It is part of what is stored: the texts that it is made of never change.
+
+use schema::avro::Type;
+use topology::ir::{Join, Operation, Payload, StageId};
+
+use super::Flow;
+use crate::services::aggregate::Result;
+
+impl Flow<'_> {
+    /// That of what a stage keeps, if it keeps anything.
+    pub(in crate::services) fn form(&self, id: StageId) -> Option<u32> {
+        let stage = self.processor.stage(id);
+        let value = || self.meaning(stage.value);
+        let meaning = match &stage.operation {
+            // Its keys have times.
+            Operation::Table { history: Some(_), .. } => format!("versions {}", value()),
+            Operation::Table { .. } | Operation::Join(Join { on: Some(_), .. }) => value(),
+            Operation::Suppress { .. } if self.processor.windows_before(stage).is_some() => {
+                format!("held in windows {}", value())
+            }
+            Operation::Suppress { .. } => format!("held {}", value()),
+            Operation::Process { keeps, .. } => format!("process {}", self.meaning(keeps.value)),
+            Operation::Decide { state, .. } => format!("decide {}", self.meaning(state.value)),
+            Operation::Dedupe { .. } => "once".to_owned(),
+            Operation::Join(Join { within: Some(_), .. }) => {
+                self.processor.inputs(stage).map(|side| self.meaning(side.value)).collect::<Vec<_>>().join("\n")
+            }
+            Operation::Aggregate(aggregate) => {
+                let results = Result::all(self.names, aggregate, self.stages, id.0);
+                let shape = aggregate.window.as_ref().map(|window| format!("{:?}", window.shape));
+                results.iter().filter_map(|result| result.form(self.names)).chain(shape).collect::<Vec<_>>().join("\n")
+            }
+            _ => return None,
+        };
+        Some(number(&meaning))
+    }
+
+    /// What decides whether a kept value still means the same.
+    fn meaning(&self, payload: Payload) -> String {
+        let topology = self.names.topology;
+        let schemas = topology.schemas_of(payload).into_iter().map(|schema| match topology[schema].avro_root() {
+            Some(root) => format!("{:x}", topology.avro.fingerprint(&Type::Named(root))),
+            None => topology.record_name(schema).unwrap_or_default(),
+        });
+        format!("{} {}", self.names.owned(payload), schemas.collect::<Vec<_>>().join(" "))
+    }
+}
+
+/// FNV-1a, which is the same in every release.
+pub(super) fn number(meaning: &str) -> u32 {
+    let fold = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
+    meaning.bytes().fold(0x811c_9dc5, fold)
+}

@@ -1,0 +1,102 @@
+//! Time that passes without records.
+//!
+//! A task that has nothing to do asks its flow every second what is due. What follows is committed as if a record had led to it, with
+//! the positions as they are: by them the group tells whether the partition is still this member's.
+
+use std::future::pending;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tokio::time::sleep_until;
+
+use super::{Halted, Worker};
+use crate::group::Handle;
+use crate::group::failure::Failure;
+use crate::group::supply::Records;
+use crate::service::ServiceError;
+
+/// How often a flow is asked.
+const TICK: Duration = Duration::from_secs(1);
+
+/// Since when a task knows that no record has come.
+#[derive(Debug)]
+pub(super) struct Quiet {
+    since: Instant,
+    asked: Instant,
+    /// How often what is due has failed in a row.
+    failures: u32,
+}
+
+impl Quiet {
+    pub(super) fn new() -> Self {
+        Self { since: Instant::now(), asked: Instant::now(), failures: 0 }
+    }
+
+    /// A record has come, or may have.
+    pub(super) fn begin_anew(&mut self) {
+        self.since = Instant::now();
+    }
+
+    pub(super) fn next_tick(&self) -> Instant {
+        self.asked + TICK
+    }
+}
+
+/// Resolves at a moment, or never.
+pub(super) async fn until(moment: Option<Instant>) {
+    match moment {
+        Some(moment) => sleep_until(moment.into()).await,
+        None => pending().await,
+    }
+}
+
+impl<H: Handle> Worker<H> {
+    /// Lets the time pass for which nothing has come. While the service lacks anything, or records are on their way, none does.
+    pub(super) async fn tick(&mut self) -> Result<(), Halted> {
+        let Some(quiet) = &mut self.quiet else { return Ok(()) };
+        let ends = self.supply.ends().filter(|_| self.tools.readiness.report().reasons.is_empty());
+        // A process that has stood still has not seen what has come meanwhile.
+        if ends.is_none() || quiet.asked.elapsed() > 3 * TICK {
+            quiet.begin_anew();
+        }
+        quiet.asked = Instant::now();
+        let lasts = quiet.since.elapsed();
+        let end = |input: usize| ends.as_ref().map(|ends| ends[input]);
+        let positions = self.lanes.iter().enumerate().map(|(input, lane)| lane.taken().or_else(|| end(input)));
+        let positions: Vec<Option<i64>> = positions.collect();
+        if positions.iter().all(Option::is_none) {
+            return Ok(());
+        }
+        self.pass_time(lasts, positions).await
+    }
+
+    /// Does what is due when nothing has come for so long, and commits it with a position for each input that has one.
+    pub(super) async fn pass_time(&mut self, lasts: Duration, positions: Vec<Option<i64>>) -> Result<(), Halted> {
+        let mut run = self.run_of(&Arc::new(Records::none()));
+        run.ends = positions;
+        let is_due = match self.handle.pass_time(lasts, &mut self.scratch, &mut run.tally).await {
+            Ok(is_due) => is_due,
+            Err(failure) => return self.fail_to_pass(&failure),
+        };
+        self.quiet.iter_mut().for_each(|quiet| quiet.failures = 0);
+        self.handle.publish(&mut self.scratch);
+        if is_due { self.send_off(run).await } else { Ok(()) }
+    }
+
+    /// There is no record to give up: after its tries, one at each tick, the service stops.
+    fn fail_to_pass(&mut self, failure: &Failure) -> Result<(), Halted> {
+        let Some(quiet) = &mut self.quiet else { return Ok(()) };
+        quiet.failures += 1;
+        let (tries, partition) = (quiet.failures, self.lanes[0].partition());
+        if failure.is_retryable() && tries <= self.tools.on_error.retries {
+            tracing::warn!(partition, "try {tries} of what is due without a record failed: {failure}");
+            return Ok(());
+        }
+        self.tools.ending.fail(ServiceError::Record {
+            record: format!("what is due in partition {partition} without a record has failed: {failure}"),
+            help: "mend the stage and start the service again: nothing of it was committed, and it will be due again"
+                .to_owned(),
+        });
+        Err(Halted)
+    }
+}

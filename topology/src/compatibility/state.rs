@@ -1,0 +1,145 @@
+//! Stages that go on with what they have kept although it means something else now, or that lose it by their new name.
+//!
+//! What a processor cannot read at all, it refuses when it starts. Here is what it could not tell, and all of it before anything runs.
+
+use std::collections::BTreeMap;
+
+use schema::avro::Type;
+
+use crate::diagnostic::Diagnostic;
+use crate::ir::{
+    FlowRole, Function, Join, Operation, Outcome, Payload, Processor, Service, Stage, Topology, WindowShape,
+};
+use crate::name::TopicName;
+
+/// The code of a stage that keeps something else than before.
+pub const STATE_CHANGED: &str = "flow::state-changed";
+
+/// The code of a stage that would begin with nothing.
+pub const STATE_LEFT_BEHIND: &str = "flow::state-left-behind";
+
+/// A stage that keeps something.
+struct Keeper<'t> {
+    topology: &'t Topology,
+    service: &'t Service,
+    processor: &'t Processor,
+    stage: &'t Stage,
+}
+
+pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
+    let (now, before) = (keepers(new), keepers(old));
+    let left: Vec<&Keeper<'_>> =
+        before.iter().filter(|(name, _)| !now.contains_key(*name)).map(|(_, keeper)| keeper).collect();
+    let finding = |(name, keeper): (&TopicName, &Keeper<'_>)| match before.get(name) {
+        Some(earlier) => keeper.changed(earlier),
+        None => left.iter().find(|earlier| keeper.may_have_been(earlier)).map(|earlier| keeper.left_behind(earlier)),
+    };
+    now.iter().filter_map(finding).collect()
+}
+
+/// By their changelogs.
+fn keepers(topology: &Topology) -> BTreeMap<TopicName, Keeper<'_>> {
+    let of_service = topology.processors().flat_map(|(service, processor)| {
+        topology.flow_topics(service).into_iter().filter_map(move |topic| {
+            let FlowRole::Changelog(id) = topic.role else { return None };
+            Some((topic.name, Keeper { topology, service, processor, stage: processor.stage(id) }))
+        })
+    });
+    of_service.collect()
+}
+
+impl Keeper<'_> {
+    fn changed(&self, earlier: &Self) -> Option<Diagnostic> {
+        let (what, follows) = self.difference(earlier)?;
+        let service = &self.service.name;
+        let help = if self.service.is_aggregate() {
+            format!("run `topology aggregates rebuild {service}` when this is rolled out")
+        } else {
+            format!(
+                "run `topology replay {service}` when this is rolled out, or give the stage a new name to begin with nothing"
+            )
+        };
+        let message = format!("stage `{}` of `{service}` has {what} than what is kept for it", self.stage.name);
+        Some(
+            Diagnostic::warning(STATE_CHANGED, message)
+                .label(self.stage.declared, "this has changed")
+                .note(follows)
+                .help(help),
+        )
+    }
+
+    /// What is different, and what follows from that.
+    fn difference(&self, earlier: &Self) -> Option<(&'static str, &'static str)> {
+        const STOPS: &str = "The service does not start with that.";
+        if self.stage.operation.word() != earlier.stage.operation.word() || self.windows() != earlier.windows() {
+            return Some(("another operation or other windows", STOPS));
+        }
+        if self.values() != earlier.values() {
+            return Some(("another schema", STOPS));
+        }
+        if self.described(self.stage.key) != earlier.described(earlier.stage.key) {
+            return Some(("another kind of keys", "Old keys are not found any more: each begins anew."));
+        }
+        let follows =
+            "With other functions the service does not start; with other arguments it adds new results to old ones.";
+        (self.functions() != earlier.functions()).then_some(("other functions", follows))
+    }
+
+    fn may_have_been(&self, earlier: &Self) -> bool {
+        self.processor.reading.group == earlier.processor.reading.group && self.difference(earlier).is_none()
+    }
+
+    fn left_behind(&self, earlier: &Self) -> Diagnostic {
+        let (name, old) = (&self.stage.name, earlier.stage.origin());
+        Diagnostic::warning(
+            STATE_LEFT_BEHIND,
+            format!("stage `{name}` begins with nothing, and what `{old}` has kept is left behind"),
+        )
+        .label(self.stage.declared, "this name is new")
+        .note("State belongs to a stage by its name.")
+        .help(format!("write `was: {old}` to go on with it"))
+    }
+
+    fn windows(&self) -> Option<WindowShape> {
+        let Operation::Aggregate(aggregate) = &self.stage.operation else { return None };
+        aggregate.window.as_ref().map(|window| window.shape)
+    }
+
+    /// The values that it keeps whole.
+    fn values(&self) -> Vec<String> {
+        let payloads = match &self.stage.operation {
+            Operation::Aggregate(_) | Operation::Dedupe { .. } => Vec::new(),
+            Operation::Process { keeps: kept, .. } | Operation::Decide { state: kept, .. } => vec![kept.value],
+            Operation::Join(Join { within: Some(_), .. }) => {
+                self.processor.inputs(self.stage).map(|side| side.value).collect()
+            }
+            _ => vec![self.stage.value],
+        };
+        payloads.into_iter().map(|payload| self.described(payload)).collect()
+    }
+
+    /// The functions of an aggregate with their arguments, however these are laid out.
+    fn functions(&self) -> Vec<(Function, Option<syn::Expr>)> {
+        let Operation::Aggregate(aggregate) = &self.stage.operation else { return Vec::new() };
+        let function = |(_, outcome): (_, &Outcome)| match outcome {
+            Outcome::Function { function, argument, .. } => {
+                Some((*function, argument.as_ref().and_then(|argument| argument.parse().ok())))
+            }
+            Outcome::Shared(_) => None,
+        };
+        aggregate.results.iter().filter_map(function).collect()
+    }
+
+    /// The same for payloads of two topologies whose bytes read in the same way. Protobuf and JSON say what their fields are.
+    fn described(&self, payload: Payload) -> String {
+        let (topology, schemas) = (self.topology, self.topology.schemas_of(payload));
+        if schemas.is_empty() {
+            return format!("{payload:?}");
+        }
+        let described = schemas.into_iter().map(|schema| match topology[schema].avro_root() {
+            Some(root) => format!("{:x} ", topology.avro.fingerprint(&Type::Named(root))),
+            None => topology.record_name(schema).unwrap_or_default() + " ",
+        });
+        described.collect()
+    }
+}

@@ -1,0 +1,29 @@
+//! How other systems are asked about records: `enrich`.
+
+use std::num::NonZeroU32;
+
+use super::super::contract::Contracts;
+use super::super::fields::{Field, Fields, Shape};
+use super::super::service::{MOST_AT_A_TIME, deadline};
+use super::mapping;
+use crate::findings::Findings;
+use crate::ir::Enrich;
+
+const ENRICH: Shape = Shape { noun: "the `enrich` of stage", keys: &["concurrency", "deadline"], later: &[] };
+
+/// Enough to hide the way there and back, and no burden for the other side.
+const CONCURRENCY: NonZeroU32 = NonZeroU32::new(16).expect("it is not 0");
+
+/// Reads `enrich` and `into` of a stage.
+pub(super) fn resolve<'t>(
+    fields: &Fields<'t>,
+    operation: &Field<'t>,
+    contracts: &Contracts<'t>,
+    findings: &mut Findings,
+) -> Option<Enrich> {
+    let into = mapping::into(fields, contracts, findings);
+    let bounds = Fields::read(&ENRICH, operation.subject.name, operation.key, operation.value, findings)?;
+    let concurrency = bounds.get("concurrency").and_then(|field| field.count(MOST_AT_A_TIME, findings));
+    let deadline = bounds.get("deadline").and_then(|field| deadline(&field, findings));
+    Some(Enrich { concurrency: concurrency.map_or(CONCURRENCY, |count| count.value), deadline, into: into? })
+}
