@@ -26,6 +26,11 @@ impl Expression {
         syn::parse_str(&self.text)
     }
 
+    /// Its text without spaces: the same however it is laid out.
+    pub fn words(&self) -> String {
+        self.text.split_whitespace().collect()
+    }
+
     /// A part of it that is an expression by itself.
     pub(crate) fn part(&self, range: Range<usize>) -> Self {
         Self {

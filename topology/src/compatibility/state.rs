@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use schema::avro::Type;
 
 use crate::diagnostic::Diagnostic;
+use crate::expression::Expression;
 use crate::ir::{
     FlowRole, Function, Join, Operation, Outcome, Payload, Processor, Service, Stage, Topology, WindowShape,
 };
@@ -119,11 +120,11 @@ impl Keeper<'_> {
     }
 
     /// The functions of an aggregate with their arguments, however these are laid out.
-    fn functions(&self) -> Vec<(Function, Option<syn::Expr>)> {
+    fn functions(&self) -> Vec<(Function, Option<String>)> {
         let Operation::Aggregate(aggregate) = &self.stage.operation else { return Vec::new() };
         let function = |(_, outcome): (_, &Outcome)| match outcome {
             Outcome::Function { function, argument, .. } => {
-                Some((*function, argument.as_ref().and_then(|argument| argument.parse().ok())))
+                Some((*function, argument.as_ref().map(Expression::words)))
             }
             Outcome::Shared(_) => None,
         };

@@ -72,10 +72,9 @@ fn codes_are_unique() {
 fn texts_are_sentences() {
     for rule in rules() {
         assert!(rule.summary.ends_with('.') && rule.why.ends_with('.'), "{}", rule.code);
-        // The order of a roll-out is nothing to mend, nor is what an IDL file says to others.
-        let is_advice =
-            [crate::compatibility::ROLL_OUT, "schema::idl-ignored", "schema::ignored-attribute", "schema::any-json"]
-                .contains(&rule.code);
+        // The order of a roll-out is nothing to mend, nor is what an IDL file says to others, or what a flow may do on purpose.
+        let of_schemas = [crate::compatibility::ROLL_OUT, "schema::idl-ignored", "schema::ignored-attribute", "schema::any-json"];
+        let is_advice = of_schemas.contains(&rule.code) || ["flow::waits-for-records", "flow::heavy-repartition"].contains(&rule.code);
         assert!(rule.severity >= Severity::Warning || is_advice, "{}", rule.code);
     }
 }

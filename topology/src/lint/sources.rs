@@ -141,8 +141,7 @@ fn expiring(stage: &Stage, topic: &Topic) -> Option<Diagnostic> {
 }
 
 fn unreachable(processor: &Processor, stage: &Stage, predicate: &Expression) -> Option<Diagnostic> {
-    let own = predicate.parse().ok()?;
-    let takes_all = |other: &Expression| other.text.trim() == "true" || other.parse().is_ok_and(|other| other == own);
+    let takes_all = |other: &Expression| other.text.trim() == "true" || other.words() == predicate.words();
     let branches = processor.upstream(stage).map(|(_, stage)| stage).take_while(|stage| stage.operation.chooses());
     let mut filters =
         branches.filter(|stage| matches!(stage.operation, Operation::Else)).flat_map(|stage| processor.inputs(stage));

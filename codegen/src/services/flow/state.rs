@@ -191,7 +191,7 @@ impl Flow<'_> {
             let [referred, by] = self.reference_keys(stage).map(|key| self.names.format(key));
             // Who refers to whom is known anew when what says it has changed.
             let on = match &self.processor.stage(stage).operation {
-                Operation::Join(Join { on: Some(on), .. }) => on.text.split_whitespace().collect(),
+                Operation::Join(Join { on: Some(on), .. }) => on.words(),
                 _ => String::new(),
             };
             let form = Literal::u32_unsuffixed(number(&format!("references {on}")));
