@@ -1,7 +1,8 @@
 //! Runs exactly the steps of a plan.
 //!
 //! Steps of one kind go to Kafka together, in requests below the controller's limit; requests to the registry run side
-//! by side up to [`Parallelism`]. A step that is refused does not stop the ones that do not need it. What happened
+//! by side up to [`Parallelism`]. A step that is refused does not stop the ones that do not need it, but nothing
+//! is taken away after it. What happened
 //! to each step is in the [`Report`]; planning and applying again finishes what is left.
 //! This module decides nothing; see `plan`.
 //!

@@ -15,6 +15,7 @@ use topology::ir::Clients;
 use crate::desired::{Desired, DesiredTopic};
 use crate::observed::{Observed, ObservedRight, ObservedTopic};
 use crate::runs::{Run, RunId};
+use crate::setting::same_config;
 
 mod applied;
 
@@ -59,6 +60,9 @@ pub struct Claim {
     /// The user or the quota as it was applied last.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub applied: Option<Applied>,
+    /// The other manifests that need this right too. It becomes one of theirs when this one gives it up.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub needed_by: BTreeSet<String>,
 }
 
 /// What a cluster says of claims.
@@ -69,8 +73,10 @@ pub enum ClaimLog {
     Unasked,
     /// These are all; none where no manifest has been applied yet.
     Told(BTreeMap<Claimed, Claim>),
-    /// Nothing that this version could use, for this reason: a phrase.
+    /// Nothing for this principal, for this reason: a phrase.
     Withheld(String),
+    /// A later release has written some of them.
+    Later,
 }
 
 /// The claims of a cluster, and what there is to know of things that left their manifest.
@@ -78,12 +84,16 @@ pub enum ClaimLog {
 pub struct Claims {
     /// Whose everything is.
     pub log: ClaimLog,
+    /// What is claimed by a record that cannot be read.
+    pub damaged: BTreeSet<Claimed>,
     /// What would be lost with topics that may go, if that was asked.
     pub uses: BTreeMap<String, TopicUse>,
     /// The subjects among them that the registry still has.
     pub subjects: BTreeSet<String>,
     /// The base URL of that registry.
     pub registry: Option<String>,
+    /// Why the registry does not tell which subjects it has, if that is so: a phrase.
+    pub subjects_withheld: Option<String>,
     /// The runs of this manifest that have not come to their end.
     pub unfinished: Vec<Run>,
     /// The run that began last, whoever's it is.
@@ -97,6 +107,28 @@ pub struct TopicUse {
     pub records: u64,
     /// The groups that read it now, or have a position in it.
     pub readers: Vec<TopicReader>,
+    /// The groups that this principal may not look at. Any of them may read it.
+    pub hidden_groups: Vec<String>,
+}
+
+impl TopicUse {
+    /// The groups that read it now.
+    pub(crate) fn reading(&self) -> impl Iterator<Item = &TopicReader> {
+        self.readers.iter().filter(|reader| reader.members > 0)
+    }
+
+    /// What is lost with the topic besides itself: a phrase.
+    pub(crate) fn loss(&self) -> Option<String> {
+        let records = match self.records {
+            0 => None,
+            1 => Some("it has 1 record".to_owned()),
+            count => Some(format!("it has about {count} records")),
+        };
+        let readers: Vec<String> = self.readers.iter().map(|reader| format!("`{}`", reader.group)).collect();
+        let readers = (!readers.is_empty()).then(|| format!("{} has read it lately", readers.join(", ")));
+        let phrases: Vec<String> = records.into_iter().chain(readers).collect();
+        (!phrases.is_empty()).then(|| phrases.join(", and "))
+    }
 }
 
 /// A consumer group that has to do with a topic.
@@ -143,6 +175,8 @@ pub(crate) enum Entry {
     Claim(Claimed, Claim),
     /// It is of a later release.
     Later,
+    /// It is about this, and cannot be read.
+    Damaged(Claimed),
     /// It is no claim at all.
     Foreign,
 }
@@ -168,19 +202,29 @@ impl Entry {
         struct Head {
             format_version: u32,
         }
-        let Ok(head) = serde_json::from_slice::<Head>(value) else { return Self::Foreign };
-        if head.format_version > FORMAT_VERSION {
+        let version = serde_json::from_slice::<Head>(value).ok().map(|head| head.format_version);
+        if version.is_some_and(|version| version > FORMAT_VERSION) {
             return Self::Later;
         }
+        let Ok(claimed) = serde_json::from_slice(key) else { return Self::Foreign };
         // The version is one field more than a claim has, and skipping it is much quicker than taking the two apart.
-        match (serde_json::from_slice(key), serde_json::from_slice(value)) {
-            (Ok(claimed), Ok(claim)) => Self::Claim(claimed, claim),
-            _ => Self::Foreign,
+        match version.and_then(|_| serde_json::from_slice(value).ok()) {
+            Some(claim) => Self::Claim(claimed, claim),
+            None => Self::Damaged(claimed),
         }
     }
 }
 
 impl ClaimLog {
+    /// Why claims are not known although somebody has asked: a phrase.
+    pub(crate) fn why_unknown(&self) -> Option<&str> {
+        match self {
+            Self::Unasked | Self::Told(_) => None,
+            Self::Withheld(why) => Some(why),
+            Self::Later => Some("a later release of this program has written some of it"),
+        }
+    }
+
     /// Every claim, if they are told.
     pub(crate) fn told(&self) -> Option<&BTreeMap<Claimed, Claim>> {
         if let Self::Told(claims) = self { Some(claims) } else { None }
@@ -213,9 +257,18 @@ impl Claims {
 }
 
 impl Claim {
-    /// Whether the topic of this name is still the one that was claimed.
+    /// Whether the topic of this name is still the one that was claimed. A run that was cut off has not learned its id; then
+    /// it is the one only if it is exactly what that run was about to make.
     pub(crate) fn is_about(&self, topic: &ObservedTopic) -> bool {
-        self.topic_id.is_none() || topic.id.is_none() || self.topic_id == topic.id
+        let is_as_made = |made: &DesiredTopic| {
+            (made.partitions, made.replication_factor) == (topic.partitions, topic.replication_factor)
+                && same_config(&made.config, &topic.config)
+        };
+        match (&self.topic_id, &topic.id) {
+            (_, None) => true,
+            (Some(claimed), Some(seen)) => claimed == seen,
+            (None, Some(_)) => self.topic.as_ref().is_none_or(is_as_made),
+        }
     }
 }
 
@@ -228,7 +281,7 @@ impl Claimed {
         }
     }
 
-    fn is_declared(&self, desired: &Desired) -> bool {
+    pub(crate) fn is_declared(&self, desired: &Desired) -> bool {
         match self {
             Self::Topic(name) => desired.topic(name).is_some(),
             Self::Subject(name) => desired.subjects.contains_key(name.as_str()),

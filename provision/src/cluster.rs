@@ -21,6 +21,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use krafka::__private::network::BrokerConnection;
 use krafka::Kafka;
 use krafka::admin::AdminClient;
 use krafka::error::{ErrorCode, KrafkaError};
@@ -104,6 +105,19 @@ impl Cluster {
     /// How long answers may take.
     pub(crate) fn timeouts(&self) -> Timeouts {
         self.timeouts
+    }
+
+    /// The first broker that can be reached.
+    async fn any_broker(&self) -> Result<Arc<BrokerConnection>, KrafkaError> {
+        let pool = krafka::__private::kafka_pool(&self.kafka);
+        let mut failure = KrafkaError::timeout("a broker");
+        for broker in krafka::__private::kafka_metadata(&self.kafka).brokers() {
+            match pool.get_connection(broker.address()).await {
+                Ok(connection) => return Ok(connection),
+                Err(error) => failure = error,
+            }
+        }
+        Err(failure)
     }
 
     /// How long one whole operation may take.

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::claims::{Applied, Claim, ClaimLog, Claimed, Claims};
+use crate::claims::{Applied, Claim, Claimed, Claims};
 use crate::connection::Connection;
 use crate::desired::{Desired, DesiredTopic};
 use crate::error::Error;
@@ -67,8 +67,8 @@ pub async fn drift(connection: &Connection, desired: &Desired) -> Result<Drift, 
     // Nothing is declared here, so that everything is looked for.
     let nothing = Desired { claimant: desired.claimant.clone(), ..Desired::default() };
     let (_, claims) = observe_with_claims(connection, &nothing).await?;
-    if let ClaimLog::Withheld(why) = &claims.log {
-        return Err(Error::ClaimsNotKnown { why: why.clone() });
+    if let Some(why) = claims.log.why_unknown() {
+        return Err(Error::ClaimsNotKnown { why: why.to_owned() });
     }
     let settings = |(claimed, claim): (&Claimed, &Claim)| match (claimed, &claim.topic) {
         (Claimed::Topic(name), Some(topic)) => Some((name.parse().ok()?, topic.clone())),

@@ -9,11 +9,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use topology::name::TopicName;
 
-use crate::claims::{Claimed, Claims};
+use crate::claims::{Claim, Claimed, Claims};
 use crate::cluster::Cluster;
 use crate::connection::Connection;
 use crate::desired::Desired;
-use crate::error::Error;
+use crate::error::{Error, Reason};
 use crate::observed::{Observed, ObservedClients, ObservedRegistry, PlacedPartition};
 use crate::registry::Client;
 
@@ -118,6 +118,15 @@ async fn observe_left(
     if claims.log.left(desired).any(is_client) {
         observed.clients = cluster.all_clients().await?;
     }
+    let is_unsure = |(claimed, claim): (&Claimed, &Claim)| match claimed {
+        Claimed::Topic(name) if claim.topic_id.is_none() && observed.topics.contains_key(name) => Some(name.clone()),
+        _ => None,
+    };
+    // Without an id, only their settings tell whether they are the ones that were claimed.
+    let unsure: Vec<String> = claims.log.left(desired).filter_map(is_unsure).collect();
+    if !unsure.is_empty() {
+        cluster.describe(&unsure, &mut observed.topics).await?;
+    }
     let deletes = desired.claimant.as_ref().is_some_and(|claimant| claimant.deletion.is_some());
     let left = claims.left_topics(desired, observed).map(|(name, _, topic)| (name.to_owned(), topic.partitions));
     let left: BTreeMap<String, u32> = left.collect();
@@ -133,8 +142,11 @@ async fn observe_left_subjects(connection: &Connection, desired: &Desired, claim
         return Ok(());
     };
     let client = Client::of(endpoint, connection)?;
-    claims.subjects = client.existing().await?;
-    claims.registry = Some(client.url().to_owned());
+    match client.existing().await {
+        Ok(subjects) => (claims.subjects, claims.registry) = (subjects, Some(client.url().to_owned())),
+        Err(Error::Registry { reason: Reason::Authorization(why), .. }) => claims.subjects_withheld = Some(why),
+        Err(error) => return Err(error),
+    }
     Ok(())
 }
 
@@ -146,5 +158,5 @@ async fn observe_registry(connection: &Connection, desired: &Desired) -> Result<
         return Ok(None);
     }
     let client = Client::of(endpoint, connection)?;
-    client.observe(&desired.subjects).await.map(Some)
+    client.observe_allowed(&desired.subjects).await.map(Some)
 }

@@ -26,6 +26,7 @@
 //! * `subjects`, `schemas`, `settings`: what is compared of a subject.
 //! * `access`: what principals may do; `users`: who can log in; `quotas`: how much clients may use.
 //! * `claims`: what left the manifest, and what others have made; `handover`: what it takes over, and gives up.
+//! * `sharing`: rights that several manifests need; `mending`: what is remembered wrongly, after a run that was cut off.
 //! * `progress`: services that would begin anew; `interrupted`: runs that have not come to their end.
 //! * `reversal`: what undoes each kind of change; `undo`: the steps that undo a run.
 
@@ -56,6 +57,8 @@ mod access;
 mod users;
 mod quotas;
 mod claims;
+mod sharing;
+mod mending;
 mod handover;
 mod progress;
 mod interrupted;
@@ -79,6 +82,7 @@ pub(crate) use differences::title;
 pub use findings::{Notice, Problem, Step};
 pub use handover::{Adoption, adopt, release};
 pub use leaders::{ElectLeaders, ElectedLeader, elect};
+pub use mending::MendedClaim;
 pub use reassign::reassign;
 pub use replicas::{LiftThrottle, Reassign, ReassignedPartition, ReplicaChange};
 pub(crate) use replicas::{MIN_IN_SYNC, held_back};
@@ -120,6 +124,9 @@ pub struct Plan {
     /// What the cluster is to remember of the steps.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub claims: Vec<PlannedClaim>,
+    /// What the cluster is to remember anew of things that no step changes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub mended: Vec<MendedClaim>,
     /// Whether everything goes that the manifest has made.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub destroys: bool,
@@ -160,10 +167,10 @@ impl Plan {
         self.steps.is_empty() && self.problems.is_empty()
     }
 
-    /// Whether there is something to do, or a run to come to its end.
+    /// Whether there is something to do or to remember, or a run to come to its end.
     pub(crate) fn has_work(&self) -> bool {
         let is_open = |notice: &Notice| matches!(notice, Notice::RunInterrupted { .. } | Notice::RunUnderWay { .. });
-        !self.steps.is_empty() || self.notices.iter().any(is_open)
+        !self.steps.is_empty() || !self.mended.is_empty() || self.notices.iter().any(is_open)
     }
 
     /// Whether something declared cannot be done, so that `apply` refuses the plan.

@@ -299,6 +299,24 @@ impl Display for Notice {
             "Settings are left alone: to see them, this principal needs the right DescribeConfigs on these topics: {}",
             in_line(topics)
         ),
+        Notice::SubjectsNotCompared { subjects, why } => format!(
+            "Subjects are left alone: to see them, this principal needs the right to read them and their settings in the \
+             registry, which says {why}: {}",
+            in_line(subjects)
+        ),
+        Notice::ReadersNotKnown { topics, groups } => format!(
+            "Not deleted: {}. To see whether they are read, this principal needs the right Describe on these groups: {}",
+            in_line(topics),
+            in_line(groups)
+        ),
+        Notice::NotMadeHere { topics } => format!(
+            "Changed here, and not made by this manifest (`topology adopt` makes them its own): {}",
+            in_line(topics)
+        ),
+        Notice::ClaimsDamaged { things } => format!(
+            "The cluster's record of whose these are is damaged; `topology adopt` with the right manifest writes it anew: {}",
+            in_line(things)
+        ),
         Notice::NewerVersion { subject, declared, latest } => format!(
             "Subject {subject}: the declared schema is version {declared}; version {latest} follows it and is left alone"
         ),

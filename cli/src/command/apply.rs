@@ -2,6 +2,7 @@
 
 mod copying;
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use provision::claims::{CLAIMS_TOPIC, Deletion};
@@ -177,7 +178,8 @@ fn still_true(saved: &Plan, fresh: Plan) -> Result<Plan, Failure> {
         ))
         .help("name the cluster that was planned for, or plan again"));
     }
-    let is_reviewed = |step: &Step| saved.steps.iter().any(|reviewed| step.does_as_reviewed(reviewed));
+    let reviewed: BTreeMap<&str, &Step> = saved.steps.iter().map(|step| (step.id.as_str(), step)).collect();
+    let is_reviewed = |step: &Step| reviewed.get(step.id.as_str()).is_some_and(|reviewed| step.does_as_reviewed(reviewed));
     match fresh.steps.iter().find(|step| !is_reviewed(step)) {
         None => Ok(fresh),
         Some(step) => Err(Failure::findings(format!("the plan is stale: `{}` is not what was reviewed", step.id))

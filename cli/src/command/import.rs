@@ -12,7 +12,7 @@ use std::path::Path;
 use codegen::File;
 use provision::desired::DesiredTopic;
 use provision::observed::ObservedTopic;
-use provision::plan::{KEPT_CONFIG, is_internal};
+use provision::plan::{KEPT_CONFIG, Notice, is_internal};
 use provision::registry::{Archive, ArchivedSubject, Client, Config};
 use provision::{Connection, Desired, Observed};
 use serde_json::Value;
@@ -51,6 +51,7 @@ pub(crate) fn run(args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus,
     };
     let environment = written.as_ref().and(scope.global.env.clone());
     let place = written.map_or_else(|| place(&connection, &observed), Place::Written);
+    let withheld: Vec<String> = withheld(&observed).collect();
     let (topics, own) = topics(observed);
     let mut subjects = subjects(archive);
     subjects.retain(|subject, _| {
@@ -62,6 +63,13 @@ pub(crate) fn run(args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus,
     new::write(folder, &files, terminal)?;
     if !own.is_empty() {
         terminal.say(&format!("left out, as stream processors have them for themselves: {}", own.join(", ")));
+    }
+    if !withheld.is_empty() {
+        terminal.report(&format!(
+            "left out: the settings of these topics, because this principal lacks the right DescribeConfigs on them: {}\n    \
+             help: import again with that right; whoever has it and applies this manifest takes their settings away",
+            withheld.join(", ")
+        ));
     }
     for (subject, why) in &imported.left_out {
         terminal.say(&format!("left out: subject `{subject}`, because {why}"));
@@ -110,6 +118,12 @@ fn observe(connection: &Connection) -> Result<Observed, Failure> {
         let everything = Desired { topics, ..Desired::default() };
         provision::observe(&cluster, &everything).await.map_err(|error| connect::failed(&error))
     })
+}
+
+/// The topics whose settings the cluster does not tell.
+fn withheld(observed: &Observed) -> impl Iterator<Item = String> {
+    let withheld = observed.topics.iter().filter(|(name, topic)| topic.withheld && !is_internal(name));
+    withheld.map(|(name, _)| name.clone())
 }
 
 /// The topics, and the names of those that stream processors have for themselves.
@@ -165,6 +179,11 @@ fn compare(
     let (found, compared) =
         interrupt::block_on(plan::compare(topology, plan::desired(&project, topology, environment), connection))?;
     let counts = format!("{} topics, {} schemas", topology.topics.len(), topology.schemas.len());
+    let is_unseen = |notice: &Notice| matches!(notice, Notice::SettingsNotCompared { .. });
+    if found.is_empty() && found.notices.iter().any(is_unseen) {
+        scope.terminal.step("Imported", &format!("{counts}; the manifest lacks the settings that were left out"));
+        return Ok(ExitStatus::Changes);
+    }
     if found.is_empty() {
         scope.terminal.step("Imported", &format!("{counts}; the plan is empty: the manifest says what is there"));
         return Ok(ExitStatus::Clean);

@@ -32,7 +32,7 @@ pub(super) async fn carry_out<'a>(
         for ((step, right), answer) in batch.into_iter().zip(answers) {
             match answer {
                 Answer::Done | Answer::Exists => done.push((step, right)),
-                refused => journal.finish(step, refused.into()),
+                refused => journal.answer(step, refused),
             }
         }
     }

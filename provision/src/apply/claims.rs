@@ -1,7 +1,7 @@
 //! Lets the cluster remember what a plan makes.
 //!
 //! What comes into being is claimed before it is there, so that whoever is interrupted finds it in the next plan; once the steps
-//! have an outcome, claims are put right. Where a cluster does not take claims, the steps run all the same.
+//! have an outcome, claims are put right, and what may have come stays claimed. Where a cluster does not take claims, the steps run all the same.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use super::Outcome;
 use super::journal::Journal;
 use crate::claims::{Claim, Claimed};
 use crate::cluster::Cluster;
-use crate::error::Error;
+use crate::error::{Error, Reason};
 use crate::plan::{Change, Plan, PlannedClaim, Step};
 
 /// What is remembered of a plan while it runs.
@@ -25,8 +25,9 @@ impl<'a> Memory<'a> {
         let planned: Vec<_> =
             plan.claims.iter().filter_map(|claim| Some((claim, *steps.get(claim.step.as_str())?))).collect();
         let new = planned.iter().filter(|(_, step)| step.change.adds());
-        let new: Vec<(&Claimed, Option<&Claim>)> =
-            new.map(|(claim, _)| (&claim.claimed, claim.after.as_ref())).collect();
+        let new = new.map(|(claim, _)| (&claim.claimed, claim.after.as_ref()));
+        let mended = plan.mended.iter().map(|claim| (&claim.claimed, claim.after.as_ref()));
+        let new: Vec<(&Claimed, Option<&Claim>)> = new.chain(mended).collect();
         let refusal = if new.is_empty() { None } else { cluster.write_claims(&new).await.err() };
         Self { planned, refusal }
     }
@@ -36,7 +37,8 @@ impl<'a> Memory<'a> {
         let is_open = |(_, step): &(_, &Step)| !step.change.is_note() && journal.is_open(step);
         let (open, planned) = std::mem::take(&mut self.planned).into_iter().partition(is_open);
         self.planned = planned;
-        if self.refusal.is_none() && !self.planned.is_empty() {
+        let is_forbidden = matches!(self.refusal, Some(Error::Cluster { reason: Reason::Authorization(_), .. }));
+        if !is_forbidden && !self.planned.is_empty() {
             let ids = cluster.topic_ids(&self.created(journal)).await;
             let claims: Vec<(&Claimed, Option<Claim>)> =
                 self.planned.iter().filter_map(|(claim, step)| settled(claim, step, &ids, journal)).collect();
@@ -74,7 +76,8 @@ fn settled<'a>(
 ) -> Option<(&'a Claimed, Option<Claim>)> {
     let PlannedClaim { claimed, before, after, .. } = planned;
     if !step.change.is_note() && !journal.is_done(step) {
-        return step.change.adds().then(|| (claimed, before.clone()));
+        let claim = if journal.is_in_doubt(step) { after } else { before };
+        return step.change.adds().then(|| (claimed, claim.clone()));
     }
     let id = if let Claimed::Topic(name) = claimed { ids.get(name) } else { None };
     let after = after.clone().map(|claim| Claim { topic_id: id.cloned().or(claim.topic_id), ..claim });

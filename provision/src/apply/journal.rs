@@ -4,7 +4,7 @@ use std::collections::{HashMap, HashSet};
 
 use super::recorder::Recorder;
 use super::{Event, Outcome, Report, StepReport};
-use crate::cluster::Cluster;
+use crate::cluster::{Answer, Cluster};
 use crate::error::{Error, Reason};
 use crate::plan::{Plan, Step};
 use crate::runs::Errand;
@@ -18,6 +18,8 @@ pub(super) struct Journal<'a> {
     places: HashMap<&'a str, usize>,
     outcomes: HashMap<&'a str, Outcome>,
     started: HashSet<&'a str>,
+    /// The steps that have failed and may have been carried out all the same.
+    in_doubt: HashSet<&'a str>,
     progress: &'a (dyn Fn(Event<'_>) + Send + Sync),
     /// Who writes it down on the cluster, if anybody does.
     recorder: Option<Recorder>,
@@ -34,6 +36,7 @@ impl<'a> Journal<'a> {
             places: plan.steps.iter().enumerate().map(|(place, step)| (step.id.as_str(), place)).collect(),
             outcomes: HashMap::new(),
             started: HashSet::new(),
+            in_doubt: HashSet::new(),
             progress,
             recorder: None,
             not_recorded: None,
@@ -89,6 +92,28 @@ impl<'a> Journal<'a> {
             recorder.answer(*place, outcome.clone());
         }
         self.outcomes.insert(&step.id, outcome);
+    }
+
+    /// Finishes a step with what the cluster has said to it.
+    pub(super) fn answer(&mut self, step: &'a Step, answer: Answer) {
+        if matches!(answer, Answer::Lost { .. }) {
+            self.doubt(step);
+        }
+        self.finish(step, answer.into());
+    }
+
+    /// Notes that nobody knows whether a step has been carried out.
+    pub(super) fn doubt(&mut self, step: &'a Step) {
+        self.in_doubt.insert(&step.id);
+    }
+
+    pub(super) fn is_in_doubt(&self, step: &Step) -> bool {
+        self.in_doubt.contains(step.id.as_str())
+    }
+
+    /// Whether every step that has an outcome is done.
+    pub(super) fn is_well(&self) -> bool {
+        self.outcomes.values().all(Outcome::is_done)
     }
 
     pub(super) fn is_done(&self, step: &Step) -> bool {

@@ -11,7 +11,7 @@ pub(super) async fn carry_out<'a>(cluster: &Cluster, steps: Vec<(&'a Step, &'a S
         journal.start(batch.iter().map(|(step, _)| *step)).await;
         let changes: Vec<&SetQuota> = batch.iter().map(|(_, change)| *change).collect();
         for ((step, _), answer) in batch.iter().zip(cluster.set_quotas(&changes).await) {
-            journal.finish(step, answer.into());
+            journal.answer(step, answer);
         }
     }
 }

@@ -19,6 +19,7 @@ use crate::registry::Client;
 use crate::runs::Errand;
 
 const NO_REGISTRY: &str = "the environment has no schema registry";
+const STILL_NEEDED: &str = "an earlier step has failed, and may have been meant to take the place of this";
 
 /// How a plan is carried out.
 #[derive(Clone, Copy, Debug)]
@@ -79,17 +80,30 @@ async fn carry_out(
         Some(registry) => subjects::carry_out(registry, parallelism, work.subjects, journal).await,
         None => journal.skip(work.subjects.iter().map(|(step, _)| *step), NO_REGISTRY),
     }
-    users::carry_out(cluster, passwords, work.left_users, journal).await;
-    access::carry_out(cluster, Verb::Revoke, work.revocations, journal).await;
-    quotas::carry_out(cluster, work.left_quotas, journal).await;
-    removal::topics(cluster, work.left_topics, journal).await;
-    match registry {
-        Some(registry) => removal::subjects(registry, work.left_subjects, journal).await,
-        None => journal.skip(work.left_subjects.iter().map(|(step, _)| *step), NO_REGISTRY),
+    if journal.is_well() {
+        remove((cluster, registry), passwords, work.left, journal).await;
+    } else {
+        journal.skip(plan.steps.iter().filter(|step| step.change.destroys()), STILL_NEEDED);
     }
     memory.settle(cluster, work.notes, journal).await;
     replicas::finish(cluster, reassigned, journal).await;
     memory.settle(cluster, Vec::new(), journal).await;
+}
+
+async fn remove<'a>(
+    (cluster, registry): (&Cluster, Option<&Client>),
+    passwords: &Passwords,
+    left: Left<'a>,
+    journal: &mut Journal<'a>,
+) {
+    users::carry_out(cluster, passwords, left.users, journal).await;
+    access::carry_out(cluster, Verb::Revoke, left.rights, journal).await;
+    quotas::carry_out(cluster, left.quotas, journal).await;
+    removal::topics(cluster, left.topics, journal).await;
+    match registry {
+        Some(registry) => removal::subjects(registry, left.subjects, journal).await,
+        None => journal.skip(left.subjects.iter().map(|(step, _)| *step), NO_REGISTRY),
+    }
 }
 
 /// The registry of the connection, which must be the plan's.
@@ -118,15 +132,21 @@ struct Work<'a> {
     configs: Vec<(&'a Step, &'a AlterConfig)>,
     subjects: Vec<(&'a Step, SubjectChange<'a>)>,
     grants: Vec<(&'a Step, &'a ObservedRight)>,
-    revocations: Vec<(&'a Step, &'a ObservedRight)>,
     users: Vec<(&'a Step, &'a SetUser)>,
-    left_users: Vec<(&'a Step, &'a SetUser)>,
     quotas: Vec<(&'a Step, &'a SetQuota)>,
-    left_quotas: Vec<(&'a Step, &'a SetQuota)>,
-    left_topics: Vec<(&'a Step, &'a DeleteTopic)>,
-    left_subjects: Vec<(&'a Step, Gone<'a>)>,
+    left: Left<'a>,
     /// Steps that change nothing but what the cluster remembers.
     notes: Vec<&'a Step>,
+}
+
+/// The steps that take something away. They run only if all before them are done.
+#[derive(Default)]
+struct Left<'a> {
+    users: Vec<(&'a Step, &'a SetUser)>,
+    rights: Vec<(&'a Step, &'a ObservedRight)>,
+    quotas: Vec<(&'a Step, &'a SetQuota)>,
+    topics: Vec<(&'a Step, &'a DeleteTopic)>,
+    subjects: Vec<(&'a Step, Gone<'a>)>,
 }
 
 impl<'a> Work<'a> {
@@ -143,15 +163,15 @@ impl<'a> Work<'a> {
                 Change::SetMode(change) => work.subjects.push((step, SubjectChange::Mode(change))),
                 Change::RegisterSchema(change) => work.subjects.push((step, SubjectChange::Schema(change))),
                 Change::GrantRight(right) => work.grants.push((step, right)),
-                Change::RevokeRight(right) => work.revocations.push((step, right)),
-                Change::SetUser(change) if change.destroys() => work.left_users.push((step, change)),
+                Change::RevokeRight(right) => work.left.rights.push((step, right)),
+                Change::SetUser(change) if change.destroys() => work.left.users.push((step, change)),
                 Change::SetUser(change) => work.users.push((step, change)),
-                Change::SetQuota(change) if change.destroys() => work.left_quotas.push((step, change)),
+                Change::SetQuota(change) if change.destroys() => work.left.quotas.push((step, change)),
                 Change::SetQuota(change) => work.quotas.push((step, change)),
-                Change::DeleteTopic(change) => work.left_topics.push((step, change)),
-                Change::DeleteSubject(change) => work.left_subjects.push((step, Gone::Subject(&change.subject))),
+                Change::DeleteTopic(change) => work.left.topics.push((step, change)),
+                Change::DeleteSubject(change) => work.left.subjects.push((step, Gone::Subject(&change.subject))),
                 Change::DeleteVersion(change) => {
-                    work.left_subjects.push((step, Gone::Version(&change.subject, change.version)));
+                    work.left.subjects.push((step, Gone::Version(&change.subject, change.version)));
                 }
                 Change::ProtectTopic(_) | Change::HandOver(_) => work.notes.push(step),
             }

@@ -90,6 +90,9 @@ pub(super) async fn carry_out<'a>(
             let outcome = match answer {
                 Err(refusal) => {
                     is_reachable &= refusal.status != 0;
+                    if refusal.status == 0 || refusal.status >= 500 {
+                        journal.doubt(step);
+                    }
                     failed.insert(change.subject());
                     refused(&refusal)
                 }

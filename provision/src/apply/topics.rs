@@ -63,7 +63,7 @@ impl<'r, 'a> Controller<'r, 'a> {
                 match answer {
                     Answer::Done => done.push((step, change)),
                     Answer::Exists => self.journal.finish(step, other_topic()),
-                    refused => self.journal.finish(step, refused.into()),
+                    refused => self.journal.answer(step, refused),
                 }
             }
         }

@@ -29,7 +29,7 @@ pub(super) async fn carry_out<'a>(
             let mut answers = cluster.change_credentials(&changes).await.into_iter();
             left.retain(|(step, change, credentials)| match answers.next() {
                 Some(refused @ (Answer::Refused { .. } | Answer::Lost { .. })) => {
-                    journal.finish(step, refused.into());
+                    journal.answer(step, refused);
                     false
                 }
                 _ if credentials.is_empty() => {

@@ -85,15 +85,7 @@ impl Cluster {
 
     /// Asks the first broker that can be reached: each has all rights, and hands changes on to the controller.
     async fn ask(&self, api: ApiKey, question: &[u8]) -> Result<Bytes, KrafkaError> {
-        let pool = krafka::__private::kafka_pool(&self.kafka);
-        let mut failure = KrafkaError::timeout("a broker");
-        for broker in krafka::__private::kafka_metadata(&self.kafka).brokers() {
-            match pool.get_connection(broker.address()).await {
-                Ok(connection) => return send(&connection, api, question).await,
-                Err(error) => failure = error,
-            }
-        }
-        Err(failure)
+        send(&*self.any_broker().await?, api, question).await
     }
 }
 

@@ -1,34 +1,40 @@
 //! Reads and writes what a cluster remembers of manifests: who has made what, and which runs have not come to their end.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use krafka::consumer::CompactedTable;
+use krafka::error::ErrorCode;
 
 use super::memory::{Line, is_refusal};
-use super::{Cluster, failed};
+use super::{Cluster, broker, failed};
 use crate::claims::{CLAIMS_TOPIC, Claim, ClaimLog, Claimed, Claims, Entry};
 use crate::error::Error;
 
 impl Cluster {
-    /// Every claim, and the open runs of this manifest. Where no manifest was applied yet, that takes no request.
+    /// Every claim, and the open runs of this manifest.
     pub(crate) async fn claims(&self, manifest: &str) -> Result<Claims, Error> {
         if !self.has_memory() {
-            return Ok(Claims { log: ClaimLog::Told(BTreeMap::new()), ..Claims::default() });
+            let log = if self.hides_memory().await? { withheld() } else { ClaimLog::Told(BTreeMap::new()) };
+            return Ok(Claims { log, ..Claims::default() });
         }
         match self.reader().await {
             Ok(reader) => {
                 let book = reader.book();
-                let log = told(reader.table());
+                let (log, damaged) = told(reader.table());
                 reader.close().await;
                 let (unfinished, last_run) = (book.unfinished(manifest), book.last().cloned());
-                Ok(Claims { log, unfinished, last_run, ..Claims::default() })
+                Ok(Claims { log, damaged, unfinished, last_run, ..Claims::default() })
             }
-            Err(error) if is_refusal(&error) => {
-                let log = ClaimLog::Withheld(format!("this principal may not read topic {CLAIMS_TOPIC}"));
-                Ok(Claims { log, ..Claims::default() })
-            }
+            Err(error) if is_refusal(&error) => Ok(Claims { log: withheld(), ..Claims::default() }),
             Err(error) => Err(failed("say what manifests have made on it", error)),
         }
+    }
+
+    /// A list of all topics leaves out those that this principal may not describe; only a question by name tells.
+    async fn hides_memory(&self) -> Result<bool, Error> {
+        let asked = async { broker::metadata(&*self.any_broker().await?, vec![CLAIMS_TOPIC]).await };
+        let answer = asked.await.map_err(|error| failed("say what manifests have made on it", error))?;
+        Ok(answer.topics.iter().any(|topic| topic.error_code == ErrorCode::TopicAuthorizationFailed))
     }
 
     /// Writes claims, and forgets those that are `None`. The first one makes the topic.
@@ -48,16 +54,20 @@ impl Cluster {
     }
 }
 
-fn told(table: &CompactedTable) -> ClaimLog {
-    let mut claims = BTreeMap::new();
+fn withheld() -> ClaimLog {
+    ClaimLog::Withheld(format!("this principal may not read topic {CLAIMS_TOPIC}"))
+}
+
+/// The claims, and what is claimed by records that cannot be read.
+fn told(table: &CompactedTable) -> (ClaimLog, BTreeSet<Claimed>) {
+    let (mut claims, mut damaged) = (BTreeMap::new(), BTreeSet::new());
     for (key, entry) in table.iter() {
         match Entry::read(key, &entry.value) {
             Entry::Claim(claimed, claim) => drop(claims.insert(claimed, claim)),
-            Entry::Later => {
-                return ClaimLog::Withheld("a later release of this program has written some of it".to_owned());
-            }
+            Entry::Later => return (ClaimLog::Later, BTreeSet::new()),
+            Entry::Damaged(claimed) => drop(damaged.insert(claimed)),
             Entry::Foreign => {}
         }
     }
-    ClaimLog::Told(claims)
+    (ClaimLog::Told(claims), damaged)
 }

@@ -13,14 +13,22 @@ use super::{Cluster, failed};
 use crate::claims::{TopicReader, TopicUse};
 use crate::error::Error;
 
+/// Who has to do with some topics.
+#[derive(Default)]
+struct Readers {
+    by_topic: BTreeMap<String, Vec<TopicReader>>,
+    /// The groups that this principal may not look at.
+    hidden: Vec<String>,
+}
+
 impl Cluster {
     /// What is in these topics, given with their numbers of partitions, and who reads them.
     pub(crate) async fn uses(&self, topics: &BTreeMap<String, u32>) -> Result<BTreeMap<String, TopicUse>, Error> {
         let (records, readers) = tokio::join!(self.records_in(topics), self.readers_of(topics));
-        let (records, mut readers) = (records?, readers?);
+        let (records, Readers { mut by_topic, hidden }) = (records?, readers?);
         let uses = records.into_iter().map(|(topic, records)| {
-            let readers = readers.remove(&topic).unwrap_or_default();
-            (topic, TopicUse { records, readers })
+            let readers = by_topic.remove(&topic).unwrap_or_default();
+            (topic, TopicUse { records, readers, hidden_groups: hidden.clone() })
         });
         Ok(uses.collect())
     }
@@ -44,16 +52,20 @@ impl Cluster {
         Ok(records)
     }
 
-    /// A group that cannot be looked at may read anything, and then nothing may go.
-    async fn readers_of(&self, topics: &BTreeMap<String, u32>) -> Result<BTreeMap<String, Vec<TopicReader>>, Error> {
+    /// A group that does not answer may read anything, and then nothing may go.
+    async fn readers_of(&self, topics: &BTreeMap<String, u32>) -> Result<Readers, Error> {
         let groups = self.listed_groups().await?;
         let names: Vec<&str> = groups.iter().map(|group| group.group_id.as_str()).collect();
         let described = self.admin.describe_consumer_groups(&names, DescribeConsumerGroupsOptions::default());
         let (described, mut committed) = tokio::join!(described, committed(&self.admin, &names));
         let mut described = described.map_err(|error| failed("describe its consumer groups", error))?;
-        let mut readers: BTreeMap<String, Vec<TopicReader>> = BTreeMap::new();
+        let mut readers = Readers::default();
         for group in groups {
             let name = group.group_id.as_str();
+            if described.get(name).is_some_and(is_hidden) || committed.get(name).is_some_and(is_hidden) {
+                readers.hidden.push(name.to_owned());
+                continue;
+            }
             let positions = if is_share(&group) {
                 let options = DescribeShareGroupOffsetsOptions::default();
                 known(self.admin.describe_share_group_offsets(name, options).await)?.map(topics_of)
@@ -74,7 +86,7 @@ impl Cluster {
             let touched: BTreeSet<String> = positions.into_iter().chain(members.keys().cloned()).collect();
             for topic in touched.into_iter().filter(|topic| topics.contains_key(topic)) {
                 let members = members.get(&topic).copied().unwrap_or_default();
-                readers.entry(topic).or_default().push(TopicReader { group: name.to_owned(), members });
+                readers.by_topic.entry(topic).or_default().push(TopicReader { group: name.to_owned(), members });
             }
         }
         Ok(readers)
@@ -95,6 +107,10 @@ fn known<T>(answer: Result<T, KrafkaError>) -> Result<Option<T>, Error> {
         Err(KrafkaError::Broker { code: ErrorCode::GroupIdNotFound | ErrorCode::UnsupportedVersion, .. }) => Ok(None),
         Err(error) => Err(failed("say who reads its topics", error)),
     }
+}
+
+fn is_hidden<T>(answer: &Result<T, KrafkaError>) -> bool {
+    matches!(answer, Err(KrafkaError::Broker { code: ErrorCode::GroupAuthorizationFailed, .. }))
 }
 
 fn is_share(group: &ConsumerGroupListing) -> bool {

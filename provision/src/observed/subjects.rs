@@ -59,6 +59,9 @@ pub struct ObservedSubject {
     /// What the registry itself thinks of that schema, if it was asked.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub verdict: Option<Verdict>,
+    /// Why the registry keeps it, or one that it refers to, from this principal: a phrase. Then there is nothing above.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub withheld: Option<String>,
 }
 
 /// A version of a subject.

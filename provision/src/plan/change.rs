@@ -283,8 +283,13 @@ impl Change {
         matches!(self, Self::ProtectTopic(_) | Self::HandOver(_))
     }
 
+    /// Whether a topic that is there gets other partitions, replicas or settings.
+    pub(super) fn alters_topic(&self) -> bool {
+        matches!(self, Self::AddPartitions(_) | Self::Replicas(_) | Self::AlterConfig(_))
+    }
+
     /// Whether something goes.
-    pub(super) fn destroys(&self) -> bool {
+    pub(crate) fn destroys(&self) -> bool {
         match self {
             Self::RevokeRight(_) | Self::DeleteTopic(_) | Self::DeleteSubject(_) | Self::DeleteVersion(_) => true,
             Self::SetUser(change) => change.destroys(),

@@ -12,7 +12,7 @@ use super::change::{Change, DeleteSubject, DeleteTopic, ProtectTopic, RegisterSc
 use super::findings::{Findings, Notice, Problem, Step};
 use super::handover::not_known;
 use super::{quotas, users};
-use crate::claims::{Applied, Claim, ClaimLog, Claimant, Claimed, Claims, Deletion, TopicReader, TopicUse};
+use crate::claims::{Applied, Claim, ClaimLog, Claimant, Claimed, Claims, Deletion, TopicUse};
 use crate::desired::{Desired, DesiredTopic, Subject};
 use crate::observed::{Observed, ObservedAccess, ObservedRight};
 
@@ -38,7 +38,7 @@ pub struct PlannedClaim {
 pub(super) struct View<'a> {
     pub(super) desired: &'a Desired,
     pub(super) observed: &'a Observed,
-    claims: &'a Claims,
+    pub(super) claims: &'a Claims,
     pub(super) claimant: &'a Claimant,
     pub(super) claimed: &'a BTreeMap<Claimed, Claim>,
 }
@@ -53,6 +53,7 @@ pub(super) fn compare(
     let deletion = desired.claimant.as_ref().and_then(|claimant| claimant.deletion.as_ref());
     let destroys = deletion.is_some_and(|deletion| deletion.everything);
     match &claims.log {
+        ClaimLog::Later => findings.problems.push(not_known(&claims.log)),
         ClaimLog::Withheld(_) if destroys => findings.problems.push(not_known(&claims.log)),
         ClaimLog::Withheld(why) => findings.notices.push(Notice::ClaimsNotKnown { why: why.clone() }),
         _ => {}
@@ -64,6 +65,9 @@ pub(super) fn compare(
     if destroys {
         findings.steps.iter_mut().for_each(|step| DESTROYED.clone_into(&mut step.reason));
     }
+    view.hand_on(findings);
+    view.tell_unclaimed(findings);
+    findings.mended = view.mended(findings);
     view.planned(&findings.steps)
 }
 
@@ -91,16 +95,22 @@ impl View<'_> {
         is_same.then_some(claim.manifest.as_str())
     }
 
+    /// The rights that the cluster has, as far as it tells.
+    pub(super) fn granted(&self) -> BTreeSet<&ObservedRight> {
+        let told = if let Some(ObservedAccess::Told(seen)) = &self.observed.access { seen.as_slice() } else { &[] };
+        told.iter().collect()
+    }
+
     /// What another manifest has made is changed by that one only.
     fn leave_to_others(&self, findings: &mut Findings) {
         let is_others_right = |right: &ObservedRight| self.other(&Claimed::Right(right.clone())).is_some();
         findings.steps.retain(|step| !matches!(&step.change, Change::RevokeRight(right) if is_others_right(right)));
         let others_rights: BTreeSet<String> = self
             .claimed
-            .keys()
-            .filter_map(|claimed| if let Claimed::Right(right) = claimed { Some(right) } else { None })
-            .filter(|right| is_others_right(right))
-            .map(ToString::to_string)
+            .iter()
+            .filter(|(_, claim)| claim.manifest != self.claimant.manifest || !claim.needed_by.is_empty())
+            .filter(|(claimed, _)| matches!(claimed, Claimed::Right(_)))
+            .map(|(claimed, _)| claimed.to_string())
             .collect();
         for notice in &mut findings.notices {
             if let Notice::SurplusRights { rights } = notice {
@@ -112,6 +122,7 @@ impl View<'_> {
             findings.steps.iter().filter(|step| !step.change.adds()).map(|step| step.change.subject_matter()).collect();
         for claimed in &changed {
             findings.problems.extend(self.other(claimed).map(|manifest| not_ours(claimed, manifest)));
+            findings.problems.extend(self.claims.damaged.get(claimed).map(damaged));
         }
         let topics = self.desired.topics.keys().map(|name| Claimed::Topic(name.to_string()));
         let mut shared: BTreeMap<&str, Vec<String>> = BTreeMap::new();
@@ -126,9 +137,19 @@ impl View<'_> {
             .extend(shared.map(|(manifest, things)| Notice::MadeByOther { manifest: manifest.to_owned(), things }));
     }
 
-    /// The claim of this manifest on a topic.
-    fn ours(&self, claimed: &Claimed) -> Option<&Claim> {
-        self.claimed.get(claimed).filter(|claim| claim.manifest == self.claimant.manifest)
+    /// Says which topics are changed that no manifest has made, and which records cannot be read.
+    fn tell_unclaimed(&self, findings: &mut Findings) {
+        let changed = findings.steps.iter().filter(|step| step.change.alters_topic());
+        let unclaimed = changed.map(|step| step.change.subject_matter()).filter(|topic| self.manifest(topic).is_none());
+        let topics: BTreeSet<String> = unclaimed.filter_map(|topic| topic.name().cloned()).collect();
+        findings.notices.extend((!topics.is_empty()).then(|| Notice::NotMadeHere { topics: Vec::from_iter(topics) }));
+        let things: Vec<String> = self.claims.damaged.iter().map(ToString::to_string).collect();
+        findings.notices.extend((!things.is_empty()).then_some(Notice::ClaimsDamaged { things }));
+    }
+
+    /// The claim of this manifest on something, if that is still the same thing.
+    pub(super) fn ours(&self, claimed: &Claimed) -> Option<&Claim> {
+        self.claimed.get(claimed).filter(|_| self.manifest(claimed) == Some(&self.claimant.manifest))
     }
 
     fn protect(&self, findings: &mut Findings) {
@@ -146,9 +167,10 @@ impl View<'_> {
     fn take_leave(&self, findings: &mut Findings) {
         let topics: Vec<(&str, &Claim)> =
             self.claims.left_topics(self.desired, self.observed).map(|(name, claim, _)| (name, claim)).collect();
+        let names: BTreeSet<&str> = topics.iter().map(|(name, _)| *name).collect();
         for notice in &mut findings.notices {
             if let Notice::TopicsNotInManifest { topics: others } = notice {
-                others.retain(|name| topics.iter().all(|(left, _)| left != name));
+                others.retain(|name| !names.contains(name.as_str()));
             }
         }
         let everything = self.claimant.deletion.as_ref().is_some_and(|deletion| deletion.everything);
@@ -156,11 +178,12 @@ impl View<'_> {
         findings
             .notices
             .retain(|notice| !matches!(notice, Notice::TopicsNotInManifest { topics } if is_left_out(topics)));
+        findings.notices.extend(self.withheld_subjects());
         let Some(deletion) = &self.claimant.deletion else {
             let topics = topics.iter().map(|(name, _)| format!("topic {name}"));
             let subjects = self.left_subjects().map(|name| format!("subject {name}"));
-            let things: Vec<String> =
-                topics.chain(subjects).chain(self.left_rights().map(ToString::to_string)).collect();
+            let rights = self.left_rights().filter(|right| self.heir(&Claimed::Right((*right).clone())).is_none());
+            let things: Vec<String> = topics.chain(subjects).chain(rights.map(ToString::to_string)).collect();
             let clients = self.left_clients().map(|step| step.change.subject_matter().to_string());
             let things: Vec<String> = things.into_iter().chain(clients).collect();
             findings.notices.extend((!things.is_empty()).then_some(Notice::LeftManifest { things }));
@@ -177,16 +200,24 @@ impl View<'_> {
         );
     }
 
-    fn left_subjects(&self) -> impl Iterator<Item = &str> {
+    /// The subjects that left the manifest, whether they are still there or not.
+    fn undeclared_subjects(&self) -> impl Iterator<Item = &String> {
         let left = self.claims.log.left(self.desired);
-        let subjects =
-            left.filter_map(|(claimed, _)| if let Claimed::Subject(name) = claimed { Some(name) } else { None });
-        subjects.filter(|name| self.claims.subjects.contains(*name)).map(String::as_str)
+        left.filter_map(|(claimed, _)| if let Claimed::Subject(name) = claimed { Some(name) } else { None })
+    }
+
+    fn left_subjects(&self) -> impl Iterator<Item = &str> {
+        self.undeclared_subjects().filter(|name| self.claims.subjects.contains(*name)).map(String::as_str)
+    }
+
+    fn withheld_subjects(&self) -> Option<Notice> {
+        let why = self.claims.subjects_withheld.clone()?;
+        Some(Notice::SubjectsNotCompared { subjects: self.undeclared_subjects().cloned().collect(), why })
     }
 
     /// Those of principals that the manifest does not name any more: others are compared with what they need.
     fn left_rights(&self) -> impl Iterator<Item = &ObservedRight> {
-        let seen = if let Some(ObservedAccess::Told(seen)) = &self.observed.access { seen.as_slice() } else { &[] };
+        let seen = self.granted();
         let named: BTreeSet<&str> = self
             .desired
             .access
@@ -211,13 +242,17 @@ impl View<'_> {
 
     pub(super) fn delete_topics(&self, topics: &[(&str, &Claim)], deletion: &Deletion, findings: &mut Findings) {
         let mut lossy: BTreeMap<&str, String> = BTreeMap::new();
+        let (mut unknown, mut groups) = (Vec::new(), Vec::new());
         for (name, claim) in topics {
             let seen = self.claims.uses.get(*name).cloned().unwrap_or_default();
-            let loss = loss(&seen);
+            let loss = seen.loss();
             if claim.protected {
                 findings.problems.push(protected(name));
-            } else if seen.readers.iter().any(|reader| reader.members > 0) {
-                findings.problems.push(still_read(name, &seen.readers));
+            } else if seen.reading().next().is_some() {
+                findings.problems.push(still_read(name, "go", &seen));
+            } else if !seen.hidden_groups.is_empty() {
+                unknown.push((*name).to_owned());
+                groups = seen.hidden_groups;
             } else if let Some(loss) = loss.as_ref().filter(|_| !deletion.accepted.contains(*name)) {
                 lossy.insert(name, loss.clone());
             } else {
@@ -225,6 +260,7 @@ impl View<'_> {
             }
         }
         findings.problems.extend((!lossy.is_empty()).then(|| not_accepted(&lossy)));
+        findings.notices.extend((!unknown.is_empty()).then_some(Notice::ReadersNotKnown { topics: unknown, groups }));
     }
 
     /// What is to be remembered of these steps.
@@ -238,16 +274,21 @@ impl View<'_> {
         let ours = self.ours(&claimed);
         let new = || Claim { manifest: self.claimant.manifest.clone(), ..Claim::default() };
         if let Change::HandOver(change) = &step.change {
-            let after = change.after.as_ref().map(|_| self.as_it_is(&claimed, new()));
+            let after = change.after.as_ref().map(|manifest| {
+                let others = before.iter().flat_map(|claim| &claim.needed_by).filter(|other| *other != manifest);
+                let claim = Claim { manifest: manifest.clone(), needed_by: others.cloned().collect(), ..new() };
+                self.as_it_is(&claimed, claim)
+            });
             return Some(PlannedClaim { step: step.id.clone(), claimed, before: before.cloned(), after });
         }
         let after = match &step.change {
             Change::CreateTopic(change) => {
                 Some(Claim { protected: self.claimant.protected.contains(change.topic.as_str()), ..new() })
             }
-            Change::GrantRight(_) | Change::RegisterSchema(RegisterSchema { before: None, .. }) => Some(new()),
-            Change::ProtectTopic(change) => Some(Claim { protected: change.protected, ..ours?.clone() }),
-            Change::AddPartitions(_) | Change::Replicas(_) | Change::AlterConfig(_) => Some(ours?.clone()),
+            Change::GrantRight(_) => Some(before.map_or_else(new, |claim| self.needed_here(claim))),
+            Change::RegisterSchema(RegisterSchema { before: None, .. }) => Some(new()),
+            Change::ProtectTopic(change) => Some(Claim { protected: change.protected, ..self.with_id(&claimed, ours?) }),
+            Change::AddPartitions(_) | Change::Replicas(_) | Change::AlterConfig(_) => Some(self.with_id(&claimed, ours?)),
             Change::DeleteVersion(_) => return None,
             change if change.destroys() => {
                 before?;
@@ -292,26 +333,19 @@ impl View<'_> {
         Claim { protected, topic_id: seen.id.clone(), topic: Some(topic), ..claim }
     }
 
+    /// A claim on a topic that is there, with the id of that.
+    pub(super) fn with_id(&self, topic: &Claimed, claim: &Claim) -> Claim {
+        let seen = topic.name().and_then(|name| self.observed.topics.get(name)?.id.clone());
+        Claim { topic_id: claim.topic_id.clone().or(seen), ..claim.clone() }
+    }
+
     /// Everything is remembered as it is declared.
-    fn with_settings(&self, claimed: &Claimed, claim: Claim) -> Claim {
+    pub(super) fn with_settings(&self, claimed: &Claimed, claim: Claim) -> Claim {
         let Claimed::Topic(name) = claimed else {
             return Claim { applied: Applied::declared(claimed, self.desired), ..claim };
         };
         Claim { topic: self.desired.topic(name).cloned(), ..claim }
     }
-}
-
-/// What is lost with a topic besides itself: a phrase.
-fn loss(seen: &TopicUse) -> Option<String> {
-    let records = match seen.records {
-        0 => None,
-        1 => Some("it has 1 record".to_owned()),
-        count => Some(format!("it has about {count} records")),
-    };
-    let readers: Vec<String> = seen.readers.iter().map(|reader| format!("`{}`", reader.group)).collect();
-    let readers = (!readers.is_empty()).then(|| format!("{} has read it lately", readers.join(", ")));
-    let phrases: Vec<String> = records.into_iter().chain(readers).collect();
-    (!phrases.is_empty()).then(|| phrases.join(", and "))
 }
 
 pub(super) fn step(change: Change) -> Step {
@@ -356,6 +390,16 @@ fn not_ours(claimed: &Claimed, manifest: &str) -> Problem {
     }
 }
 
+fn damaged(claimed: &Claimed) -> Problem {
+    Problem {
+        about: about(claimed),
+        what: format!("this manifest would change {}, and the record of whose that is cannot be read", quoted(claimed)),
+        why: "It could be another manifest's.".into(),
+        help: "run `topology adopt` with the manifest whose it is".into(),
+        details: Vec::new(),
+    }
+}
+
 pub(super) fn about(claimed: &Claimed) -> String {
     match claimed {
         Claimed::Topic(name) => format!("topic/{name}"),
@@ -386,11 +430,12 @@ fn protected(name: &str) -> Problem {
     }
 }
 
-fn still_read(name: &str, readers: &[TopicReader]) -> Problem {
-    let readers = readers.iter().filter(|reader| reader.members > 0);
+/// A topic is to do something, such as to `go`, and groups read it.
+pub(super) fn still_read(name: &str, is_to: &str, seen: &TopicUse) -> Problem {
+    let readers = seen.reading();
     Problem {
         about: format!("topic/{name}"),
-        what: format!("topic `{name}` is to go and is still read"),
+        what: format!("topic `{name}` is to {is_to} and is still read"),
         why: "Whoever reads it would fail, or wait for ever.".into(),
         help: "stop these services, or let them read something else, and plan again".into(),
         details: readers.map(|reader| format!("group `{}`, consumers: {}", reader.group, reader.members)).collect(),

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::change::Change;
 use super::differences::Difference;
 use super::interrupted;
-use super::{FORMAT_VERSION, Plan, PlannedClaim};
+use super::{FORMAT_VERSION, MendedClaim, Plan, PlannedClaim};
 use crate::claims::Claims;
 use crate::desired::{Desired, Subject};
 use crate::observed::Observed;
@@ -68,6 +68,30 @@ pub enum Notice {
     SettingsNotCompared {
         /// Their names, sorted.
         topics: Vec<String>,
+    },
+    /// The registry keeps these subjects from this principal. Nothing happens to them.
+    SubjectsNotCompared {
+        /// Their names, sorted.
+        subjects: Vec<String>,
+        /// What the registry says: a phrase.
+        why: String,
+    },
+    /// Topics that are to go stay, since nobody knows whether some groups read them.
+    ReadersNotKnown {
+        /// The topics.
+        topics: Vec<String>,
+        /// The groups that this principal may not describe.
+        groups: Vec<String>,
+    },
+    /// Topics that the plan changes, and that no manifest has made.
+    NotMadeHere {
+        /// Their names, sorted.
+        topics: Vec<String>,
+    },
+    /// The cluster's record of whose these are cannot be read.
+    ClaimsDamaged {
+        /// Each with its kind, such as `topic orders`.
+        things: Vec<String>,
     },
     /// A schema is registered, but a newer version follows it.
     NewerVersion {
@@ -198,6 +222,7 @@ pub(super) struct Findings {
     pub(super) steps: Vec<Step>,
     pub(super) problems: Vec<Problem>,
     pub(super) notices: Vec<Notice>,
+    pub(super) mended: Vec<MendedClaim>,
     pub(super) unchanged: usize,
     pub(super) unchanged_rights: usize,
     pub(super) unchanged_clients: usize,
@@ -228,6 +253,7 @@ impl Findings {
             unchanged_rights: self.unchanged_rights,
             unchanged_clients: self.unchanged_clients,
             claims: planned,
+            mended: self.mended,
             destroys: deletion.is_some_and(|deletion| deletion.everything),
             undoes: None,
             after_run: claims.last_run.clone(),

@@ -8,7 +8,7 @@ use super::claims::{View, about, step};
 use super::findings::{Findings, Notice, Problem, Step};
 use crate::claims::{Applied, ClaimLog, Claimed, Claims};
 use crate::desired::Desired;
-use crate::observed::{Observed, ObservedAccess, ObservedRight};
+use crate::observed::{Observed, ObservedRight};
 
 /// What a manifest takes over.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -83,7 +83,7 @@ fn present(view: &View<'_>) -> Vec<Claimed> {
         seen.is_some_and(|seen| seen.latest.is_some())
     };
     let subjects = desired.subjects.keys().filter(registered).map(ToString::to_string);
-    let granted = if let Some(ObservedAccess::Told(rights)) = &observed.access { rights.as_slice() } else { &[] };
+    let granted = view.granted();
     let wanted = desired.access.iter().flat_map(|access| &access.rights);
     let rights = wanted.map(|wanted| ObservedRight::granted(wanted.principal.as_str(), wanted.right.clone()));
     let rights = rights.filter(|right| granted.contains(right));
@@ -95,7 +95,7 @@ fn present(view: &View<'_>) -> Vec<Claimed> {
     named.chain(rights.map(Claimed::Right)).chain(clients).collect()
 }
 
-fn hand_over(claimed: Claimed, before: Option<String>, after: Option<String>) -> Step {
+pub(super) fn hand_over(claimed: Claimed, before: Option<String>, after: Option<String>) -> Step {
     Step {
         id: format!("{}/manifest", about(&claimed)),
         reason: if after.is_some() { "it is declared here" } else { "this manifest gives it up" }.into(),
@@ -115,7 +115,7 @@ fn unknown(name: &str, why: &str) -> Problem {
 }
 
 pub(super) fn not_known(log: &ClaimLog) -> Problem {
-    let why = if let ClaimLog::Withheld(why) = log { why.as_str() } else { "nobody has asked" };
+    let why = log.why_unknown().unwrap_or("nobody has asked");
     Problem {
         about: "claims".into(),
         what: format!("who has made what on this cluster is not known: {why}"),

@@ -14,7 +14,12 @@ pub(super) fn compare(desired: &Desired, observed: &Observed, findings: &mut Fin
         return;
     };
     let reports = contracts::check(desired, observed);
-    for (name, wanted) in &desired.subjects {
+    let withheld = |name: &Subject| registry.subjects.get(name)?.withheld.as_ref();
+    if let Some(why) = desired.subjects.keys().find_map(withheld) {
+        let subjects = desired.subjects.keys().filter(|name| withheld(name).is_some()).map(ToString::to_string);
+        findings.notices.push(Notice::SubjectsNotCompared { subjects: subjects.collect(), why: why.clone() });
+    }
+    for (name, wanted) in desired.subjects.iter().filter(|(name, _)| withheld(name).is_none()) {
         findings.notices.extend(alias(name, registry.subjects.get(name)));
         findings.count_unchanged(|findings| {
             schemas::compare(name, desired, registry, findings);

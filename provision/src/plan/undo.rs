@@ -84,6 +84,10 @@ impl Undo<'_> {
             self.left.push(format!("{claimed}: it is manifest {manifest}'s now"));
             return;
         }
+        if let Some(manifest) = self.view.heir(&claimed).filter(|_| matches!(change, Change::RevokeRight(_))) {
+            self.left.push(format!("{claimed}: manifest {manifest} needs it too"));
+            return;
+        }
         match self.view.since(&done.change, change) {
             Since::Back => {}
             Since::Other(why) => self.left.push(format!("{claimed}: {why}")),

@@ -21,10 +21,10 @@ pub(super) fn compare(desired: &Desired, observed: &Observed, claims: &Claims, f
         }
         Reply::Unasked => return,
     };
-    if let ClaimLog::Withheld(why) = &claims.log
+    if let Some(why) = claims.log.why_unknown()
         && access.users.values().any(|user| user.revision.is_some())
     {
-        findings.notices.push(Notice::PasswordsNotCompared { why: why.clone() });
+        findings.notices.push(Notice::PasswordsNotCompared { why: why.to_owned() });
     }
     for (name, wanted) in &access.users {
         let earlier = seen.get(name.as_str()).cloned().unwrap_or_default();
@@ -71,10 +71,9 @@ fn step(change: &SetUser, wanted: &DesiredUser, log: &ClaimLog) -> Option<Step> 
         _ => "its password is to be kept in another way, and only whoever sets it can do that".to_owned(),
     };
     let mut step = bare("password", &reason, change.clone());
-    step.irreversible = is_renewed;
-    if is_renewed {
-        step.risks.insert(0, format!("Whoever logs in as `{name}` with the old password is refused."));
-    }
+    step.irreversible = true;
+    let old = if is_renewed { "the old password".to_owned() } else { format!("another password than that in {}", wanted.password) };
+    step.risks.insert(0, format!("Whoever logs in as `{name}` with {old} is refused."));
     Some(step)
 }
 

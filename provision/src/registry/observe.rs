@@ -35,6 +35,13 @@ struct Defaults {
     policy: Policy,
 }
 
+/// What a registry tells of all subjects at once.
+struct Overview {
+    defaults: Defaults,
+    existing: BTreeSet<String>,
+    latest: BTreeMap<String, SchemaVersion>,
+}
+
 /// A subject to look at.
 struct Task {
     subject: Subject,
@@ -53,44 +60,74 @@ impl Client {
     ///
     /// When it cannot be reached or refuses to tell.
     pub async fn observe(&self, desired: &BTreeMap<Subject, DesiredSubject>) -> Result<ObservedRegistry, Error> {
+        let observed = self.observe_allowed(desired).await?;
+        let Some((subject, why)) = observed.subjects.iter().find_map(|(name, seen)| Some((name, seen.withheld.clone()?)))
+        else {
+            return Ok(observed);
+        };
+        let action = format!("describe subject `{subject}`");
+        Err(Error::Registry { url: observed.url, action, reason: Reason::Authorization(why) })
+    }
+
+    /// The same, where subjects that this principal may not see are `withheld`.
+    pub(crate) async fn observe_allowed(
+        &self,
+        desired: &BTreeMap<Subject, DesiredSubject>,
+    ) -> Result<ObservedRegistry, Error> {
         let wanted = desired.len();
-        let (defaults, existing, mut latest) = self
-            .blocking(move |client| {
-                let defaults = client.defaults()?;
-                let existing = client.subject_names()?;
-                let latest = client.bulk(existing.len(), wanted);
-                Ok((defaults, existing, latest))
-            })
-            .await
-            .map_err(|refusal| self.error("list its subjects", refusal))?;
+        let overview = self.blocking(move |client| client.overview(wanted)).await;
+        let (defaults, subjects) = match overview {
+            Ok(overview) => (overview.defaults, self.each_subject(desired, overview).await?),
+            Err(Refusal { reason: Reason::Authorization(why), .. }) => {
+                let unknown = Defaults { level: Level::Backward, policy: Policy::default() };
+                (unknown, desired.keys().map(|subject| (subject.clone(), withheld(why.clone()))).collect())
+            }
+            Err(refusal) => return Err(self.error("list its subjects", refusal)),
+        };
+        let url = self.url().to_owned();
+        Ok(ObservedRegistry { url, compatibility: defaults.level, policy: defaults.policy, subjects })
+    }
+
+    fn overview(&self, wanted: usize) -> Result<Overview, Refusal> {
+        let defaults = self.defaults()?;
+        let existing = self.subject_names()?;
+        Ok(Overview { defaults, latest: self.bulk(existing.len(), wanted), existing })
+    }
+
+    async fn each_subject(
+        &self,
+        desired: &BTreeMap<Subject, DesiredSubject>,
+        Overview { defaults, existing, mut latest }: Overview,
+    ) -> Result<BTreeMap<Subject, ObservedSubject>, Error> {
         let mut found: BTreeMap<Subject, ObservedSubject> = BTreeMap::new();
         for wave in waves(desired) {
-            let tasks: Vec<_> = wave
-                .into_iter()
-                .map(|(subject, wanted)| Task {
+            let asked = wave.into_iter().map(|(subject, wanted)| {
+                let task = Task {
                     subject: subject.clone(),
                     wanted: wanted.clone(),
                     exists: existing.contains(subject.as_str()),
                     latest: latest.remove(subject.as_str()),
                     references: registered_references(wanted, &found),
                     defaults,
-                })
-                .collect();
-            let asked = tasks.into_iter().map(|task| {
+                };
+                let hidden = wanted.references.iter().find_map(|to| found.get(&to.subject)?.withheld.clone());
                 move |client: &Self| {
-                    let observed = client.subject(&task);
+                    let observed = hidden.map_or_else(|| client.subject(&task), |why| Ok(withheld(why)));
                     (task.subject, observed)
                 }
             });
-            for (subject, observed) in self.side_by_side(READERS, asked).await {
-                let observed =
-                    observed.map_err(|refusal| self.error(&format!("describe subject `{subject}`"), refusal))?;
+            let answers = self.side_by_side(READERS, asked).await;
+            for (subject, observed) in answers {
+                let observed = match observed {
+                    Ok(observed) => observed,
+                    Err(Refusal { reason: Reason::Authorization(why), .. }) => withheld(why),
+                    Err(refusal) => return Err(self.error(&format!("describe subject `{subject}`"), refusal)),
+                };
                 found.insert(subject, observed);
             }
         }
         found.retain(|_, observed| *observed != ObservedSubject::default());
-        let url = self.url().to_owned();
-        Ok(ObservedRegistry { url, compatibility: defaults.level, policy: defaults.policy, subjects: found })
+        Ok(found)
     }
 
     /// What it has of these subjects, whatever is declared.
@@ -347,6 +384,10 @@ impl Client {
         }
         Ok(found)
     }
+}
+
+fn withheld(why: String) -> ObservedSubject {
+    ObservedSubject { withheld: Some(why), ..ObservedSubject::default() }
 }
 
 enum Step {

@@ -21,7 +21,7 @@ pub(super) fn observe(connection: &Connection, terminal: Terminal) -> Result<Fou
         Ok((observed, provision::clients(&connection).await.map_err(|error| connect::failed(&error))?))
     })?;
     let rights = match observed.access {
-        Some(ObservedAccess::Told(rights)) => self::rights(rights),
+        Some(ObservedAccess::Told(rights)) => self::rights(rights, terminal),
         Some(ObservedAccess::Withheld(why)) => withheld("rights", &why, terminal),
         None => BTreeMap::new(),
     };
@@ -46,9 +46,14 @@ fn withheld<T: Default>(things: &str, why: &str, terminal: Terminal) -> T {
 }
 
 /// The rights by principal. Whoever has one that a manifest cannot tell from others is left as it is.
-fn rights(rows: Vec<ObservedRight>) -> BTreeMap<String, Vec<topology::access::Right>> {
+fn rights(rows: Vec<ObservedRight>, terminal: Terminal) -> BTreeMap<String, Vec<topology::access::Right>> {
     let is_plain = |row: &ObservedRight| *row == ObservedRight::granted(&row.principal, row.right.clone());
-    let others: BTreeSet<String> = rows.iter().filter(|row| !is_plain(row)).map(|row| row.principal.clone()).collect();
+    let mut others = BTreeSet::new();
+    for row in rows.iter().filter(|row| !is_plain(row)) {
+        if others.insert(row.principal.clone()) {
+            terminal.say(&format!("left out: {}, because no grant says that {row}", row.principal));
+        }
+    }
     let mut rights: BTreeMap<String, Vec<topology::access::Right>> = BTreeMap::new();
     for row in rows.into_iter().filter(|row| !others.contains(&row.principal)) {
         rights.entry(row.principal).or_default().push(row.right);

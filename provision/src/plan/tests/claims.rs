@@ -45,7 +45,7 @@ impl Case {
 }
 
 fn read_by(members: usize) -> TopicUse {
-    TopicUse { records: 0, readers: vec![TopicReader { group: "billing".into(), members }] }
+    TopicUse { records: 0, readers: vec![TopicReader { group: "billing".into(), members }], ..TopicUse::default() }
 }
 
 #[test]
@@ -82,7 +82,7 @@ fn a_topic_that_is_protected_or_read_stays_whatever_is_accepted() {
 
 #[test]
 fn what_is_in_a_topic_is_lost_only_if_that_is_accepted() {
-    for seen in [TopicUse { records: 7, readers: Vec::new() }, read_by(0)] {
+    for seen in [TopicUse { records: 7, ..TopicUse::default() }, read_by(0)] {
         let plan = Case { seen: seen.clone(), ..Case::default() }.plan();
         assert!(plan.problems[0].help.contains("--accept-loss notes"), "{plan:?}");
         let accepted = Case { seen, accepted: Some(&["notes"]), ..Case::default() }.plan();

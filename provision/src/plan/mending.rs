@@ -1,0 +1,83 @@
+//! Finds what a cluster remembers wrongly of things that need no step.
+//!
+//! A run that is killed, or does not hear an answer, changes the cluster and cannot write down what came of it. The next plan
+//! sees that, and `apply` puts the claims right. Nothing but the cluster's memory changes by it.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::claims::View;
+use super::findings::Findings;
+use crate::claims::{Applied, Claim, Claimed};
+use crate::observed::{ObservedAccess, ObservedRight};
+use crate::setting::same_config;
+
+/// What the cluster is to remember of something from now on.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MendedClaim {
+    /// What it is about.
+    pub claimed: Claimed,
+    /// Whose it is; it is forgotten if absent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub after: Option<Claim>,
+}
+
+impl View<'_> {
+    pub(super) fn mended(&self, findings: &Findings) -> Vec<MendedClaim> {
+        if !findings.problems.is_empty() {
+            return Vec::new();
+        }
+        let changed: BTreeSet<Claimed> = findings.steps.iter().map(|step| step.change.subject_matter()).collect();
+        let granted = self.granted();
+        let untouched = self.claimed.iter().filter(|(claimed, _)| !changed.contains(claimed));
+        let mended = untouched.filter_map(|(claimed, claim)| {
+            let after = if claim.manifest != self.claimant.manifest {
+                Some(self.shared(claimed, claim)?)
+            } else if claimed.is_declared(self.desired) {
+                Some(self.as_declared(claimed, claim)?)
+            } else if self.is_forgotten(claimed, claim, &granted) {
+                None
+            } else {
+                return None;
+            };
+            Some(MendedClaim { claimed: claimed.clone(), after })
+        });
+        mended.collect()
+    }
+
+    /// The claim on something that is as declared, where it does not say so yet.
+    fn as_declared(&self, claimed: &Claimed, claim: &Claim) -> Option<Claim> {
+        let is_right = match claimed {
+            Claimed::Topic(name) => {
+                let seen = self.observed.topics.get(name).filter(|seen| claim.is_about(seen) && !seen.withheld)?;
+                let (applied, declared) = (claim.topic.as_ref()?, self.desired.topic(name)?);
+                claim.topic_id.is_some() == seen.id.is_some()
+                    && (applied.partitions == declared.partitions || declared.keeps_partitions)
+                    && applied.replication_factor == declared.replication_factor
+                    && same_config(&applied.config, &declared.config)
+            }
+            Claimed::Quota(_) => claim.applied.as_ref() == Some(&Applied::seen(claimed, self.observed)?),
+            // Nothing tells whether a password was set, so that step is planned again.
+            Claimed::Subject(_) | Claimed::Right(_) | Claimed::User(_) => true,
+        };
+        (!is_right).then(|| self.with_settings(claimed, self.with_id(claimed, claim)))
+    }
+
+    /// Whether something that left the manifest is known to be gone, and either was to go or has never come.
+    fn is_forgotten(&self, claimed: &Claimed, claim: &Claim, granted: &BTreeSet<&ObservedRight>) -> bool {
+        let (deletes, clients) = (self.claimant.deletion.is_some(), &self.observed.clients);
+        let is_gone = || Applied::seen(claimed, self.observed).is_none();
+        match claimed {
+            Claimed::Topic(name) if claim.topic_id.is_none() => !self.observed.topics.contains_key(name),
+            _ if !deletes => false,
+            Claimed::Topic(name) => !self.observed.topics.contains_key(name),
+            Claimed::Subject(name) => self.claims.registry.is_some() && !self.claims.subjects.contains(name),
+            Claimed::Right(right) => {
+                matches!(self.observed.access, Some(ObservedAccess::Told(_))) && !granted.contains(right)
+            }
+            Claimed::User(_) => clients.users.told().is_some() && is_gone(),
+            Claimed::Quota(_) => clients.quotas.told().is_some() && is_gone(),
+        }
+    }
+}
