@@ -11,6 +11,7 @@
 //! * `topics`, `partitions`, `configs`, `access`, `users`, `quotas`: what the controller of the cluster carries out; `replicas`:
 //!   what takes longer.
 //! * `subjects`, `schemas`, `settings`: what the registry does.
+//! * `renames`: what is copied to a new name.
 //! * `removal`: what is deleted; `claims`: what the cluster remembers of all this.
 
 use serde::{Deserialize, Serialize};
@@ -33,6 +34,7 @@ mod replicas;
 mod access;
 mod users;
 mod quotas;
+mod renames;
 mod removal;
 mod claims;
 mod subjects;
@@ -83,6 +85,15 @@ pub enum Event<'a> {
         copied: u64,
         /// How many there will be.
         bytes: u64,
+    },
+    /// Records are being copied to the new name of a topic.
+    CopyingRecords {
+        /// The [`id`](crate::plan::Step::id) of the step.
+        step: &'a str,
+        /// How many have been copied, about.
+        copied: u64,
+        /// How many will be.
+        records: u64,
     },
     /// Created topics exist, but not every broker knows all their leaders yet.
     Waiting {

@@ -101,7 +101,7 @@ pub struct Claims {
 }
 
 /// What is in a topic, and who reads it.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TopicUse {
     /// How many records it has, about.
     pub records: u64,
@@ -132,7 +132,7 @@ impl TopicUse {
 }
 
 /// A consumer group that has to do with a topic.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TopicReader {
     /// Its id.
     pub group: String,
@@ -170,7 +170,6 @@ struct Stored {
 
 /// What a record of the topic says.
 #[derive(Debug, PartialEq, Eq)]
-#[expect(clippy::large_enum_variant, reason = "there is one at a time")]
 pub(crate) enum Entry {
     Claim(Claimed, Claim),
     /// It is of a later release.

@@ -11,6 +11,7 @@
 //! * `follow`: how far every group is, again and again; `positions`: what that takes of many groups at once.
 //! * `pulse`: whether each broker answers, again and again.
 //! * `uses`: what would be lost with a topic.
+//! * `renames`: how far a topic has been copied to its new name; `copy`: reads and writes its records.
 //! * `memory`: what it has been told to remember; `claims`: who has made what.
 //! * `access`: who may do what; `clients`: who can log in (`users`), and how much they may use (`quotas`).
 //! * `logs`: how much is in topics; `layout`: which broker has what; `replicas`: gives it to others;
@@ -39,6 +40,8 @@ mod groups;
 mod positions;
 mod follow;
 mod uses;
+mod renames;
+mod copy;
 mod memory;
 mod claims;
 mod access;
@@ -55,6 +58,7 @@ mod usable;
 pub(crate) use answer::Answer;
 pub(crate) use broker::probe;
 pub(crate) use configs::Changed;
+pub(crate) use copy::{Fingerprints, Records};
 pub(crate) use follow::Members;
 pub(crate) use memory::{Line, Writer, is_refusal, now};
 pub(crate) use pulse::Beats;

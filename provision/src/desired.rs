@@ -39,6 +39,9 @@ pub struct Desired {
     /// The rights of principals; absent where the manifest does not decide about them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub access: Option<DesiredAccess>,
+    /// The topics that had another name, each with that.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub renamed: BTreeMap<TopicName, TopicName>,
     /// The services whose consumer group is called after them. Nothing is applied for them, so they are no part of the
     /// digest.
     #[serde(skip)]
@@ -143,6 +146,7 @@ impl Desired {
         let mut desired = Self::default();
         for (_, topic) in topology.topics() {
             desired.topics.insert(topic.name.clone(), DesiredTopic::of(topic));
+            desired.renamed.extend(topic.was.as_ref().map(|was| (topic.name.clone(), was.value.clone())));
         }
         for topic in topology.services.iter().flat_map(|service| topology.failure_topics(service)) {
             desired.topics.insert(topic.name.clone(), DesiredTopic::of_failures(topic));

@@ -75,6 +75,11 @@ async fn observe_cluster(connection: &Connection, desired: &Desired) -> Result<(
     observed.placement = placement;
     observed.access = access?;
     observed.clients = clients?;
+    for (new, old) in &desired.renamed {
+        if observed.topics.contains_key(old.as_str()) {
+            observed.renames.insert(new.to_string(), cluster.rename(old.as_str(), new.as_str()).await?);
+        }
+    }
     let mut claims = claims?;
     observe_left(&cluster, desired, &mut observed, &mut claims).await?;
     Ok((observed, claims))

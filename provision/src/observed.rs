@@ -3,7 +3,7 @@
 //! `observe` and `status` read it, `contracts` and `plan` compare it with what is declared. Nothing here talks to a
 //! server or decides anything: each kind of resource has a file of its own.
 //!
-//! * `topics`: topics with their settings.
+//! * `topics`: topics with their settings; `renames`: how much of those with an earlier name has been copied.
 //! * `subjects`: subjects of the registry with their versions.
 //! * `groups`: consumer groups and how far they are.
 //! * `access`: who may do what; `clients`: who can log in, and how much they may use.
@@ -22,6 +22,7 @@ mod clients;
 mod layout;
 mod placement;
 mod pulse;
+mod renames;
 
 pub use access::{Decision, ObservedAccess, ObservedRight, decision};
 pub use clients::{ObservedClients, Reply};
@@ -29,6 +30,7 @@ pub use groups::{GroupMember, GroupStatus, ObservedGroup, PartitionLag};
 pub use layout::{Broker, Folder, Layout, Partition, Reassignment};
 pub use placement::{PlacedBroker, PlacedPartition, Placement};
 pub use pulse::{BrokerPulse, Pulse};
+pub use renames::{ObservedRename, Stretch};
 pub use subjects::{Earlier, EarlierReference, ObservedRegistry, ObservedSubject, Registered, Verdict};
 pub use topics::{Defaults, ObservedTopic, TopicLog};
 
@@ -61,4 +63,7 @@ pub struct Observed {
     /// Who can log in, and how much they may use; only what was asked.
     #[serde(default)]
     pub clients: ObservedClients,
+    /// The declared topics whose earlier name is still there.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub renames: BTreeMap<String, ObservedRename>,
 }

@@ -21,6 +21,7 @@
 //! * `change`: what a step does, a type for each kind.
 //! * `findings`: steps, problems and notices; `differences`: what changes in a schema.
 //! * `topics`, `partitions`, `configs`: what is compared of a topic; `risks`: what changed settings do.
+//! * `renames`: what is copied from an earlier name.
 //! * `replicas`: how many a topic has; `placement`: which brokers get them; `leaders`, `reassign`, `cancel`: what
 //!   is asked for by hand.
 //! * `subjects`, `schemas`, `settings`: what is compared of a subject.
@@ -50,6 +51,7 @@ mod reassign;
 mod cancel;
 mod configs;
 mod risks;
+mod renames;
 mod subjects;
 mod schemas;
 mod settings;
@@ -70,9 +72,9 @@ mod tests;
 
 pub use cancel::{CancelReassignment, cancel};
 pub use change::{
-    AddPartitions, AlterConfig, Change, CompatibilityOrder, ConfigureSubject, Contract, CreateTopic, DeleteSubject,
-    DeleteTopic, DeleteVersion, HandOver, LimitChange, Override, PlannedReference, ProtectTopic, RegisterSchema,
-    SetCompatibility, SetMode, SetQuota, SetUser,
+    AddPartitions, AlterConfig, Change, CompatibilityOrder, ConfigureSubject, Contract, CopyRecords, CreateTopic,
+    DeleteSubject, DeleteTopic, DeleteVersion, HandOver, LimitChange, Override, PlannedReference, ProtectTopic,
+    RegisterSchema, SetCompatibility, SetMode, SetQuota, SetUser,
 };
 pub use claims::PlannedClaim;
 pub use configs::KEPT_CONFIG;
@@ -152,6 +154,7 @@ pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
 pub fn plan_with_claims(desired: &Desired, observed: &Observed, claims: &Claims) -> Plan {
     let mut findings = Findings::default();
     topics::compare(desired, observed, &mut findings);
+    renames::compare(desired, observed, &mut findings);
     subjects::compare(desired, observed, &mut findings);
     access::compare(desired, observed, &mut findings);
     users::compare(desired, observed, claims, &mut findings);

@@ -9,8 +9,8 @@ use crate::apply::Report;
 use crate::drift::{Drift, Drifted, Fate};
 use crate::observed::Registered;
 use crate::plan::{
-    AddPartitions, AlterConfig, Change, ConfigureSubject, Contract, CreateTopic, DeleteSubject, DeleteTopic,
-    DeleteVersion, Difference, HandOver, Notice, Override, Plan, Problem, ProtectTopic, RegisterSchema,
+    AddPartitions, AlterConfig, Change, ConfigureSubject, Contract, CopyRecords, CreateTopic, DeleteSubject,
+    DeleteTopic, DeleteVersion, Difference, HandOver, Notice, Override, Plan, Problem, ProtectTopic, RegisterSchema,
     SetCompatibility, SetMode, Step, title,
 };
 use crate::runs::{Errand, Outcome, RunId};
@@ -169,6 +169,7 @@ fn write_step(text: &mut String, step: &Step, paint: Paint) {
             line(text, 0, format!("{} topic {topic}", paint.change("~")));
             attributes(text, config.iter().map(|(key, value)| (key.as_str(), override_text(value))));
         }
+        Change::CopyRecords(change) => write_copy(text, change, paint),
         Change::SetCompatibility(SetCompatibility { subject, before, after, .. }) => {
             line(text, 0, format!("{} subject {subject}", paint.change("~")));
             let shown = |level: Option<_>| {
@@ -230,6 +231,12 @@ fn write_step(text: &mut String, step: &Step, paint: Paint) {
         }
     }
     write_remarks(text, step, paint);
+}
+
+fn write_copy(text: &mut String, CopyRecords { topic, from, records, groups, .. }: &CopyRecords, paint: Paint) {
+    line(text, 0, format!("{} topic {topic}", paint.change("~")));
+    let groups = (!groups.is_empty()).then(|| ("positions", format!("of {}", in_line(groups))));
+    attributes(text, [("records", format!("about {records}, copied from topic {from}"))].into_iter().chain(groups));
 }
 
 fn write_differences(text: &mut String, differences: &[Difference], paint: Paint) {
@@ -308,6 +315,12 @@ impl Display for Notice {
             "Not deleted: {}. To see whether they are read, this principal needs the right Describe on these groups: {}",
             in_line(topics),
             in_line(groups)
+        ),
+        Notice::Copied { from, topic } => {
+            format!("Topic {topic} has all records of {from}, which it was: nothing is lost with {from} any more")
+        }
+        Notice::NotCopied { from, topic } => format!(
+            "Nothing is copied from {from}: topic {topic} has records, and the cluster does not remember that they are from there"
         ),
         Notice::NotMadeHere { topics } => format!(
             "Changed here, and not made by this manifest (`topology adopt` makes them its own): {}",

@@ -2,8 +2,10 @@
 
 use std::fs;
 use std::path::Path;
+use std::process::Command;
 
 use topology_tests::binary::{repository, run};
+use topology_tests::jars;
 use topology_tests::project::manifest;
 
 use super::stable;
@@ -87,6 +89,82 @@ fn what_cannot_be_exported_is_told() {
     for format in ["kubernetes", "compose", "systemd", "asyncapi", "dockerfile"] {
         run(nothing.path(), &["export", format]).expect_code(0);
     }
+}
+
+#[test]
+fn what_strimzi_cannot_say_of_access_is_told() {
+    let told = |text: &str| run(manifest(text).path(), &["export", "kubernetes"]).expect_code(0).stderr;
+    let login =
+        r#"protocol: sasl_ssl, mechanism: scram-sha-512, username: "${KAFKA_USERNAME}", password: "${KAFKA_PASSWORD}""#;
+    let said = told(&SECURED.replace(login, "protocol: ssl"));
+    assert!(said.contains("left out: all of `access`"), "{said}");
+    let said = told(&format!("{SECURED}{QUOTAS}"));
+    assert!(said.contains("left out: the quota of client id batch") && !said.contains("user analytics"), "{said}");
+}
+
+const QUOTAS: &str = "  quotas:
+    - { user: analytics, consumer_byte_rate: 1MiB, request_percentage: 50, controller_mutation_rate: 2.5 }
+    - { client_id: batch, producer_byte_rate: 1MiB }
+";
+
+/// What a program that ends well has printed, and what it has complained about.
+fn printed(command: &mut Command) -> (String, String) {
+    let output = command.output().expect("the program is there");
+    let [stdout, stderr] = [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
+    assert!(output.status.success(), "{command:?}: {stdout}{stderr}");
+    (stdout, stderr)
+}
+
+/// `cargo xtask test` fetches the schemas of Kubernetes, Compose and KEDA.
+#[test]
+fn kubernetes_compose_keda_and_strimzi_take_what_is_written_for_them() {
+    let (Ok(python), Ok(node)) = (std::env::var("TOPOLOGY_TEST_PYTHON"), std::env::var("TOPOLOGY_TEST_NODE")) else {
+        return;
+    };
+    let (secured, written) = (manifest(&format!("{SECURED}{QUOTAS}")), tempfile::tempdir().expect("it can be made"));
+    let shop = repository().join("examples/shop");
+    let systems = [(secured.path(), "prod"), (secured.path(), "elsewhere"), (&*shop, "kafka")];
+    for (folder, environment) in systems {
+        let to = written.path().join(environment);
+        for format in ["kubernetes", "compose"] {
+            exported(folder, &[format, "--env", environment, "-o", &to.to_string_lossy()]);
+        }
+    }
+    let tests = repository().join("tests");
+    let (others, checked) = printed(Command::new(python).arg(tests.join("python/exports.py")).arg(written.path()));
+    let list = written.path().join("others.json");
+    fs::write(&list, others).expect("a temporary folder is writable");
+    let packages = Path::new(&node).join("node_modules");
+    let (keda, _) =
+        printed(Command::new("node").arg(tests.join("node/keda.cjs")).arg(&list).env("NODE_PATH", packages));
+    let mut java = Command::new("java");
+    java.args(["-XX:TieredStopAtLevel=1", "-cp"]).arg(jars::strimzi().join("*"));
+    let (strimzi, _) = printed(java.arg(tests.join("java/strimzi/Resources.java")).arg(&list));
+    let kinds = [
+        (checked, &["Deployment", "StatefulSet", "Service", "Job", "compose"][..]),
+        (keda, &["ScaledObject", "TriggerAuthentication"]),
+        (strimzi, &["Kafka", "KafkaNodePool", "KafkaTopic", "KafkaUser"]),
+    ];
+    for (said, kinds) in kinds {
+        assert!(kinds.iter().all(|kind| said.split_whitespace().any(|word| word == *kind)), "{kinds:?}: {said}");
+    }
+}
+
+#[test]
+fn systemd_finds_nothing_against_the_units() {
+    let (folder, units) = (manifest(SECURED), tempfile::tempdir().expect("it can be made"));
+    exported(folder.path(), &["systemd", "-o", &units.path().to_string_lossy()]);
+    let files: Vec<_> = fs::read_dir(units.path()).expect("it is there").flatten().map(|file| file.path()).collect();
+    for file in &files {
+        // It looks whether the program is installed.
+        let text = fs::read_to_string(file).expect("it was written");
+        let line = |line: &str| {
+            if line.starts_with("ExecStart=/") { "ExecStart=/bin/true\n".to_owned() } else { format!("{line}\n") }
+        };
+        fs::write(file, text.lines().map(line).collect::<String>()).expect("a temporary folder is writable");
+    }
+    let (_, complaints) = printed(Command::new("systemd-analyze").args(["verify", "--man=no"]).args(&files));
+    assert!(files.len() == 5 && !complaints.contains("shop"), "{files:?}: {complaints}");
 }
 
 /// The makers of AsyncAPI publish a schema, which `cargo xtask test` fetches.

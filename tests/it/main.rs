@@ -14,6 +14,7 @@ mod hostile;
 mod import;
 mod lint;
 mod manual;
+mod owners;
 mod progress;
 mod promises;
 mod registered;

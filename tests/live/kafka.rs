@@ -4,7 +4,7 @@ use std::path::Path;
 
 use topology_tests::kafka::Kafka;
 use topology_tests::project::edit;
-use topology_tests::{binary, project, users};
+use topology_tests::{binary, owners, project, renames, users};
 
 use crate::audit::nothing_is_lost;
 use crate::faults::orders_flow_again;
@@ -95,4 +95,6 @@ topics:
 pub(crate) fn a_user_comes_and_goes_on_apache_kafka(_: &mut Story) {
     let kafka = Kafka::single(&[("allow.everyone.if.no.acl.found", "false")]);
     users::come_and_go(&kafka.addresses()[0], &kafka.sasl_addresses()[0]);
+    owners::come_and_go(&kafka.addresses()[0]);
+    renames::records_and_positions_follow(&kafka.addresses()[0]);
 }

@@ -3,16 +3,21 @@
 //! The calls are made in this process, so that each apply costs milliseconds. Those to the registry are in `every_request`.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use broker::{Cluster, Fault, Mishap, RequestFault};
-use provision::claims::{Claimant, Deletion};
+use provision::claims::{Claim, ClaimLog, Claimant, Claimed, Deletion};
 use provision::desired::DesiredTopic;
+use provision::observed::{ObservedAccess, ObservedClients, ObservedRight, ObservedTopic};
 use provision::plan::Notice;
-use provision::{Connection, Desired, Errand, Observed, Parallelism, Plan, Purpose, Timeouts};
+use provision::{Connection, Desired, Errand, Observed, Parallelism, Passwords, Plan, Purpose, Timeouts};
+use rdkafka::config::ClientConfig;
+use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
+use serde_json::{Value, json};
 
-/// What the topics of a cluster are: partitions and settings.
-type Topics = BTreeMap<String, (u32, BTreeMap<String, String>)>;
+/// What a cluster has, and whose that is.
+type State = (BTreeMap<String, ObservedTopic>, BTreeSet<ObservedRight>, ObservedClients, BTreeMap<Claimed, Claim>);
 
 pub(crate) fn connection(cluster: &Cluster) -> Connection {
     let timeouts = Timeouts { request: Duration::from_millis(500), call: Duration::from_secs(2) };
@@ -52,7 +57,9 @@ pub(crate) async fn finish(connection: &Connection, desired: &Desired) -> Observ
     loop {
         // A request that was given up may still be carried out, and what is planned meanwhile may fail.
         let last = match plan(connection, desired).await {
-            Ok((observed, plan)) if plan.steps.is_empty() && plan.notices.iter().all(is_about_others) => {
+            Ok((observed, plan))
+                if plan.steps.is_empty() && plan.mended.is_empty() && plan.notices.iter().all(is_about_others) =>
+            {
                 return observed;
             }
             Ok((_, plan)) => format!("{plan:?}: {:?}", apply(connection, &plan).await),
@@ -66,17 +73,66 @@ fn is_about_others(notice: &Notice) -> bool {
     matches!(notice, Notice::TopicsNotInManifest { .. })
 }
 
-/// Applies a change of every kind while the call of this number meets with a mishap; `None` if there are fewer calls.
-async fn with_fault(call: u32, mishap: &Mishap) -> Option<Topics> {
-    let cluster = Cluster::builder().brokers(1).start().expect("a cluster starts");
+/// What `shop` declares: numbered topics, rights of two principals and quotas, and maybe a user.
+fn system(topics: Range<u32>, partitions: u32, rights: Range<u32>, quotas: Range<u32>, users: &Value) -> Desired {
+    let right = |number: u32| {
+        let (principal, name) = (format!("User:{}", number / 40), format!("topic-{number:02}"));
+        json!({ "principal": principal, "resource": "topic", "name": name, "pattern": "literal", "operation": "read" })
+    };
+    let quota = |number| json!({ "clients": { "user": format!("{number}") }, "limits": { "request_percentage": 10 * partitions } });
+    let access = json!({
+        "rights": rights.map(right).collect::<Vec<_>>(), "quotas": quotas.map(quota).collect::<Vec<_>>(), "users": users,
+    });
+    let declared = topic(partitions, &format!("{partitions}000000"));
+    let topics = topics.map(|number| (format!("topic-{number}").parse().expect("it is a name"), declared.clone()));
+    let access = Some(serde_json::from_value(access).expect("it is access"));
+    Desired { topics: topics.collect(), access, ..desired(&[]) }.revoking()
+}
+
+/// All that a cluster has and remembers, but for ids: of these only that claims have the right ones.
+async fn state(connection: &Connection, desired: &Desired) -> State {
+    let (mut observed, claims) =
+        provision::observe_with_claims(connection, desired).await.expect("the cluster answers");
+    let ClaimLog::Told(mut claims) = claims.log else { panic!("claims are told") };
+    observed.topics.retain(|name, _| !name.starts_with("__"));
+    for (name, topic) in &mut observed.topics {
+        let claimed = claims.get_mut(&Claimed::Topic(name.clone())).map(|claim| claim.topic_id.take());
+        assert_eq!(claimed, (name != "foreign").then_some(topic.id.take()), "the id of {name}");
+    }
+    let Some(ObservedAccess::Told(rights)) = observed.access else { panic!("rights are told") };
+    (observed.topics, rights.into_iter().collect(), observed.clients, claims)
+}
+
+fn write_record(cluster: &Cluster, topic: &str) {
+    let mut config = ClientConfig::new();
+    let writer: BaseProducer =
+        config.set("bootstrap.servers", cluster.bootstrap_servers()).create().expect("it can be made");
+    writer.send(BaseRecord::<(), _>::to(topic).payload("kept")).map_err(|(error, _)| error).expect("there is room");
+    writer.flush(Duration::from_secs(30)).expect("the cluster takes it");
+}
+
+/// Applies a hundred steps of every kind while the call of this number meets with a mishap. What there is in the end, and
+/// whether there was such a call.
+async fn with_fault(call: u32, mishap: &Mishap) -> (State, bool) {
+    let authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    let builder = Cluster::builder().brokers(1).config("authorizer.class.name", authorizer);
+    let cluster = builder.config("super.users", "User:ANONYMOUS").start().expect("a cluster starts");
     let connection = connection(&cluster);
     let others = Desired { claimant: None, ..desired(&[("foreign", topic(1, "1000"))]) };
-    let (_, made) = plan(&connection, &others).await.expect("the cluster answers");
-    provision::apply(&connection, &made, Parallelism::default(), |_| {}).await.expect("the cluster answers");
-    finish(&connection, &desired(&[("old", topic(1, "1000")), ("orders", topic(1, "1000"))])).await;
-    let goal = desired(&[("new", topic(2, "2000")), ("orders", topic(3, "2000"))]);
+    let before = system(0..6, 1, 0..15, 0..4, &json!({}));
+    for desired in [&others, &before] {
+        let (_, made) = plan(&connection, desired).await.expect("the cluster answers");
+        provision::apply(&connection, &made, Parallelism::default(), |_| {}).await.expect("the cluster answers");
+    }
+    let user = json!({ "ana": { "credentials": { "scram-sha-256": 4096 }, "password": { "variable": "ANA" }, "revision": 1 } });
+    let mut goal = system(3..16, 2, 10..75, 2..10, &user);
     let (_, plan) = plan(&connection, &goal).await.expect("the cluster answers");
-    assert_eq!(plan.steps.len(), 4, "{plan:?}");
+    assert_eq!(plan.steps.len(), 100, "{plan:?}");
+    let passwords = Passwords::of(&plan, |_| Ok("of ana".to_owned())).expect("it is a password");
+    let connection = connection.with_passwords(passwords);
+    // It is planned to go as an empty one, and nobody has accepted the loss of this.
+    write_record(&cluster, "topic-0");
+    goal.topics.extend(before.topics.into_iter().take(1));
 
     let meets = |mishap: Mishap, times| {
         let fault = RequestFault { client_id: Some("topology-provision".into()), ..RequestFault::any(mishap) };
@@ -91,38 +147,40 @@ async fn with_fault(call: u32, mishap: &Mishap) -> Option<Topics> {
     drop(apply(&connection, &plan).await);
     let is_met = cluster.faults().is_empty();
     cluster.lift_all().expect("faults can be lifted");
-    let observed = finish(&connection, &goal).await;
-    let topics = observed.topics.into_iter().filter(|(name, _)| !name.starts_with("__"));
-    is_met.then(|| topics.map(|(name, topic)| (name, (topic.partitions, topic.config))).collect())
+    finish(&connection, &goal).await;
+    let logs = provision::logs(&connection, &["topic-0"].into()).await.expect("the cluster answers");
+    assert_eq!(logs["topic-0"].kept, 1, "{mishap:?} at call {call}");
+    (state(&connection, &goal).await, is_met)
+}
+
+fn block_on<T>(future: impl Future<Output = T>) -> T {
+    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build();
+    runtime.expect("a runtime can be made").block_on(future)
 }
 
 /// Every call of this many, from this one on, until there are no more.
-fn calls(from: u32, of: usize, mishap: &Mishap) {
-    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build();
-    let runtime = runtime.expect("a runtime can be made");
-    let config = |retention: &str| BTreeMap::from([("retention.ms".to_owned(), retention.to_owned())]);
-    let topics = [("foreign", 1, "1000"), ("new", 2, "2000"), ("orders", 3, "2000")];
-    let expected = topics.map(|(name, partitions, retention)| (name.to_owned(), (partitions, config(retention))));
-    let expected = Topics::from(expected);
+fn calls(from: u32, of: usize, mishap: &Mishap, expected: &State) {
     for call in (from..).step_by(of) {
-        let Some(mut state) = runtime.block_on(with_fault(call, mishap)) else {
-            assert!(call > 10, "an apply has more than {call} calls");
+        let (state, is_met) = block_on(with_fault(call, mishap));
+        assert_eq!(&state, expected, "{mishap:?} at call {call}");
+        if !is_met {
+            assert!(call > 30, "an apply has more than {call} calls");
             return;
-        };
-        // Settings are read of what is declared.
-        state.entry("foreign".to_owned()).and_modify(|(_, settings)| *settings = config("1000"));
-        assert_eq!(state, expected, "{mishap:?} at call {call}");
+        }
     }
 }
 
 #[test]
 fn a_fault_at_any_call_changes_nothing_in_the_end() {
+    let (expected, _) = &block_on(with_fault(u32::MAX, &Mishap::Disconnect));
+    let (topics, rights, _, claims) = expected;
+    assert_eq!((topics.len(), rights.len(), claims.len()), (15, 65, 14 + 65 + 8 + 1));
     let refused = Mishap::Fail { error: "REQUEST_TIMED_OUT".into() };
     let mishaps = [Mishap::Disconnect, Mishap::LoseAnswer, refused, Mishap::Delay { millis: 600 }];
     std::thread::scope(|scope| {
         for mishap in &mishaps {
-            for from in 1..=2 {
-                scope.spawn(move || calls(from, 2, mishap));
+            for from in 1..=4 {
+                scope.spawn(move || calls(from, 4, mishap, expected));
             }
         }
     });

@@ -2,7 +2,9 @@
 //!
 //! `cargo test --workspace --features topology-tests/tls --test services -- rights`
 
+use std::collections::BTreeSet;
 use std::fs;
+use std::process::Command;
 use std::time::Duration;
 
 use broker::{Cluster, Listener, Protocol};
@@ -19,7 +21,7 @@ use rdkafka::producer::{BaseProducer, FutureProducer, FutureRecord, Producer};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList, TopicPartitionListElem};
 use rdkafka::types::RDKafkaErrorCode;
 use serde_json::Value;
-use topology_tests::kafka::Kafka;
+use topology_tests::kafka::{Kafka, distribution};
 use topology_tests::{binary, poll, project};
 
 use crate::process::Service;
@@ -101,7 +103,8 @@ pub(crate) fn services_need_each_right_and_no_other() {
     let builder = AUTHORIZER.iter().fold(builder, |builder, (key, value)| builder.config(key, value));
     let builder = names().fold(builder, |builder, name| builder.user(&name, &name));
     let cluster = builder.start().expect("a cluster starts");
-    prove(&Guarded { open: cluster.bootstrap_servers(), sasl: cluster.bootstrap_servers_of("SASL_PLAINTEXT") });
+    let guarded = Guarded { open: cluster.bootstrap_servers(), sasl: cluster.bootstrap_servers_of("SASL_PLAINTEXT") };
+    prove(&guarded, &apply(&guarded));
 }
 
 pub(crate) fn services_need_each_right_on_apache_kafka() {
@@ -111,7 +114,36 @@ pub(crate) fn services_need_each_right_on_apache_kafka() {
         ("allow.everyone.if.no.acl.found", "false"),
         ("listener.name.sasl.plain.sasl.jaas.config", &login),
     ]);
-    prove(&Guarded { open: kafka.addresses()[0].clone(), sasl: kafka.sasl_addresses()[0].clone() });
+    let cluster = Guarded { open: kafka.addresses()[0].clone(), sasl: kafka.sasl_addresses()[0].clone() };
+    let rights = apply(&cluster);
+    assert_eq!(listed(&cluster), rights.iter().map(as_listed).collect());
+    prove(&cluster, &rights);
+}
+
+/// The rights that Kafka's own tool finds, each as its resource and its entry.
+fn listed(cluster: &Guarded) -> BTreeSet<String> {
+    let distribution = distribution();
+    let mut tool = Command::new(&distribution.java.program);
+    tool.args(["-XX:TieredStopAtLevel=1", "-cp", &distribution.class_path(), "org.apache.kafka.tools.AclCommand"]);
+    let output = tool.args(["--bootstrap-server", &cluster.open, "--list"]).output().expect("Java starts");
+    let (text, mut resource) = (String::from_utf8_lossy(&output.stdout), "");
+    let entries = text.lines().map(str::trim).filter_map(|line| {
+        resource = line.split('`').nth(1).unwrap_or(resource);
+        line.starts_with("(principal=").then(|| format!("{resource} {line}"))
+    });
+    entries.collect()
+}
+
+/// A right of the plan in the words of that tool.
+fn as_listed(right: &Value) -> String {
+    let text = |key: &str| right[key].as_str().expect("it is text");
+    let [resource, pattern, operation] = ["resource", "pattern", "operation"].map(|key| text(key).to_uppercase());
+    format!(
+        "ResourcePattern(resourceType={resource}, name={}, patternType={pattern}) (principal={}, host=*, \
+         operation={operation}, permissionType=ALLOW)",
+        text("name"),
+        text("principal")
+    )
 }
 
 /// The users of all services; each has its name as its password.
@@ -119,13 +151,12 @@ fn names() -> impl Iterator<Item = String> {
     SERVICES.iter().map(|(name, _)| *name).chain(["writer"]).map(|name| format!("tests-{name}"))
 }
 
-fn prove(cluster: &Guarded) {
-    let rights = apply(cluster);
+fn prove(cluster: &Guarded, rights: &[Value]) {
     work(cluster);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime can be made");
-    for right in &rights {
+    for right in rights {
         change(cluster, right, false);
-        poll::until(&format!("{right} is missed"), 20, || match runtime.block_on(ask(cluster, right, &rights)) {
+        poll::until(&format!("{right} is missed"), 20, || match runtime.block_on(ask(cluster, right, rights)) {
             Err(error) if is_refusal(&error) => Ok(()),
             answer => Err(format!("{answer:?}")),
         });

@@ -13,22 +13,31 @@ use crate::binary::{repository, target};
 /// If Maven cannot fetch them.
 pub fn folder() -> PathBuf {
     static JARS: OnceLock<PathBuf> = OnceLock::new();
-    JARS.get_or_init(|| {
-        let folder = PathBuf::from(target()).join("java-libraries");
-        let pom = repository().join("tests/java/pom.xml");
-        let wanted = std::fs::read_to_string(&pom).expect("the repository has it");
-        let complete = folder.join("complete");
-        if std::fs::read_to_string(&complete).ok().as_ref() != Some(&wanted) {
-            let output = Command::new("mvn")
-                .args(["-B", "-q", "-ntp", "dependency:copy-dependencies", "-DincludeScope=runtime", "-f"])
-                .arg(&pom)
-                .arg(format!("-DoutputDirectory={}", folder.display()))
-                .output()
-                .expect("Maven is needed to fetch the libraries of the Java programs");
-            assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
-            std::fs::write(&complete, wanted).expect("the target folder is writable");
-        }
-        folder
-    })
-    .clone()
+    JARS.get_or_init(|| fetch("tests/java/pom.xml", "java-libraries")).clone()
+}
+
+/// The same of `tests/java/strimzi/pom.xml`, whose libraries are of other versions.
+///
+/// # Panics
+///
+/// If Maven cannot fetch them.
+pub fn strimzi() -> PathBuf {
+    fetch("tests/java/strimzi/pom.xml", "strimzi-libraries")
+}
+
+fn fetch(pom: &str, name: &str) -> PathBuf {
+    let (folder, pom) = (PathBuf::from(target()).join(name), repository().join(pom));
+    let wanted = std::fs::read_to_string(&pom).expect("the repository has it");
+    let complete = folder.join("complete");
+    if std::fs::read_to_string(&complete).ok().as_ref() != Some(&wanted) {
+        let output = Command::new("mvn")
+            .args(["-B", "-q", "-ntp", "dependency:copy-dependencies", "-DincludeScope=runtime", "-f"])
+            .arg(&pom)
+            .arg(format!("-DoutputDirectory={}", folder.display()))
+            .output()
+            .expect("Maven is needed to fetch the libraries of the Java programs");
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
+        std::fs::write(&complete, wanted).expect("the target folder is writable");
+    }
+    folder
 }

@@ -7,6 +7,8 @@
 //! * [`kafka`]: Apache Kafka itself, to be compared with.
 //! * [`jars`]: Java libraries, to be compared with.
 //! * [`users`]: what becomes of a user, on any cluster.
+//! * [`owners`]: what becomes of what manifests make, on any cluster.
+//! * [`renames`]: what becomes of a topic that gets another name, on any cluster.
 //! * [`ports`]: ports that nothing listens on.
 //! * [`poll`]: waiting for a condition with a deadline; nothing here sleeps for a fixed time and hopes.
 
@@ -14,8 +16,10 @@ pub mod binary;
 pub mod browser;
 pub mod jars;
 pub mod kafka;
+pub mod owners;
 pub mod poll;
 pub mod ports;
 pub mod project;
+pub mod renames;
 pub mod up;
 pub mod users;

@@ -48,12 +48,18 @@ pub fn come_and_go(open: &str, sasl: &str) {
 
     let topic = |name: &str| format!("{name}: {{ value: string, replication_factor: 1, retention: 1d }}");
     let declared = format!("topics: {{ {}, {} }}\naccess: {{}}\n", topic("eu-orders"), topic("letters"));
-    let seen = desk.plan_as_analyst(PASSWORDS[0], &declared).expect_code(0).stdout;
-    for text in
-        ["+ topic letters", "the right DescribeConfigs on these topics: eu-orders", "the right to describe the cluster"]
-    {
+    let seen = desk.as_analyst(PASSWORDS[0], &declared, &["plan"]).expect_code(0).stdout;
+    let rights = ["the right DescribeConfigs on these topics: eu-orders", "the right to describe the cluster"];
+    for text in rights.into_iter().chain(["+ topic letters", "may not read topic __topology_claims"]) {
         assert!(seen.contains(text), "{text:?} is missing: {seen}");
     }
+
+    let imported = desk.as_analyst(PASSWORDS[0], "", &["import", "found"]).expect_code(2).stderr;
+    assert!(imported.contains("lacks the right DescribeConfigs on them: eu-orders"), "{imported}");
+
+    desk.declare("iterations: 8192", "");
+    let risk = desk.run(&["plan"], None).expect_code(0).stdout;
+    assert!(risk.contains("with another password than that in variable DESK_PASSWORD is refused"), "{risk}");
 
     desk.declare("revision: 2", "");
     desk.run(&["plan", "--detailed-exitcode"], None).expect_code(2);
@@ -107,12 +113,12 @@ impl Desk<'_> {
 
     /// Whether the user is let in with a password.
     fn log_in(&self, password: &str) -> Result<(), String> {
-        let outcome = self.plan_as_analyst(password, "");
+        let outcome = self.as_analyst(password, "", &["plan"]);
         if outcome.code == 0 { Ok(()) } else { Err(outcome.stderr) }
     }
 
     /// What the user gets to see of the cluster, by another manifest that declares these things.
-    fn plan_as_analyst(&self, password: &str, declared: &str) -> Outcome {
+    fn as_analyst(&self, password: &str, declared: &str, words: &[&str]) -> Outcome {
         let manifest = format!(
             "topology: door\nversion: 1\nenvironments: {{ one: {{ cluster: {{ provider: external, bootstrap_servers: [\"{}\"], \
              security: {{ protocol: sasl_plaintext, mechanism: scram-sha-512, username: analyst, password: \
@@ -120,6 +126,6 @@ impl Desk<'_> {
             self.sasl
         );
         let door = project::manifest(&manifest);
-        binary::run_with(door.path(), &["plan"], &[("DOOR_PASSWORD", password)])
+        binary::run_with(door.path(), words, &[("DOOR_PASSWORD", password)])
     }
 }

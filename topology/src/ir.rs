@@ -295,6 +295,8 @@ pub struct Topic {
     pub doc: Option<String>,
     /// The producer or team that answers for it.
     pub owner: Option<Spanned<String>>,
+    /// Its earlier name: what a topic of that name has is copied to it.
+    pub was: Option<Spanned<TopicName>>,
     /// What keys are.
     pub key: Spanned<Payload>,
     /// What values are.

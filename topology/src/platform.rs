@@ -63,6 +63,10 @@ pub(crate) enum Lack {
     Logins(&'static [SaslMechanism], &'static str),
     /// Kafka's rights have no effect or do not stay; what does instead.
     NoRights(&'static str),
+    /// Users are not made by Kafka's own requests; what makes them instead.
+    NoUsers(&'static str),
+    /// A user has one mechanism.
+    OneMechanism,
 }
 
 const fn fact(platform: Platform, lack: Lack, source: &'static str, read: &'static str) -> Fact {
@@ -75,6 +79,12 @@ pub(crate) static FACTS: &[Fact] = &[
         Lack::Logins(&[SaslMechanism::ScramSha512], "SCRAM-SHA-512 is the only mechanism with passwords"),
         "https://docs.aws.amazon.com/msk/latest/developerguide/msk-password.html",
         "2023-06-15",
+    ),
+    fact(
+        Platform::Msk,
+        Lack::NoUsers("make it a secret of AWS Secrets Manager, and associate that with the cluster"),
+        "https://docs.aws.amazon.com/msk/latest/developerguide/msk-password-limitations.html",
+        "2026-12-25",
     ),
     fact(
         Platform::MskServerless,
@@ -190,6 +200,12 @@ pub(crate) static FACTS: &[Fact] = &[
         Lack::OddReplicas,
         "https://docs.redpanda.com/current/develop/manage-topics/config-topics/",
         "2026-08-07",
+    ),
+    fact(
+        Platform::Redpanda,
+        Lack::OneMechanism,
+        "https://docs.redpanda.com/streaming/current/develop/kafka-clients/",
+        "2026-12-25",
     ),
     fact(
         Platform::Strimzi,

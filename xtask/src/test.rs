@@ -10,10 +10,11 @@ use std::thread;
 use crate::{guard, shell};
 
 /// Programs that single tests run: each with a question that it answers, and what the names of its tests hold.
-const CLIENTS: [(&str, &str, &[&str]); 4] = [
+const CLIENTS: [(&str, &str, &[&str]); 5] = [
     ("kcat", "-V", &["kcat"]),
     ("npm", "--version", &["nodes_registry_clients", "in_a_browser"]),
     ("initdb", "--version", &["in_postgres"]),
+    ("systemd-analyze", "--version", &["systemd_finds"]),
     ("chromium", "--version", &["in_a_browser"]),
 ];
 
@@ -95,7 +96,7 @@ fn python() -> Result<PathBuf, String> {
     if !python.exists() {
         shell::step("python venv", Command::new("python3").args(["-m", "venv"]).arg(&home))?;
     }
-    let install = ["-m", "pip", "install", "--quiet", "--requirement"];
+    let install = ["-m", "pip", "install", "--quiet", "--no-compile", "--requirement"];
     shell::step("python packages", Command::new(&python).args(install).arg(requirements).current_dir(shell::root()))?;
     Ok(python)
 }

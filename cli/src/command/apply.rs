@@ -115,6 +115,7 @@ pub(crate) async fn execute(work: &Work<'_>, parallelism: Parallelism, terminal:
     let copying = Copying::new(terminal);
     let progress = |event: Event<'_>| match event {
         Event::Copying { step, copied, bytes } => copying.tell(step, copied, bytes),
+        Event::CopyingRecords { step, copied, records } => copying.tell_records(step, copied, records),
         Event::Finished { step, outcome: Outcome::Done { note }, .. } => {
             let note = note.as_ref().map(|note| format!(" ({note})")).unwrap_or_default();
             terminal.step("Applied", &format!("{step}{note}"));
@@ -179,7 +180,8 @@ fn still_true(saved: &Plan, fresh: Plan) -> Result<Plan, Failure> {
         .help("name the cluster that was planned for, or plan again"));
     }
     let reviewed: BTreeMap<&str, &Step> = saved.steps.iter().map(|step| (step.id.as_str(), step)).collect();
-    let is_reviewed = |step: &Step| reviewed.get(step.id.as_str()).is_some_and(|reviewed| step.does_as_reviewed(reviewed));
+    let is_reviewed =
+        |step: &Step| reviewed.get(step.id.as_str()).is_some_and(|reviewed| step.does_as_reviewed(reviewed));
     match fresh.steps.iter().find(|step| !is_reviewed(step)) {
         None => Ok(fresh),
         Some(step) => Err(Failure::findings(format!("the plan is stale: `{}` is not what was reviewed", step.id))

@@ -60,6 +60,9 @@ pub(crate) fn run(command: &ExportCommand, scope: &Scope) -> Result<ExitStatus, 
         }
         ExportCommand::Kubernetes { image, output } => {
             put(&kubernetes::files(topology, environment()?, image.name.as_ref())?, output, scope)?;
+            for what in kubernetes::left_out(topology, environment()?)? {
+                scope.terminal.report(&format!("left out: {what}"));
+            }
         }
         ExportCommand::Dockerfile { image, output } => {
             let mut files = vec![dockerfile::file(topology, &project.root, image.name.as_ref())];

@@ -11,8 +11,8 @@ use super::journal::Journal;
 use super::subjects::{REFERRED_TO, refused};
 use crate::claims::{Claimed, TopicUse};
 use crate::cluster::{Answer, Cluster};
-use crate::error::Error;
 use crate::desired::Subject;
+use crate::error::Error;
 use crate::plan::{DeleteTopic, Plan, Step};
 use crate::registry::{Client, Refusal};
 
@@ -56,7 +56,9 @@ async fn still_as_planned<'a>(
         let (why, help) = match &obstacles {
             Ok(obstacles) => match obstacles.get(&change.topic) {
                 None => return true,
-                Some(why) => (format!("the topic stays, since it has changed after it was planned: {why}"), AGAIN.into()),
+                Some(why) => {
+                    (format!("the topic stays, since it has changed after it was planned: {why}"), AGAIN.into())
+                }
             },
             Err(error) => (error.to_string(), error.help()),
         };

@@ -6,14 +6,17 @@ use super::journal::Journal;
 use super::removal::Gone;
 use super::subjects::SubjectChange;
 use super::topics::Controller;
-use super::{Event, Parallelism, Report, access, configs, partitions, quotas, removal, replicas, subjects, users};
+use super::{
+    Event, Parallelism, Report, access, configs, partitions, quotas, removal, renames, replicas, subjects, users,
+};
 use crate::cluster::Cluster;
 use crate::connection::Connection;
 use crate::error::Error;
 use crate::observed::ObservedRight;
 use crate::passwords::Passwords;
 use crate::plan::{
-    AddPartitions, AlterConfig, Change, CreateTopic, DeleteTopic, Plan, ReplicaChange, SetQuota, SetUser, Step,
+    AddPartitions, AlterConfig, Change, CopyRecords, CreateTopic, DeleteTopic, Plan, ReplicaChange, SetQuota, SetUser,
+    Step,
 };
 use crate::registry::Client;
 use crate::runs::Errand;
@@ -80,6 +83,7 @@ async fn carry_out(
         Some(registry) => subjects::carry_out(registry, parallelism, work.subjects, journal).await,
         None => journal.skip(work.subjects.iter().map(|(step, _)| *step), NO_REGISTRY),
     }
+    renames::carry_out(cluster, work.renames, journal).await;
     if journal.is_well() {
         remove((cluster, registry), passwords, work.left, journal).await;
     } else {
@@ -130,6 +134,7 @@ struct Work<'a> {
     partitions: Vec<(&'a Step, &'a AddPartitions)>,
     replicas: Vec<(&'a Step, &'a ReplicaChange)>,
     configs: Vec<(&'a Step, &'a AlterConfig)>,
+    renames: Vec<(&'a Step, &'a CopyRecords)>,
     subjects: Vec<(&'a Step, SubjectChange<'a>)>,
     grants: Vec<(&'a Step, &'a ObservedRight)>,
     users: Vec<(&'a Step, &'a SetUser)>,
@@ -158,6 +163,7 @@ impl<'a> Work<'a> {
                 Change::AddPartitions(change) => work.partitions.push((step, change)),
                 Change::Replicas(change) => work.replicas.push((step, change)),
                 Change::AlterConfig(change) => work.configs.push((step, change)),
+                Change::CopyRecords(change) => work.renames.push((step, change)),
                 Change::SetCompatibility(change) => work.subjects.push((step, SubjectChange::Compatibility(change))),
                 Change::ConfigureSubject(change) => work.subjects.push((step, SubjectChange::Config(change))),
                 Change::SetMode(change) => work.subjects.push((step, SubjectChange::Mode(change))),

@@ -1,6 +1,6 @@
 //! Settings of topics: reads and changes what is set on the topics themselves.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, HashMap};
 
 use krafka::admin::{ConfigEntry, ConfigOp, ConfigResource, DescribeConfigsOptions, IncrementalAlterConfigsOptions};
 use krafka::error::{ErrorCode, KrafkaError};
@@ -19,12 +19,19 @@ const RETENTION: &str = "retention.ms";
 const BROKER_RETENTION: [(&str, i64); 3] =
     [("log.retention.ms", 1), ("log.retention.minutes", 60_000), ("log.retention.hours", 3_600_000)];
 
-/// How many topics one request for settings names: about 6 KB of answer for each, so that a slow broker still answers
+/// How many topics one request for settings names: up to 6 KB of answer for each, so that a slow broker still answers
 /// within the request timeout.
 const TOPICS_PER_CONFIG_REQUEST: usize = 250;
 
 /// Overrides by key, each with the value that it shall have; back to the broker's default if absent.
 pub(crate) type Changed<'a> = BTreeMap<&'a str, Option<&'a str>>;
+
+/// Topics that override the same settings, and have the same values of all others. Thousands of topics are of a few kinds.
+struct Kind {
+    inherited: Vec<ConfigEntry>,
+    /// Never empty.
+    topics: Vec<String>,
+}
 
 impl Cluster {
     /// Fills in the settings of these topics, which must exist: their overrides, and what holds without one.
@@ -33,39 +40,71 @@ impl Cluster {
         names: &[String],
         topics: &mut BTreeMap<String, ObservedTopic>,
     ) -> Result<(), Error> {
-        let action = "say how its topics are configured";
-        let options = || DescribeConfigsOptions::default().include_synonyms(true);
-        let mut known = BTreeSet::new();
+        let mut kinds: Vec<Kind> = Vec::new();
         for names in names.chunks(TOPICS_PER_CONFIG_REQUEST) {
-            let resources = names.iter().map(ConfigResource::topic);
-            let answers = self.admin.describe_configs(resources, options()).await;
-            for (resource, entries) in answers.map_err(|error| failed(action, error))? {
-                let Some(topic) = topics.get_mut(&resource.name) else { continue };
-                let entries = match entries {
-                    Err(KrafkaError::Broker { code: ErrorCode::TopicAuthorizationFailed, .. }) => {
-                        topic.withheld = true;
-                        continue;
-                    }
-                    entries => entries.map_err(|error| failed(action, error))?,
+            for (name, entries) in self.entries(names, DescribeConfigsOptions::default()).await? {
+                let Some(topic) = topics.get_mut(&name) else { continue };
+                let Some(entries) = entries else {
+                    topic.withheld = true;
+                    continue;
                 };
-                let defaults = entries.iter().filter_map(|entry| Some((entry.name.clone(), inherited(entry)?)));
-                topic.defaults = shared(&mut known, defaults.collect());
-                let set = entries.into_iter().filter(|entry| entry.config_source == DYNAMIC_TOPIC_CONFIG);
-                topic.config = set.filter_map(|entry| Some((entry.name, entry.value?))).collect();
+                let (set, inherited): (Vec<_>, Vec<_>) = entries.into_iter().partition(is_override);
+                topic.config = set.into_iter().filter_map(|entry| Some((entry.name, entry.value?))).collect();
+                match kinds.iter_mut().rfind(|kind| kind.has(&inherited)) {
+                    Some(kind) => kind.topics.push(name),
+                    None => kinds.push(Kind { inherited, topics: vec![name] }),
+                }
             }
         }
-        let lacks_retention =
-            |topic: &ObservedTopic| topic.config.contains_key(RETENTION) && topic.defaults.get(RETENTION).is_none();
-        if topics.values().any(lacks_retention)
-            && let Some(default) = self.default_retention().await
-        {
-            for topic in topics.values_mut().filter(|topic| lacks_retention(topic)) {
-                let mut defaults = BTreeMap::from(std::mem::take(&mut topic.defaults));
-                defaults.insert(RETENTION.to_owned(), default.clone());
-                topic.defaults = shared(&mut known, defaults);
+        self.fill_in_defaults(kinds, topics).await
+    }
+
+    /// What an override hides is told only with the synonyms of settings, which are most of an answer. So they are asked for
+    /// one topic of each kind.
+    async fn fill_in_defaults(
+        &self,
+        kinds: Vec<Kind>,
+        topics: &mut BTreeMap<String, ObservedTopic>,
+    ) -> Result<(), Error> {
+        let has_overrides = |name: &&String| topics.get(*name).is_some_and(|topic| !topic.config.is_empty());
+        let examples: Vec<String> = kinds.iter().map(|kind| &kind.topics[0]).filter(has_overrides).cloned().collect();
+        let mut told = HashMap::new();
+        for names in examples.chunks(TOPICS_PER_CONFIG_REQUEST) {
+            told.extend(self.entries(names, DescribeConfigsOptions::default().include_synonyms(true)).await?);
+        }
+        let mut retention = None;
+        for kind in kinds {
+            let entries = told.remove(&kind.topics[0]).flatten().unwrap_or(kind.inherited);
+            let values = entries.iter().filter_map(|entry| Some((entry.name.clone(), inherited(entry)?)));
+            let mut defaults: BTreeMap<String, String> = values.collect();
+            if !defaults.contains_key(RETENTION) {
+                if retention.is_none() {
+                    retention = Some(self.default_retention().await);
+                }
+                defaults.extend(retention.clone().flatten().map(|value| (RETENTION.to_owned(), value)));
+            }
+            let defaults = Defaults::from(defaults);
+            for name in kind.topics {
+                topics.entry(name).and_modify(|topic| topic.defaults = defaults.clone());
             }
         }
         Ok(())
+    }
+
+    /// The settings of each of these topics; none of one that this principal may not ask about.
+    async fn entries(
+        &self,
+        names: &[String],
+        options: DescribeConfigsOptions,
+    ) -> Result<Vec<(String, Option<Vec<ConfigEntry>>)>, Error> {
+        let fail = |error| failed("say how its topics are configured", error);
+        let answers =
+            self.admin.describe_configs(names.iter().map(ConfigResource::topic), options).await.map_err(fail)?;
+        let told = answers.into_iter().map(|(resource, entries)| match entries {
+            Err(KrafkaError::Broker { code: ErrorCode::TopicAuthorizationFailed, .. }) => Ok((resource.name, None)),
+            entries => Ok((resource.name, Some(entries.map_err(fail)?))),
+        });
+        told.collect()
     }
 
     /// The `retention.ms` of topics that do not set it, in the words of a broker. `None` if it does not tell: on some
@@ -95,19 +134,20 @@ impl Cluster {
     }
 }
 
-/// The same values as another topic's, if one is known that has them.
-fn shared(known: &mut BTreeSet<Defaults>, defaults: BTreeMap<String, String>) -> Defaults {
-    let defaults = Defaults::from(defaults);
-    if let Some(same) = known.get(&defaults) {
-        return same.clone();
+impl Kind {
+    fn has(&self, inherited: &[ConfigEntry]) -> bool {
+        let is_same = |(one, other): (&ConfigEntry, &ConfigEntry)| one.name == other.name && one.value == other.value;
+        self.inherited.len() == inherited.len() && self.inherited.iter().zip(inherited).all(is_same)
     }
-    known.insert(defaults.clone());
-    defaults
+}
+
+fn is_override(entry: &ConfigEntry) -> bool {
+    entry.config_source == DYNAMIC_TOPIC_CONFIG
 }
 
 /// The value that holds where the topic has none of its own.
 fn inherited(entry: &ConfigEntry) -> Option<String> {
-    if entry.config_source != DYNAMIC_TOPIC_CONFIG {
+    if !is_override(entry) {
         return entry.value.clone();
     }
     // The places that have a value, the nearest first.

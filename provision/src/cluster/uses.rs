@@ -9,6 +9,7 @@ use krafka::admin::{
 use krafka::error::{ErrorCode, KrafkaError};
 
 use super::groups::{assigned_to, committed};
+use super::renames::PROGRESS;
 use super::{Cluster, failed};
 use crate::claims::{TopicReader, TopicUse};
 use crate::error::Error;
@@ -54,7 +55,8 @@ impl Cluster {
 
     /// A group that does not answer may read anything, and then nothing may go.
     async fn readers_of(&self, topics: &BTreeMap<String, u32>) -> Result<Readers, Error> {
-        let groups = self.listed_groups().await?;
+        let mut groups = self.listed_groups().await?;
+        groups.retain(|group| !group.group_id.starts_with(PROGRESS));
         let names: Vec<&str> = groups.iter().map(|group| group.group_id.as_str()).collect();
         let described = self.admin.describe_consumer_groups(&names, DescribeConsumerGroupsOptions::default());
         let (described, mut committed) = tokio::join!(described, committed(&self.admin, &names));
@@ -137,7 +139,7 @@ fn members_by_topic(group: &ConsumerGroupDescription) -> BTreeMap<String, usize>
     members
 }
 
-fn silent((topic, number): &(String, i32)) -> Error {
+pub(super) fn silent((topic, number): &(String, i32)) -> Error {
     let reason = crate::error::Reason::Other(format!("the leader of partition {number} of `{topic}` does not answer"));
     Error::Cluster { action: "say what is in its topics", source: Box::new(reason.clone()), reason }
 }

@@ -33,6 +33,8 @@ pub enum Change {
     Replicas(ReplicaChange),
     /// Sets and resets overrides of a topic, together.
     AlterConfig(AlterConfig),
+    /// Copies the records of a topic to its new name, and gives groups their positions there.
+    CopyRecords(CopyRecords),
     /// Sets or resets a subject's compatibility level.
     SetCompatibility(SetCompatibility),
     /// Sets and resets other settings of a subject, together.
@@ -92,6 +94,21 @@ pub struct AlterConfig {
     pub topic: TopicName,
     /// The overrides by key; keys that stay are not here.
     pub config: BTreeMap<String, Override>,
+}
+
+/// A topic that gets what its earlier name has.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CopyRecords {
+    /// Its name.
+    pub topic: TopicName,
+    /// Its earlier name.
+    pub from: TopicName,
+    /// How many records are left to copy, about.
+    pub records: u64,
+    /// Where the old partitions end. Where they end elsewhere later, somebody still writes them.
+    pub ends: Vec<i64>,
+    /// The groups that have a position in the old topic.
+    pub groups: Vec<String>,
 }
 
 /// A subject whose compatibility level changes.
@@ -258,6 +275,7 @@ pub(crate) enum Phase {
     RegisterSchemas,
     TightenCompatibility,
     CloseSubjects,
+    CopyRecords,
     DeleteUsers,
     RevokeRights,
     DeleteQuotas,
@@ -304,6 +322,9 @@ impl Change {
         if let (Self::DeleteTopic(one), Self::DeleteTopic(other)) = (self, other) {
             return one.topic == other.topic && (other.accepted || !one.accepted);
         }
+        if let (Self::CopyRecords(one), Self::CopyRecords(other)) = (self, other) {
+            return (&one.topic, &one.from, &one.ends) == (&other.topic, &other.from, &other.ends);
+        }
         if let (Self::Replicas(one), Self::Replicas(other)) = (self, other) {
             return one.is_covered_by(other);
         }
@@ -323,6 +344,7 @@ impl Change {
             Self::AddPartitions(_) => Phase::AddPartitions,
             Self::Replicas(_) => Phase::MoveReplicas,
             Self::AlterConfig(_) => Phase::AlterConfigs,
+            Self::CopyRecords(_) => Phase::CopyRecords,
             Self::SetCompatibility(level) => match level.order {
                 CompatibilityOrder::BeforeSchema => Phase::LoosenCompatibility,
                 CompatibilityOrder::AfterSchema => Phase::TightenCompatibility,
@@ -361,6 +383,7 @@ impl Change {
             Self::CreateTopic(CreateTopic { topic, .. })
             | Self::AddPartitions(AddPartitions { topic, .. })
             | Self::AlterConfig(AlterConfig { topic, .. })
+            | Self::CopyRecords(CopyRecords { topic, .. })
             | Self::ProtectTopic(ProtectTopic { topic, .. }) => Claimed::Topic(topic.to_string()),
             Self::Replicas(change) => Claimed::Topic(change.topic().to_owned()),
             Self::DeleteTopic(DeleteTopic { topic, .. }) => Claimed::Topic(topic.clone()),

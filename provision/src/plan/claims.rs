@@ -14,7 +14,7 @@ use super::handover::not_known;
 use super::{quotas, users};
 use crate::claims::{Applied, Claim, ClaimLog, Claimant, Claimed, Claims, Deletion, TopicUse};
 use crate::desired::{Desired, DesiredTopic, Subject};
-use crate::observed::{Observed, ObservedAccess, ObservedRight};
+use crate::observed::{Observed, ObservedAccess, ObservedRename, ObservedRight};
 
 const LEFT: &str = "it left the manifest";
 const DESTROYED: &str = "this manifest has made it";
@@ -189,6 +189,10 @@ impl View<'_> {
             findings.notices.extend((!things.is_empty()).then_some(Notice::LeftManifest { things }));
             return;
         };
+        let (copied, topics): (Vec<_>, Vec<_>) = topics.into_iter().partition(|(name, _)| self.is_to_be_copied(name));
+        let things: Vec<String> =
+            copied.iter().map(|(name, _)| format!("topic {name}, once it has been copied")).collect();
+        findings.notices.extend((!things.is_empty()).then_some(Notice::LeftManifest { things }));
         self.delete_topics(&topics, deletion, findings);
         findings.steps.extend(self.left_clients());
         findings
@@ -198,6 +202,12 @@ impl View<'_> {
             self.left_rights()
                 .map(|right| Step { id: format!("access/revoke/{right}"), ..step(Change::RevokeRight(right.clone())) }),
         );
+    }
+
+    /// Whether a topic is the earlier name of another, which is still to get its records.
+    fn is_to_be_copied(&self, topic: &str) -> bool {
+        let heirs = self.desired.renamed.iter().filter(|(_, from)| from.as_str() == topic);
+        heirs.filter_map(|(heir, _)| self.observed.renames.get(heir.as_str())).any(ObservedRename::is_due)
     }
 
     /// The subjects that left the manifest, whether they are still there or not.
@@ -287,9 +297,13 @@ impl View<'_> {
             }
             Change::GrantRight(_) => Some(before.map_or_else(new, |claim| self.needed_here(claim))),
             Change::RegisterSchema(RegisterSchema { before: None, .. }) => Some(new()),
-            Change::ProtectTopic(change) => Some(Claim { protected: change.protected, ..self.with_id(&claimed, ours?) }),
-            Change::AddPartitions(_) | Change::Replicas(_) | Change::AlterConfig(_) => Some(self.with_id(&claimed, ours?)),
-            Change::DeleteVersion(_) => return None,
+            Change::ProtectTopic(change) => {
+                Some(Claim { protected: change.protected, ..self.with_id(&claimed, ours?) })
+            }
+            Change::AddPartitions(_) | Change::Replicas(_) | Change::AlterConfig(_) => {
+                Some(self.with_id(&claimed, ours?))
+            }
+            Change::DeleteVersion(_) | Change::CopyRecords(_) => return None,
             change if change.destroys() => {
                 before?;
                 None

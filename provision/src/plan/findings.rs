@@ -83,6 +83,20 @@ pub enum Notice {
         /// The groups that this principal may not describe.
         groups: Vec<String>,
     },
+    /// All that a topic has under its earlier name has been copied.
+    Copied {
+        /// The earlier name.
+        from: String,
+        /// The name in the manifest.
+        topic: String,
+    },
+    /// A topic has records, and nothing says that they come from its earlier name. Nothing is copied.
+    NotCopied {
+        /// The earlier name.
+        from: String,
+        /// The name in the manifest.
+        topic: String,
+    },
     /// Topics that the plan changes, and that no manifest has made.
     NotMadeHere {
         /// Their names, sorted.

@@ -46,6 +46,8 @@ impl Change {
             Self::AlterConfig(AlterConfig { topic, config }) => {
                 Reversal::by(Self::AlterConfig(AlterConfig { topic: topic.clone(), config: swapped(config) }))
             }
+            // The old topic is as it was, and the copies go with the new one.
+            Self::CopyRecords(_) => Reversal { by: None, lost: None },
             Self::SetCompatibility(SetCompatibility { subject, before, after, order }) => {
                 let order = match order {
                     CompatibilityOrder::BeforeSchema => CompatibilityOrder::AfterSchema,

@@ -211,6 +211,7 @@ impl View<'_> {
             | Change::GrantRight(_)
             | Change::RevokeRight(_)
             | Change::AddPartitions(_)
+            | Change::CopyRecords(_)
             | Change::RegisterSchema(_) => Since::Same(change),
         }
     }

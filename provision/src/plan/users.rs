@@ -72,7 +72,11 @@ fn step(change: &SetUser, wanted: &DesiredUser, log: &ClaimLog) -> Option<Step> 
     };
     let mut step = bare("password", &reason, change.clone());
     step.irreversible = true;
-    let old = if is_renewed { "the old password".to_owned() } else { format!("another password than that in {}", wanted.password) };
+    let old = if is_renewed {
+        "the old password".to_owned()
+    } else {
+        format!("another password than that in {}", wanted.password)
+    };
     step.risks.insert(0, format!("Whoever logs in as `{name}` with {old} is refused."));
     Some(step)
 }

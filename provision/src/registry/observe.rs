@@ -19,6 +19,9 @@ use crate::observed::{Earlier, EarlierReference, ObservedRegistry, ObservedSubje
 /// How many requests read side by side.
 const READERS: usize = 8;
 
+/// How many subjects wait for them at a time, each with a copy of its schema.
+const BATCH: usize = 500;
+
 /// How long to wait before a registry that is starting is asked again.
 const PAUSE: Duration = Duration::from_millis(200);
 
@@ -61,7 +64,8 @@ impl Client {
     /// When it cannot be reached or refuses to tell.
     pub async fn observe(&self, desired: &BTreeMap<Subject, DesiredSubject>) -> Result<ObservedRegistry, Error> {
         let observed = self.observe_allowed(desired).await?;
-        let Some((subject, why)) = observed.subjects.iter().find_map(|(name, seen)| Some((name, seen.withheld.clone()?)))
+        let Some((subject, why)) =
+            observed.subjects.iter().find_map(|(name, seen)| Some((name, seen.withheld.clone()?)))
         else {
             return Ok(observed);
         };
@@ -100,8 +104,10 @@ impl Client {
         Overview { defaults, existing, mut latest }: Overview,
     ) -> Result<BTreeMap<Subject, ObservedSubject>, Error> {
         let mut found: BTreeMap<Subject, ObservedSubject> = BTreeMap::new();
-        for wave in waves(desired) {
-            let asked = wave.into_iter().map(|(subject, wanted)| {
+        let waves = waves(desired);
+        let batches: Vec<&[_]> = waves.iter().flat_map(|wave| wave.chunks(BATCH)).collect();
+        for batch in batches {
+            let asked = batch.iter().map(|&(subject, wanted)| {
                 let task = Task {
                     subject: subject.clone(),
                     wanted: wanted.clone(),
@@ -116,7 +122,7 @@ impl Client {
                     (task.subject, observed)
                 }
             });
-            let answers = self.side_by_side(READERS, asked).await;
+            let answers = self.side_by_side(READERS, asked.collect::<Vec<_>>()).await;
             for (subject, observed) in answers {
                 let observed = match observed {
                     Ok(observed) => observed,

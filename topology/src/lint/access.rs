@@ -1,8 +1,8 @@
-//! Rights that the manifest gives twice, and principals that nothing comes of.
+//! Rights that the manifest gives twice or that reach too far, and principals that nothing comes of.
 
 use std::collections::BTreeMap;
 
-use crate::access::{Need, needs};
+use crate::access::{Need, Pattern, Resource, needs};
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;
 use crate::ir::{Granted, Topology};
@@ -65,7 +65,33 @@ access: { grants: [{ principal: \"User:analytics\", read: [\"click*\"] }] }
 ",
 };
 
-pub(super) const RULES: &[Rule] = &[HELD, UNUSED_PRINCIPAL, UNMATCHED];
+const COVERED_TRANSACTIONS: Rule = Rule {
+    code: "access::covered-transactions",
+    severity: Severity::Warning,
+    summary: "A service whose right to its own transactional ids covers those of another principal.",
+    why: "Each instance has a transactional id that begins with its group and `-`, so the right is to all that begin so. Whoever may \
+          use the id of another service can end its transactions.",
+    example: "\
+topics: { clicks: { value: string }, bills: { value: string } }
+producers: { web: { topics: [clicks] } }
+consumers:
+  billing: { topics: [clicks], produces: [bills], guarantee: exactly_once }
+  billing-eu: { topics: [clicks], produces: [bills], guarantee: exactly_once }
+  log: { topics: [bills] }
+access: {}
+",
+    fix: "\
+topics: { clicks: { value: string }, bills: { value: string } }
+producers: { web: { topics: [clicks] } }
+consumers:
+  billing-us: { topics: [clicks], produces: [bills], guarantee: exactly_once }
+  billing-eu: { topics: [clicks], produces: [bills], guarantee: exactly_once }
+  log: { topics: [bills] }
+access: {}
+",
+};
+
+pub(super) const RULES: &[Rule] = &[HELD, UNUSED_PRINCIPAL, UNMATCHED, COVERED_TRANSACTIONS];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     if topology.access.is_none() {
@@ -73,6 +99,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     }
     unmatched_patterns(topology, findings);
     let needs = needs(topology);
+    covered_transactions(&needs, findings);
     let mut held: BTreeMap<&PrincipalName, Vec<&Need>> = BTreeMap::new();
     for need in &needs {
         let held = held.entry(&need.principal).or_default();
@@ -87,6 +114,24 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
             );
         }
         held.push(need);
+    }
+}
+
+fn covered_transactions(needs: &[Need], findings: &mut Vec<Diagnostic>) {
+    let mut ids: Vec<&Need> = needs.iter().filter(|need| need.right.resource == Resource::TransactionalId).collect();
+    ids.sort_by_key(|need| &need.right.name);
+    for (index, wide) in ids.iter().enumerate().filter(|(_, need)| need.right.pattern == Pattern::Prefixed) {
+        let covered = ids[index + 1..].iter().take_while(|other| other.right.name.starts_with(&wide.right.name));
+        // Services that share a group share its ids on purpose.
+        let mut others = covered.filter(|other| other.principal != wide.principal && other.right != wide.right);
+        let Some(other) = others.next() else { continue };
+        findings.push(
+            COVERED_TRANSACTIONS
+                .finding(format!("`{}` may use the transactional ids of `{}`", wide.principal, other.principal))
+                .label(wide.place, format!("its ids begin with `{}`", wide.right.name))
+                .label(other.place, format!("and so does `{}`", other.right.name))
+                .help("name one of the two, or its `group`, so that neither begins with the other and `-`"),
+        );
     }
 }
 

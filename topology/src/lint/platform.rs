@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use super::subject;
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;
-use crate::ir::{Cluster, Environment, Topic, Topology};
+use crate::ir::{Cluster, Environment, Topic, Topology, User};
 use crate::platform::{FACTS, Fact, Lack, Platform};
 use crate::source::{Location, Spanned};
 
@@ -94,7 +94,22 @@ consumers: { log: { topics: [clicks] } }
 ",
 };
 
-pub(super) const RULES: &[Rule] = &[SETTING, REPLICAS, LOGIN, RIGHTS];
+const USER: Rule = Rule {
+    code: "platform::user",
+    severity: Severity::Warning,
+    summary: "A user that the platform of an environment does not take from `apply`, or not with these mechanisms.",
+    why: "The user could not log in as the manifest says.",
+    example: "\
+environments: { prod: { profile: msk, cluster: { provider: external, bootstrap_servers: [\"b1:9096\"] } } }
+access: { users: { analytics: { password: \"${ANALYTICS_PASSWORD}\" } } }
+",
+    fix: "\
+environments: { prod: { profile: msk, cluster: { provider: external, bootstrap_servers: [\"b1:9096\"] } } }
+access: {}
+",
+};
+
+pub(super) const RULES: &[Rule] = &[SETTING, REPLICAS, LOGIN, RIGHTS, USER];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     for environment in &topology.environments {
@@ -135,6 +150,13 @@ fn asked(topology: &Topology, environment: &Environment, fact: &Fact) -> Vec<Dia
         Lack::OddReplicas => replicas(topology, platform, |found| found % 2 == 1, "an odd number"),
         Lack::Logins(known, why) => login(environment, |mechanism| known.contains(&mechanism), platform, why),
         Lack::NoRights(instead) => rights(topology, platform, instead),
+        Lack::NoUsers(instead) => {
+            users(topology, |_| true, &format!("is not made by `apply` on {}", platform.name()), instead)
+        }
+        Lack::OneMechanism => {
+            let what = format!("cannot have two mechanisms on {}", platform.name());
+            users(topology, |user| user.credentials.len() > 1, &what, "name one `mechanism`")
+        }
     }
 }
 
@@ -197,4 +219,12 @@ fn rights(topology: &Topology, platform: Platform, instead: &str) -> Vec<Diagnos
         .label(access.declared, "asked for here")
         .help(instead);
     vec![finding]
+}
+
+fn users(topology: &Topology, is_refused: impl Fn(&User) -> bool, what: &str, help: &str) -> Vec<Diagnostic> {
+    let refused = topology.access.iter().flat_map(|access| &access.users).filter(|user| is_refused(user));
+    let finding = |user: &User| {
+        USER.finding(format!("user `{}` {what}", user.name)).label(user.name.location, "declared here").help(help)
+    };
+    refused.map(finding).collect()
 }

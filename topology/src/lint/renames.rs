@@ -1,4 +1,5 @@
-//! Services with an earlier name (`was`), which go on with the group and the code of that time.
+//! Services with an earlier name (`was`), which go on with the group and the code of that time, and topics, which go on with
+//! the records.
 
 use std::collections::BTreeMap;
 
@@ -43,9 +44,46 @@ consumers: { count: { topics: [clicks] }, archive: { topics: [clicks], was: log 
 ",
 };
 
-pub(super) const RULES: &[Rule] = &[STILL_THERE, TWICE];
+const TOPIC_STILL_THERE: Rule = Rule {
+    code: "topic::was-still-there",
+    severity: Severity::Error,
+    summary: "A topic with the earlier name of one that is still declared.",
+    why: "With `was` the records of the earlier name are copied once, while nobody writes or reads them. A topic that is still \
+          declared goes on, and the copy would fall behind.",
+    example: "\
+topics: { clicks: { value: string }, visits: { value: string, was: clicks } }
+producers: { web: { topics: [clicks, visits] } }
+consumers: { log: { topics: [clicks, visits] } }
+",
+    fix: "\
+topics: { visits: { value: string, was: clicks } }
+producers: { web: { topics: [visits] } }
+consumers: { log: { topics: [visits] } }
+",
+};
+
+pub(super) const RULES: &[Rule] = &[STILL_THERE, TWICE, TOPIC_STILL_THERE];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
+    services(topology, findings);
+    topics(topology, findings);
+}
+
+fn topics(topology: &Topology, findings: &mut Vec<Diagnostic>) {
+    for topic in &topology.topics {
+        let Some(was) = &topic.was else { continue };
+        let Some(other) = topology.topics.iter().find(|other| other.name == was.value) else { continue };
+        findings.push(
+            TOPIC_STILL_THERE
+                .finding(format!("topic `{}` was `{was}`, which is still declared", topic.name))
+                .label(was.location, "its earlier name")
+                .label(other.declared, format!("`{was}` is declared here"))
+                .help(format!("remove `was`, or remove `{was}`")),
+        );
+    }
+}
+
+fn services(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     let renamed: Vec<(&Service, &Spanned<ServiceName>)> =
         topology.services.iter().filter_map(|service| Some((service, service.was.as_ref()?))).collect();
     if renamed.is_empty() {

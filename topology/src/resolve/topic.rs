@@ -40,6 +40,7 @@ const TOPIC: Shape = Shape {
     keys: &[
         "doc",
         "owner",
+        "was",
         "key",
         "value",
         "subject_name_strategy",
@@ -127,12 +128,14 @@ fn topic<'t>(
     let replication_factor = replication_factor(&fields, findings).or_else(|| defaults.replication_factor.clone());
     let doc = fields.get("doc").and_then(|field| field.prose(findings));
     let owner = fields.get("owner").and_then(|field| owner(&field, findings));
+    let was = fields.get("was").and_then(|field| field.name("topic", findings));
     let traffic = fields.get("traffic").and_then(|field| traffic::resolve(entry.key.text(), &field, findings));
     Some(Topic {
         name: name?,
         declared,
         doc,
         owner,
+        was,
         key: key?,
         value: value?,
         key_strategy,

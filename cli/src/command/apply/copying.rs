@@ -1,4 +1,4 @@
-//! How far replicas are that are being copied, for people who wait.
+//! How far replicas and records are that are being copied, for people who wait.
 
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
@@ -27,10 +27,18 @@ impl Copying {
 
     /// Says how far a step is, at most every now and then.
     pub(super) fn tell(&self, step: &str, copied: u64, bytes: u64) {
-        let text = format!("{step}: {} of {}; Ctrl-C stops waiting, not copying", size(copied), size(bytes));
+        self.now_and_then(&format!("{step}: {} of {}; Ctrl-C stops waiting, not copying", size(copied), size(bytes)));
+    }
+
+    /// The same of records that go to the new name of a topic.
+    pub(super) fn tell_records(&self, step: &str, copied: u64, records: u64) {
+        self.now_and_then(&format!("{step}: about {copied} of {records}; after Ctrl-C the next `apply` goes on"));
+    }
+
+    fn now_and_then(&self, text: &str) {
         let mut told = self.told.lock().expect("nobody panics while telling");
         if told.is_none_or(|told| told.elapsed() >= INTERVAL) {
-            self.terminal.step("Copying", &text);
+            self.terminal.step("Copying", text);
             *told = Some(Instant::now());
         }
     }

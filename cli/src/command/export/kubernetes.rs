@@ -64,6 +64,13 @@ pub(super) fn files(
     Ok(files)
 }
 
+/// What the manifest says of access and Strimzi's resources do not: each with the reason and what to do.
+pub(super) fn left_out(topology: &Topology, environment: &Environment) -> Result<Vec<String>, Failure> {
+    let is_external = matches!(environment.cluster, Cluster::External(_));
+    let kafka = Kafka::of(topology, environment)?.filter(|_| is_external);
+    Ok(kafka.map(|kafka| kafka.left_out(topology)).unwrap_or_default())
+}
+
 fn text(head: &str, documents: &[Document]) -> String {
     let head: String = head.lines().map(|line| comment(line) + "\n").collect();
     head + &documents.iter().map(|document| format!("---\n{document}")).collect::<String>()

@@ -76,7 +76,7 @@ fn carry_out(change: &Change, world: &mut Observed) {
             rights.remove(rights.iter().position(|known| known == right).expect("it is there"));
         }
         Change::ConfigureSubject(_) | Change::SetMode(_) => panic!("nothing of this is declared"),
-        Change::SetUser(_) | Change::SetQuota(_) => panic!("nobody declares any"),
+        Change::SetUser(_) | Change::SetQuota(_) | Change::CopyRecords(_) => panic!("nobody declares any"),
         Change::DeleteTopic(change) => assert!(world.topics.remove(&change.topic).is_some()),
         Change::DeleteSubject(DeleteSubject { subject }) | Change::DeleteVersion(DeleteVersion { subject, .. }) => {
             world.registry.as_mut().unwrap().subjects.get_mut(subject).unwrap().latest = None;

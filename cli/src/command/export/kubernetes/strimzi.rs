@@ -140,7 +140,7 @@ impl Kafka {
             },
         });
         if self.has_users() && topology.access.is_some() {
-            kafka["authorization"] = json!({ "type": "simple" });
+            kafka["authorization"] = json!({ "type": "simple", "superUsers": [administrator(topology)] });
         }
         json!({ "kafka": kafka, "entityOperator": { "topicOperator": {}, "userOperator": {} } })
     }
@@ -168,18 +168,35 @@ impl Kafka {
 
     /// A user for everybody whom the manifest names, with the rights that they need.
     pub(super) fn users(&self, topology: &Topology) -> Result<Vec<Document>, Failure> {
-        let mut users: BTreeMap<PrincipalName, Vec<Need>> = BTreeMap::new();
         if !self.has_users() {
             return Ok(Vec::new());
         }
-        for need in access::needs(topology) {
-            users.entry(need.principal.clone()).or_default().push(need);
+        let users = principals(topology);
+        let users = users.iter().map(|(principal, needs)| self.user(topology, principal, needs));
+        users.chain(self.is_own.then(|| Ok(self.administrator(topology)))).collect()
+    }
+
+    /// Who commands log in as.
+    fn administrator(&self, topology: &Topology) -> Document {
+        let spec = json!({ "authentication": { "type": "scram-sha-512" } });
+        let document = Document::new(self.resource("KafkaUser", &administrator(topology), &spec));
+        document.note("/metadata/name", "May do everything: the `username` for commands such as `topology plan`.")
+    }
+
+    /// What `access` says and these resources do not.
+    pub(super) fn left_out(&self, topology: &Topology) -> Vec<String> {
+        let Some(access) = &topology.access else { return Vec::new() };
+        if !self.has_users() {
+            let help = "write `protocol: sasl_ssl` and `mechanism: scram-sha-512` under `security`";
+            return vec![format!(
+                "all of `access`, because clients of this environment do not log in\n    help: {help}"
+            )];
         }
-        for user in topology.access.iter().flat_map(|access| &access.users) {
-            let principal = format!("User:{}", user.name).parse().expect("the name of a user makes a principal");
-            users.entry(principal).or_default();
-        }
-        users.iter().map(|(principal, needs)| self.user(topology, principal, needs)).collect()
+        let written: Vec<Clients> = principals(topology).keys().filter_map(clients).collect();
+        let others = access.quotas.iter().filter(|quota| !written.contains(&quota.value.clients));
+        let why =
+            "because Strimzi has quotas only for one of its users as a whole\n    help: set it with `topology apply`";
+        others.map(|quota| format!("the quota of {}, {why}", quota.value.clients)).collect()
     }
 
     fn user(&self, topology: &Topology, principal: &PrincipalName, needs: &[Need]) -> Result<Document, Failure> {
@@ -211,6 +228,35 @@ impl Kafka {
     }
 }
 
+/// Everybody whom the manifest names, with what they need.
+fn principals(topology: &Topology) -> BTreeMap<PrincipalName, Vec<Need>> {
+    let mut users: BTreeMap<PrincipalName, Vec<Need>> = BTreeMap::new();
+    for need in access::needs(topology) {
+        users.entry(need.principal.clone()).or_default().push(need);
+    }
+    for user in topology.access.iter().flat_map(|access| &access.users) {
+        let principal = format!("User:{}", user.name).parse().expect("the name of a user makes a principal");
+        users.entry(principal).or_default();
+    }
+    users
+}
+
+/// The name of the user that may do everything, which is nobody's in the manifest.
+fn administrator(topology: &Topology) -> String {
+    let taken = principals(topology);
+    let mut name = format!("{}-admin", name::cluster(topology.name.value.as_str()));
+    while taken.keys().any(|principal| principal.as_str().strip_prefix("User:") == Some(&name)) {
+        name += "-cluster";
+    }
+    name
+}
+
+/// All clients of a principal, as a quota names them.
+fn clients(principal: &PrincipalName) -> Option<Clients> {
+    let name = principal.as_str().strip_prefix("User:")?.to_owned();
+    Some(Clients([(Trait::User, Some(name))].into()))
+}
+
 /// The name of a principal's resource, which Strimzi makes the name that it logs in with.
 pub(super) fn user_name(principal: &PrincipalName) -> Result<String, Failure> {
     let user = principal.as_str().strip_prefix("User:").unwrap_or_default();
@@ -224,8 +270,7 @@ pub(super) fn user_name(principal: &PrincipalName) -> Result<String, Failure> {
 
 /// What the clients of a principal may use; Strimzi knows no client ids.
 fn quota(topology: &Topology, principal: &PrincipalName) -> Option<Value> {
-    let name = principal.as_str().strip_prefix("User:")?.to_owned();
-    let clients = Clients([(Trait::User, Some(name))].into());
+    let clients = clients(principal)?;
     let mut quotas = topology.access.iter().flat_map(|access| &access.quotas);
     let quota = quotas.find(|quota| quota.value.clients == clients)?;
     let limit = |(usage, limit): (&Usage, &Limit)| {

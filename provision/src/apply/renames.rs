@@ -1,0 +1,140 @@
+//! Copies a topic to its new name, partition by partition, and gives groups their positions there.
+//!
+//! Records go in batches, and after each the cluster notes how far that is in both topics. What a run that was killed has written
+//! since its last note is found by reading it, and not written again. A batch ends where a group is: then the end of the new
+//! partition is that group's position.
+
+use super::journal::Journal;
+use super::removal::reader;
+use super::{Event, Outcome};
+use crate::cluster::{Cluster, Fingerprints, Records};
+use crate::error::Error;
+use crate::observed::{ObservedRename, Stretch};
+use crate::plan::{CopyRecords, Step};
+
+/// How many offsets a batch spans at most.
+const BATCH: i64 = 10_000;
+
+/// A partition on its way.
+struct Partition<'a> {
+    cluster: &'a Cluster,
+    change: &'a CopyRecords,
+    number: i32,
+    /// The group whose positions are the notes.
+    notes: &'a str,
+    /// The groups that have a position in the old partition and none in the new one, each with that.
+    waiting: Vec<(&'a str, i64)>,
+}
+
+/// How far a partition is.
+#[derive(Clone, Copy, Debug)]
+struct Note {
+    old: i64,
+    new: i64,
+}
+
+pub(super) async fn carry_out<'a>(
+    cluster: &Cluster,
+    steps: Vec<(&'a Step, &'a CopyRecords)>,
+    journal: &mut Journal<'a>,
+) {
+    for (step, change) in steps {
+        if !journal.is_well() {
+            journal.skip([step], "an earlier step has failed, and the new topic may not be ready");
+            continue;
+        }
+        journal.start([step]).await;
+        let tell = |copied| journal.tell(Event::CopyingRecords { step: &step.id, copied, records: change.records });
+        let outcome = match copy(cluster, change, &tell).await {
+            Ok(None) => Outcome::Done { note: None },
+            Ok(Some(why)) => Outcome::Failed {
+                why: format!("topic `{}` is still in use: {why}", change.from),
+                help: "stop whoever writes or reads it, and run `apply` again: it copies what is left".into(),
+            },
+            Err(error) => Outcome::Failed { why: error.to_string(), help: error.help() },
+        };
+        journal.finish(step, outcome);
+    }
+}
+
+/// Copies all that is left. Returns who uses the old topic, if somebody does: a phrase.
+async fn copy(cluster: &Cluster, change: &CopyRecords, tell: &(impl Fn(u64) + Sync)) -> Result<Option<String>, Error> {
+    let (old, new) = (change.from.as_str(), change.topic.as_str());
+    cluster.look_again(&[old, new]).await?;
+    let before = cluster.rename(old, new).await?;
+    if let Some(why) = user(&before, change) {
+        return Ok(Some(why));
+    }
+    let notes = cluster.progress_group(new);
+    let noted = cluster.positions_of(&notes).await?;
+    let mut groups = Vec::new();
+    for reader in &before.seen.readers {
+        groups.push((reader.group.as_str(), cluster.positions_of(&reader.group).await?));
+    }
+    let mut copied = 0;
+    for (number, stretch) in (0..).zip(before.partitions.iter().copied()) {
+        let (in_old, in_new) = ((old.to_owned(), number), (new.to_owned(), number));
+        let lacking = groups.iter().filter(|(_, positions)| positions.get(&in_new).copied().flatten().is_none());
+        let waiting =
+            lacking.filter_map(|(group, positions)| Some((*group, stretch.within((*positions.get(&in_old)?)?))));
+        let partition = Partition { cluster, change, number, notes: &notes, waiting: waiting.collect() };
+        partition.copy(stretch, noted.get(&in_new).copied().flatten(), &|more| tell(copied + more)).await?;
+        copied += (stretch.end - stretch.next()).unsigned_abs();
+    }
+    Ok(user(&cluster.rename(old, new).await?, change))
+}
+
+fn user(now: &ObservedRename, planned: &CopyRecords) -> Option<String> {
+    let is_written = now.is_in_transaction || now.ends() != planned.ends;
+    reader(&now.seen).or_else(|| is_written.then(|| "somebody has written to it since the plan was made".to_owned()))
+}
+
+impl Partition<'_> {
+    /// `noted` is where the new partition ended at the last note, if there was one.
+    async fn copy(mut self, stretch: Stretch, noted: Option<i64>, tell: &(impl Fn(u64) + Sync)) -> Result<(), Error> {
+        let (cluster, CopyRecords { from, topic, .. }) = (self.cluster, self.change);
+        let written = cluster.end_of(topic.as_str(), self.number).await?;
+        let mut note = Note { old: stretch.next(), new: noted.unwrap_or(written) };
+        self.write(note).await?;
+        if note.old >= stretch.end {
+            return Ok(());
+        }
+        let mut there = self.unnoted(note.new, written).await?;
+        let mut records = cluster.records(from.as_str(), self.number, note.old..stretch.end).await?;
+        while note.old < stretch.end {
+            let until = self.end_of_batch(&mut records).await?.min(stretch.end);
+            cluster.copy((&mut records, until), topic.as_str(), &mut there).await?;
+            note = Note { old: until, new: cluster.end_of(topic.as_str(), self.number).await? };
+            self.write(note).await?;
+            tell((until - stretch.next()).unsigned_abs());
+        }
+        records.close().await;
+        Ok(())
+    }
+
+    /// What was written after the last note. A run writes one batch between two notes, so the rest is not its own.
+    async fn unnoted(&self, noted: i64, written: i64) -> Result<Fingerprints, Error> {
+        if noted >= written {
+            return Ok(Fingerprints::default());
+        }
+        let offsets = noted.max(written - 2 * BATCH)..written;
+        self.cluster.records(self.change.topic.as_str(), self.number, offsets).await?.fingerprints().await
+    }
+
+    async fn end_of_batch(&self, records: &mut Records) -> Result<i64, Error> {
+        let full = records.peek().await? + BATCH;
+        Ok(self.waiting.iter().map(|(_, position)| *position).fold(full, i64::min))
+    }
+
+    /// Notes how far the partition is. Groups come first: nobody looks at them again once the notes say that all is copied.
+    async fn write(&mut self, note: Note) -> Result<(), Error> {
+        let (old, new) = (self.change.from.as_str(), self.change.topic.as_str());
+        for (group, position) in self.waiting.extract_if(.., |(_, position)| *position <= note.old).collect::<Vec<_>>()
+        {
+            // One that has come to a place that was copied before cannot be followed there, and misses nothing from the start.
+            let position = if position == note.old { note.new } else { 0 };
+            self.cluster.set_positions(group, self.number, &[(new, position)]).await?;
+        }
+        self.cluster.set_positions(self.notes, self.number, &[(old, note.old), (new, note.new)]).await
+    }
+}

@@ -1,0 +1,97 @@
+//! Reads and writes how far a topic has been copied to its new name, and the positions of groups in both.
+//!
+//! That is kept as the positions of a group that nobody joins: in each old partition the next record to copy, and in the new
+//! one where that goes. The group is called after the id of the new topic, so one that is made again begins anew.
+
+use std::collections::BTreeMap;
+
+use krafka::admin::{AlterConsumerGroupOffsetsOptions, ListOffsetsOptions, OffsetSpec, TopicPartition};
+use krafka::error::KrafkaError;
+
+use super::groups::each_positions;
+use super::positions::Positions;
+use super::uses::silent;
+use super::{Cluster, failed};
+use crate::error::Error;
+use crate::observed::{ObservedRename, Stretch};
+
+/// How the names of these groups begin. It is a stored format: it never changes.
+pub(super) const PROGRESS: &str = "__topology_rename.1.";
+
+impl Cluster {
+    /// What an old topic has, and how much of it is in the new one, which need not be there yet.
+    pub(crate) async fn rename(&self, old: &str, new: &str) -> Result<ObservedRename, Error> {
+        let count = self.partition_count(old);
+        let ends = self.bounds(old, OffsetSpec::Latest, ListOffsetsOptions::default()).await?;
+        let stable = self.bounds(old, OffsetSpec::Latest, ListOffsetsOptions::default().read_committed(true)).await?;
+        let begins = self.bounds(old, OffsetSpec::Earliest, ListOffsetsOptions::default()).await?;
+        let written = self.bounds(new, OffsetSpec::Latest, ListOffsetsOptions::default()).await?;
+        let progress =
+            if written.is_empty() { Positions::new() } else { self.positions_of(&self.progress_group(new)).await? };
+        let stretch = |(number, (begin, end)): (i32, (&i64, &i64))| Stretch {
+            begin: *begin,
+            end: *end,
+            copied: progress.get(&(old.to_owned(), number)).copied().flatten(),
+        };
+        let seen = self.uses(&BTreeMap::from([(old.to_owned(), count)])).await?.remove(old);
+        Ok(ObservedRename {
+            partitions: (0..).zip(begins.iter().zip(&ends)).map(stretch).collect(),
+            is_in_transaction: stable.iter().zip(&ends).any(|(stable, end)| stable < end),
+            seen: seen.unwrap_or_default(),
+            is_new_in_use: written.iter().any(|end| *end > 0),
+        })
+    }
+
+    /// The group whose positions say how far the copy to this topic is.
+    pub(crate) fn progress_group(&self, new: &str) -> String {
+        let id = krafka::__private::kafka_metadata(&self.kafka).topic_id_for_name(new).filter(|id| *id != [0; 16]);
+        let name = id.map_or_else(|| new.to_owned(), |id| format!("{:032x}", u128::from_be_bytes(id)));
+        format!("{PROGRESS}{name}")
+    }
+
+    /// Where a group is.
+    pub(crate) async fn positions_of(&self, group: &str) -> Result<Positions, Error> {
+        let positions = each_positions(&self.admin, &[group]).await.remove(group);
+        positions.unwrap_or_else(|| Ok(Positions::new())).map_err(|error| failed("say where a group is", error))
+    }
+
+    /// Sets the positions of a group in one partition of these topics, in one request.
+    pub(crate) async fn set_positions(
+        &self,
+        group: &str,
+        partition: i32,
+        offsets: &[(&str, i64)],
+    ) -> Result<(), Error> {
+        let offsets: Vec<_> =
+            offsets.iter().map(|(topic, offset)| (TopicPartition::new(*topic, partition), *offset)).collect();
+        let options = AlterConsumerGroupOffsetsOptions::default();
+        let answers = self.admin.alter_consumer_group_offsets(group, offsets, options).await;
+        let set: Result<(), KrafkaError> = answers.and_then(|answers| answers.into_values().collect());
+        set.map_err(|error| failed("set the position of a group", error))
+    }
+
+    /// The offset that the next record of a partition gets.
+    pub(crate) async fn end_of(&self, topic: &str, partition: i32) -> Result<i64, Error> {
+        let place = (topic.to_owned(), partition);
+        self.ends(&[place.clone()].into()).await?.remove(&place).ok_or_else(|| silent(&place))
+    }
+
+    /// None for a topic that is not there.
+    fn partition_count(&self, topic: &str) -> u32 {
+        let count = krafka::__private::kafka_metadata(&self.kafka).partition_count(topic);
+        count.and_then(|count| count.try_into().ok()).unwrap_or_default()
+    }
+
+    /// An offset of each partition of a topic, in their order.
+    async fn bounds(&self, topic: &str, spec: OffsetSpec, options: ListOffsetsOptions) -> Result<Vec<i64>, Error> {
+        let numbers = (0..self.partition_count(topic)).map(u32::cast_signed);
+        let specs = numbers.clone().map(|number| (TopicPartition::new(topic, number), spec));
+        let action = "say where its partitions begin and end";
+        let mut answers = self.admin.list_offsets(specs, options).await.map_err(|error| failed(action, error))?;
+        let offset = |number| match answers.remove(&TopicPartition::new(topic, number)) {
+            Some(answer) => answer.map(|answer| answer.offset).map_err(|error| failed(action, error)),
+            None => Err(silent(&(topic.to_owned(), number))),
+        };
+        numbers.map(offset).collect()
+    }
+}

@@ -1,0 +1,84 @@
+//! Compares topics that had another name (`was`) with what is still there under it.
+//!
+//! Kafka renames nothing, so the records are copied. The old topic stays, and goes like any other that left the manifest.
+
+use topology::name::TopicName;
+
+use super::change::{Change, CopyRecords};
+use super::claims::{step, still_read};
+use super::findings::{Findings, Notice, Problem, Step};
+use crate::desired::{Desired, DesiredTopic};
+use crate::observed::{Observed, ObservedRename};
+
+pub(super) fn compare(desired: &Desired, observed: &Observed, findings: &mut Findings) {
+    for (topic, from) in &desired.renamed {
+        let (Some(seen), Some(wanted)) = (observed.renames.get(topic.as_str()), desired.topics.get(topic)) else {
+            continue;
+        };
+        let (new, old) = (topic.to_string(), from.to_string());
+        if seen.is_complete() {
+            findings.notices.push(Notice::Copied { from: old, topic: new });
+        } else if !seen.is_due() {
+            findings.notices.push(Notice::NotCopied { from: old, topic: new });
+        } else if let Some(problem) = obstacle(topic, from, wanted, seen) {
+            findings.problems.push(problem);
+        } else {
+            findings.steps.push(copy(topic, from, wanted, seen));
+        }
+    }
+}
+
+fn obstacle(topic: &TopicName, from: &TopicName, wanted: &DesiredTopic, seen: &ObservedRename) -> Option<Problem> {
+    let problem = |what: String, why: &str, help: String| {
+        Some(Problem { about: format!("topic/{topic}"), what, why: why.into(), help, details: Vec::new() })
+    };
+    let partitions = seen.partitions.len();
+    if (wanted.partitions as usize) < partitions {
+        let what = format!(
+            "topic `{topic}` has fewer partitions than `{from}`, which it was: {} of {partitions}",
+            wanted.partitions
+        );
+        return problem(
+            what,
+            "Each record is copied to the partition that it is in.",
+            format!("write `partitions: {partitions}`"),
+        );
+    }
+    if seen.seen.reading().next().is_some() {
+        return Some(still_read(from.as_str(), &format!("become `{topic}`"), &seen.seen));
+    }
+    if !seen.seen.hidden_groups.is_empty() {
+        let what = format!("topic `{from}` is to become `{topic}`, and nobody knows whether some groups read it");
+        let help =
+            format!("ask for the rights Describe and Read on these groups: {}", seen.seen.hidden_groups.join(", "));
+        return problem(what, "They would lose their positions.", help);
+    }
+    if !seen.is_in_transaction {
+        return None;
+    }
+    let what = format!("topic `{from}` is to become `{topic}` and is still written");
+    problem(
+        what,
+        "A transaction is open in it, whose records would be missing.",
+        "stop whoever writes it, and plan again".into(),
+    )
+}
+
+fn copy(topic: &TopicName, from: &TopicName, wanted: &DesiredTopic, seen: &ObservedRename) -> Step {
+    let is_wider = wanted.partitions as usize > seen.partitions.len();
+    let is_stamped = wanted.config.get("message.timestamp.type").is_some_and(|kind| kind == "LogAppendTime");
+    let risks = [
+        (is_wider, "It has more partitions, so new records of a key may go to another one than the copied ones."),
+        (is_stamped, "Its brokers give each record the time at which it is copied."),
+        (seen.is_new_in_use, "These records come after all that it has, whoever has written that."),
+    ];
+    let groups = seen.seen.readers.iter().map(|reader| reader.group.clone()).collect();
+    let change =
+        CopyRecords { topic: topic.clone(), from: from.clone(), records: seen.left(), ends: seen.ends(), groups };
+    Step {
+        id: format!("topic/{topic}/records"),
+        reason: format!("it was `{from}`"),
+        risks: risks.iter().filter(|(holds, _)| *holds).map(|(_, risk)| (*risk).to_owned()).collect(),
+        ..step(Change::CopyRecords(change))
+    }
+}

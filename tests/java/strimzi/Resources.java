@@ -1,0 +1,63 @@
+// Reads the resources of Strimzi in a JSON list into the classes of its operators, and prints the kind of each.
+//
+// Those classes keep what they do not know, and drop words that they do not know: here both are errors.
+
+import com.fasterxml.jackson.annotation.JsonInclude;
+import com.fasterxml.jackson.annotation.JsonProperty;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.introspect.Annotated;
+import com.fasterxml.jackson.databind.introspect.JacksonAnnotationIntrospector;
+import io.strimzi.api.kafka.model.common.UnknownPropertyPreserving;
+import java.io.File;
+import java.lang.reflect.Method;
+import java.util.List;
+import java.util.Map;
+
+public class Resources {
+    static final Map<String, String> SPECIFICATIONS = Map.of(
+        "Kafka", "kafka.KafkaSpec",
+        "KafkaNodePool", "nodepool.KafkaNodePoolSpec",
+        "KafkaTopic", "topic.KafkaTopicSpec",
+        "KafkaUser", "user.KafkaUserSpec");
+
+    public static void main(String[] arguments) throws Exception {
+        // What has its default is written too.
+        var mapper = new ObjectMapper().setAnnotationIntrospector(new JacksonAnnotationIntrospector() {
+            @Override
+            public JsonInclude.Value findPropertyInclusion(Annotated annotated) {
+                return JsonInclude.Value.empty();
+            }
+        });
+        for (JsonNode resource : mapper.readTree(new File(arguments[0]))) {
+            if (!resource.get("apiVersion").asText().startsWith("kafka.strimzi.io/")) continue;
+            var kind = resource.get("kind").asText();
+            var type = Class.forName("io.strimzi.api.kafka.model." + SPECIFICATIONS.get(kind));
+            Object specification = mapper.treeToValue(resource.get("spec"), type);
+            isKnown(specification, kind);
+            isKept(resource.get("spec"), mapper.valueToTree(specification), kind);
+            System.out.println(kind);
+        }
+    }
+
+    static void isKnown(Object value, String path) throws Exception {
+        if (value instanceof List<?> list) for (Object item : list) isKnown(item, path);
+        if (!(value instanceof UnknownPropertyPreserving part)) return;
+        if (!part.getAdditionalProperties().isEmpty()) throw new Error(path + " has no " + part.getAdditionalProperties());
+        for (Method getter : part.getClass().getMethods()) {
+            if (!getter.getName().startsWith("get") || getter.getParameterCount() > 0) continue;
+            var property = getter.getAnnotation(JsonProperty.class);
+            Object inner = getter.invoke(part);
+            if (inner == null && property != null && property.required()) throw new Error(path + " lacks " + getter.getName());
+            isKnown(inner, path + "." + getter.getName());
+        }
+    }
+
+    static void isKept(JsonNode written, JsonNode read, String path) {
+        if (written.isValueNode() && !written.asText().equals(read.asText()) && !(read.isNumber() && read.asDouble() == written.asDouble())) {
+            throw new Error(path + " cannot be " + written);
+        }
+        written.fieldNames().forEachRemaining(name -> isKept(written.get(name), read.path(name), path + "." + name));
+        for (int index = 0; written.isArray() && index < written.size(); index++) isKept(written.get(index), read.path(index), path);
+    }
+}
