@@ -52,7 +52,7 @@ pub use desired::Desired;
 pub use drift::{Drift, drift};
 pub use error::Error;
 pub use follower::Follower;
-pub use observe::{clients, observe, observe_run, observe_with_claims};
+pub use observe::{everything, observe, observe_run, observe_with_claims};
 pub use observed::{GroupMember, GroupStatus, Layout, Observed, Pulse, TopicLog};
 pub use passwords::Passwords;
 pub use plan::{Plan, plan, plan_with_claims};

@@ -14,7 +14,7 @@ use crate::cluster::Cluster;
 use crate::connection::Connection;
 use crate::desired::Desired;
 use crate::error::{Error, Reason};
-use crate::observed::{Observed, ObservedClients, ObservedRegistry, PlacedPartition};
+use crate::observed::{Observed, ObservedRegistry, PlacedPartition};
 use crate::registry::Client;
 
 mod run;
@@ -35,9 +35,15 @@ pub async fn observe_with_claims(connection: &Connection, desired: &Desired) -> 
     Ok((observed, claims))
 }
 
-/// Every user that can log in with a password, and every quota.
-pub async fn clients(connection: &Connection) -> Result<ObservedClients, Error> {
-    Cluster::connect(connection).await?.all_clients().await
+/// All that a cluster has, whatever is declared: every topic with its settings, and every right, user and quota.
+pub async fn everything(connection: &Connection) -> Result<Observed, Error> {
+    let cluster = Cluster::connect(connection).await?;
+    let mut observed = cluster.overview();
+    let names: Vec<String> = observed.topics.keys().cloned().collect();
+    let (described, access, clients) =
+        tokio::join!(cluster.describe(&names, &mut observed.topics), cluster.access(), cluster.all_clients());
+    described?;
+    Ok(Observed { access: Some(access?), clients: clients?, ..observed })
 }
 
 async fn observe_cluster(connection: &Connection, desired: &Desired) -> Result<(Observed, Claims), Error> {

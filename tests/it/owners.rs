@@ -161,6 +161,10 @@ fn a_registry_that_forbids_is_named_and_the_rest_is_planned() {
     std::fs::write(desk.folder().join("note.avsc"), schema).expect("a temporary folder is writable");
     let registry = format!("http://{}", answering("HTTP/1.1 403 Forbidden\r\nContent-Length: 0\r\n\r\n"));
     let said = ["+ topic notes", "Subjects are left alone", "the right to read them", "notes-value"];
-    project::edit(&desk.folder().join("topology.yaml"), "registry: none", &format!("registry: {{ url: \"{registry}\" }}"));
+    project::edit(
+        &desk.folder().join("topology.yaml"),
+        "registry: none",
+        &format!("registry: {{ url: \"{registry}\" }}"),
+    );
     desk.says(&["plan"], 0, &said);
 }

@@ -179,8 +179,10 @@ fn a_fault_at_any_call_changes_nothing_in_the_end() {
     let mishaps = [Mishap::Disconnect, Mishap::LoseAnswer, refused, Mishap::Delay { millis: 600 }];
     std::thread::scope(|scope| {
         for mishap in &mishaps {
-            for from in 1..=4 {
-                scope.spawn(move || calls(from, 4, mishap, expected));
+            // Those that are delayed mostly wait.
+            let threads: u8 = if matches!(mishap, Mishap::Delay { .. }) { 4 } else { 2 };
+            for from in 1..=threads {
+                scope.spawn(move || calls(from.into(), threads.into(), mishap, expected));
             }
         }
     });

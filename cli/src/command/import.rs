@@ -10,11 +10,10 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use codegen::File;
-use provision::desired::DesiredTopic;
 use provision::observed::ObservedTopic;
 use provision::plan::{KEPT_CONFIG, Notice, is_internal};
 use provision::registry::{Archive, ArchivedSubject, Client, Config};
-use provision::{Connection, Desired, Observed};
+use provision::{Connection, Observed};
 use serde_json::Value;
 use topology::import::{Found, FoundSubject, FoundTopic, Place, import};
 use topology::ir::Cluster;
@@ -41,7 +40,9 @@ pub(crate) fn run(args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus,
     let terminal = scope.terminal;
     let name = new::name_for(folder)?;
     let (connection, written) = connection(&args.endpoints, scope)?;
-    let observed = observe(&connection)?;
+    let mut observed = interrupt::block_on(async {
+        provision::everything(&connection).await.map_err(|error| connect::failed(&error))
+    })?;
     let archive = match &connection.registry {
         Some(endpoint) => {
             let client = Client::of(endpoint, &connection).map_err(|error| connect::failed(&error))?;
@@ -51,13 +52,13 @@ pub(crate) fn run(args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus,
     };
     let environment = written.as_ref().and(scope.global.env.clone());
     let place = written.map_or_else(|| place(&connection, &observed), Place::Written);
+    let access = access::found(observed.access.take(), std::mem::take(&mut observed.clients), terminal);
     let withheld: Vec<String> = withheld(&observed).collect();
     let (topics, own) = topics(observed);
     let mut subjects = subjects(archive);
     subjects.retain(|subject, _| {
         !own.iter().any(|topic| subject.strip_prefix(&**topic).is_some_and(|rest| rest.starts_with('-')))
     });
-    let access = access::observe(&connection, terminal)?;
     let imported = import(&name, &place, &Found { topics, subjects, access, ..Found::default() });
     let files: Vec<File> = imported.files.into_iter().map(|(path, text)| File::scaffold(path, text)).collect();
     new::write(folder, &files, terminal)?;
@@ -105,19 +106,6 @@ fn environments(manifest: &str) -> Option<String> {
     let first = lines.next()?;
     let rest = lines.take_while(|line| line.is_empty() || line.starts_with([' ', '#', '}']));
     Some([first].into_iter().chain(rest).collect::<Vec<_>>().join("\n").trim_end().to_owned() + "\n")
-}
-
-/// Everything that the cluster has, with the settings of topics.
-fn observe(connection: &Connection) -> Result<Observed, Failure> {
-    let cluster = Connection { registry: None, ..connection.clone() };
-    let topic = DesiredTopic { partitions: 1, keeps_partitions: true, replication_factor: 1, config: BTreeMap::new() };
-    interrupt::block_on(async {
-        let names = provision::observe(&cluster, &Desired::default()).await.map_err(|error| connect::failed(&error))?;
-        // Settings are told of declared topics only.
-        let topics = names.topics.keys().filter_map(|name| Some((name.parse().ok()?, topic.clone()))).collect();
-        let everything = Desired { topics, ..Desired::default() };
-        provision::observe(&cluster, &everything).await.map_err(|error| connect::failed(&error))
-    })
 }
 
 /// The topics whose settings the cluster does not tell.

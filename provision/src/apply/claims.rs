@@ -15,6 +15,8 @@ use crate::plan::{Change, Plan, PlannedClaim, Step};
 /// What is remembered of a plan while it runs.
 pub(super) struct Memory<'a> {
     planned: Vec<(&'a PlannedClaim, &'a Step)>,
+    /// Whether the cluster has taken the claims on what is about to be made.
+    has_begun: bool,
     refusal: Option<Error>,
 }
 
@@ -29,7 +31,7 @@ impl<'a> Memory<'a> {
         let mended = plan.mended.iter().map(|claim| (&claim.claimed, claim.after.as_ref()));
         let new: Vec<(&Claimed, Option<&Claim>)> = new.chain(mended).collect();
         let refusal = if new.is_empty() { None } else { cluster.write_claims(&new).await.err() };
-        Self { planned, refusal }
+        Self { planned, has_begun: refusal.is_none(), refusal }
     }
 
     /// Writes down what came of the steps that have an outcome. Some of them are nothing but that: they end here.
@@ -40,10 +42,16 @@ impl<'a> Memory<'a> {
         let is_forbidden = matches!(self.refusal, Some(Error::Cluster { reason: Reason::Authorization(_), .. }));
         if !is_forbidden && !self.planned.is_empty() {
             let ids = cluster.topic_ids(&self.created(journal)).await;
-            let claims: Vec<(&Claimed, Option<Claim>)> =
-                self.planned.iter().filter_map(|(claim, step)| settled(claim, step, &ids, journal)).collect();
+            let news = self.planned.iter().filter_map(|(planned, step)| {
+                let (claimed, claim) = settled(planned, step, &ids, journal)?;
+                let is_written = self.has_begun && step.change.adds() && claim == planned.after;
+                (!is_written).then_some((claimed, claim))
+            });
+            let claims: Vec<(&Claimed, Option<Claim>)> = news.collect();
             let claims: Vec<_> = claims.iter().map(|(claimed, claim)| (*claimed, claim.as_ref())).collect();
-            self.refusal = if claims.is_empty() { None } else { cluster.write_claims(&claims).await.err() };
+            if !claims.is_empty() {
+                self.refusal = cluster.write_claims(&claims).await.err();
+            }
         }
         for step in notes {
             journal.finish(

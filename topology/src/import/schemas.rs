@@ -18,6 +18,10 @@ pub(super) struct Schemas<'a> {
     subjects: &'a BTreeMap<String, FoundSubject>,
     /// The name of the schema of each subject.
     names: BTreeMap<&'a str, String>,
+    /// The subjects that have an entry, by their texts.
+    written: BTreeMap<&'a str, Vec<&'a str>>,
+    /// The names of the entries.
+    taken: BTreeSet<String>,
     /// Subjects that are only there because others refer to them.
     referred: BTreeSet<&'a str>,
     pub(super) entries: Vec<(String, Yaml)>,
@@ -30,6 +34,8 @@ impl<'a> Schemas<'a> {
         Self {
             subjects,
             names: BTreeMap::new(),
+            written: BTreeMap::new(),
+            taken: BTreeSet::new(),
             referred: referred.map(|(_, subject)| subject.as_str()).collect(),
             entries: Vec::new(),
             files: BTreeMap::new(),
@@ -78,8 +84,9 @@ impl<'a> Schemas<'a> {
         }
         let found =
             self.subjects.get(subject).ok_or_else(|| format!("it refers to `{subject}`, which is not there"))?;
-        let twin = self.names.iter().find(|(other, name)| !name.is_empty() && self.subjects[**other] == *found);
-        if let Some(name) = twin.map(|(_, name)| name.clone()) {
+        let twins = self.written.get(found.schema.as_str()).into_iter().flatten();
+        let twins = twins.filter(|other| self.subjects[**other] == *found);
+        if let Some(name) = twins.map(|other| &self.names[other]).find(|name| !name.is_empty()).cloned() {
             self.names.insert(subject, name.clone());
             return Ok(name);
         }
@@ -115,6 +122,8 @@ impl<'a> Schemas<'a> {
         }
         let entry = if entry.len() == 1 { Yaml::text(&*file) } else { Yaml::Map(entry) };
         self.entries.push((name.clone(), entry));
+        self.taken.insert(name.clone());
+        self.written.entry(&found.schema).or_default().push(subject);
         self.files.insert(file, text);
         self.names.insert(subject, name.clone());
         Ok(name)
@@ -131,7 +140,7 @@ impl<'a> Schemas<'a> {
 
     /// A name after the record, or after the subject where that is taken.
     fn free_name(&self, record: Option<&str>, subject: &str) -> String {
-        let is_taken = |name: &str| TAKEN.contains(&name) || self.entries.iter().any(|(taken, _)| taken == name);
+        let is_taken = |name: &str| TAKEN.contains(&name) || self.taken.contains(name);
         let simple = record.and_then(|record| record.rsplit('.').next()).map(str::to_kebab_case);
         let subject = subject.to_kebab_case();
         let names = simple.into_iter().filter(|name| !name.is_empty()).chain([subject.clone()]);

@@ -2,34 +2,23 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use provision::desired::DesiredAccess;
-use provision::observed::{ObservedAccess, ObservedRight, Reply};
-use provision::{Connection, Desired};
+use provision::observed::{ObservedAccess, ObservedClients, ObservedRight, Reply};
 use topology::import::FoundAccess;
 
-use crate::connect;
-use crate::failure::Failure;
-use crate::interrupt;
 use crate::terminal::Terminal;
 
 /// Everything that the cluster tells. What it keeps to itself is no part of the manifest.
-pub(super) fn observe(connection: &Connection, terminal: Terminal) -> Result<FoundAccess, Failure> {
-    let connection = Connection { registry: None, ..connection.clone() };
-    let wanted = Desired { access: Some(DesiredAccess::default()), ..Desired::default() };
-    let (observed, clients) = interrupt::block_on(async {
-        let observed = provision::observe(&connection, &wanted).await.map_err(|error| connect::failed(&error))?;
-        Ok((observed, provision::clients(&connection).await.map_err(|error| connect::failed(&error))?))
-    })?;
-    let rights = match observed.access {
+pub(super) fn found(access: Option<ObservedAccess>, clients: ObservedClients, terminal: Terminal) -> FoundAccess {
+    let rights = match access {
         Some(ObservedAccess::Told(rights)) => self::rights(rights, terminal),
         Some(ObservedAccess::Withheld(why)) => withheld("rights", &why, terminal),
         None => BTreeMap::new(),
     };
-    Ok(FoundAccess {
+    FoundAccess {
         rights,
         users: told(clients.users, "users", terminal),
         quotas: told(clients.quotas, "quotas", terminal),
-    })
+    }
 }
 
 fn told<T: Default>(reply: Reply<T>, things: &str, terminal: Terminal) -> T {
