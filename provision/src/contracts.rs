@@ -35,6 +35,9 @@ pub fn diagnostics(
     desired: &Desired,
     registry: &ObservedRegistry,
 ) -> Vec<Diagnostic> {
+    if foreign(desired, registry).next().is_none() && changed(desired, registry).next().is_none() {
+        return Vec::new();
+    }
     let declared = Declared::of(topology);
     let audiences = audiences(topology);
     let mut found = Vec::new();

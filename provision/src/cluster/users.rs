@@ -44,7 +44,10 @@ pub(crate) type CredentialChange<'a> = (&'a str, Credential<'a>);
 impl Cluster {
     /// Every user with a password, and how it can log in.
     pub(crate) async fn users(&self) -> Result<Reply<BTreeMap<String, Credentials>>, Error> {
-        let asked = self.admin.describe_user_scram_credentials(None, DescribeUserScramCredentialsOptions::default());
+        // No list means everybody too, but Apache Kafka does not answer then where it would refuse.
+        let everybody = Some(Vec::new());
+        let asked =
+            self.admin.describe_user_scram_credentials(everybody, DescribeUserScramCredentialsOptions::default());
         let told = match asked.await {
             Ok(told) => told,
             Err(error) => return withheld(error, "say who can log in"),

@@ -52,7 +52,7 @@ impl View<'_> {
             Claimed::Topic(name) => {
                 let seen = self.observed.topics.get(name).filter(|seen| claim.is_about(seen) && !seen.withheld)?;
                 let (applied, declared) = (claim.topic.as_ref()?, self.desired.topic(name)?);
-                claim.topic_id.is_some() == seen.id.is_some()
+                (claim.topic_id.is_some() || seen.id.is_none())
                     && (applied.partitions == declared.partitions || declared.keeps_partitions)
                     && applied.replication_factor == declared.replication_factor
                     && same_config(&applied.config, &declared.config)
