@@ -28,7 +28,8 @@ pub async fn observe(connection: &Connection, desired: &Desired) -> Result<Obser
 
 /// The same with what manifests have made there, if `desired` is on behalf of one.
 pub async fn observe_with_claims(connection: &Connection, desired: &Desired) -> Result<(Observed, Claims), Error> {
-    let (cluster, registry) = tokio::join!(observe_cluster(connection, desired), observe_registry(connection, desired));
+    let (cluster, registry) =
+        tokio::join!(Box::pin(observe_cluster(connection, desired)), observe_registry(connection, desired));
     let (mut observed, mut claims) = cluster?;
     observed.registry = registry?;
     observe_left_subjects(connection, desired, &mut claims).await?;

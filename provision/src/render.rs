@@ -317,7 +317,7 @@ impl Display for Notice {
             in_line(groups)
         ),
         Notice::Copied { from, topic } => {
-            format!("Topic {topic} has all records of {from}, which it was: nothing is lost with {from} any more")
+            format!("Topic {topic} has all records of {from}, which it was")
         }
         Notice::NotCopied { from, topic } => format!(
             "Nothing is copied from {from}: topic {topic} has records, and the cluster does not remember that they are from there"

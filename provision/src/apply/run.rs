@@ -83,9 +83,9 @@ async fn carry_out(
         Some(registry) => subjects::carry_out(registry, parallelism, work.subjects, journal).await,
         None => journal.skip(work.subjects.iter().map(|(step, _)| *step), NO_REGISTRY),
     }
-    renames::carry_out(cluster, work.renames, journal).await;
+    Box::pin(renames::carry_out(cluster, work.renames, journal)).await;
     if journal.is_well() {
-        remove((cluster, registry), passwords, work.left, journal).await;
+        Box::pin(remove((cluster, registry), passwords, work.left, journal)).await;
     } else {
         journal.skip(plan.steps.iter().filter(|step| step.change.destroys()), STILL_NEEDED);
     }
