@@ -9,12 +9,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use topology::name::TopicName;
 
-use crate::claims::{Claimed, Claims};
+use crate::claims::{Claim, Claimed, Claims};
 use crate::cluster::Cluster;
 use crate::connection::Connection;
 use crate::desired::Desired;
-use crate::error::Error;
-use crate::observed::{Observed, ObservedClients, ObservedRegistry, PlacedPartition};
+use crate::error::{Error, Reason};
+use crate::observed::{Observed, ObservedRegistry, PlacedPartition};
 use crate::registry::Client;
 
 mod run;
@@ -28,16 +28,23 @@ pub async fn observe(connection: &Connection, desired: &Desired) -> Result<Obser
 
 /// The same with what manifests have made there, if `desired` is on behalf of one.
 pub async fn observe_with_claims(connection: &Connection, desired: &Desired) -> Result<(Observed, Claims), Error> {
-    let (cluster, registry) = tokio::join!(observe_cluster(connection, desired), observe_registry(connection, desired));
+    let (cluster, registry) =
+        tokio::join!(Box::pin(observe_cluster(connection, desired)), observe_registry(connection, desired));
     let (mut observed, mut claims) = cluster?;
     observed.registry = registry?;
     observe_left_subjects(connection, desired, &mut claims).await?;
     Ok((observed, claims))
 }
 
-/// Every user that can log in with a password, and every quota.
-pub async fn clients(connection: &Connection) -> Result<ObservedClients, Error> {
-    Cluster::connect(connection).await?.all_clients().await
+/// All that a cluster has, whatever is declared: every topic with its settings, and every right, user and quota.
+pub async fn everything(connection: &Connection) -> Result<Observed, Error> {
+    let cluster = Cluster::connect(connection).await?;
+    let mut observed = cluster.overview();
+    let names: Vec<String> = observed.topics.keys().cloned().collect();
+    let (described, access, clients) =
+        tokio::join!(cluster.describe(&names, &mut observed.topics), cluster.access(), cluster.all_clients());
+    described?;
+    Ok(Observed { access: Some(access?), clients: clients?, ..observed })
 }
 
 async fn observe_cluster(connection: &Connection, desired: &Desired) -> Result<(Observed, Claims), Error> {
@@ -75,6 +82,11 @@ async fn observe_cluster(connection: &Connection, desired: &Desired) -> Result<(
     observed.placement = placement;
     observed.access = access?;
     observed.clients = clients?;
+    for (new, old) in &desired.renamed {
+        if observed.topics.contains_key(old.as_str()) {
+            observed.renames.insert(new.to_string(), cluster.rename(old.as_str(), new.as_str()).await?);
+        }
+    }
     let mut claims = claims?;
     observe_left(&cluster, desired, &mut observed, &mut claims).await?;
     Ok((observed, claims))
@@ -118,6 +130,15 @@ async fn observe_left(
     if claims.log.left(desired).any(is_client) {
         observed.clients = cluster.all_clients().await?;
     }
+    let is_unsure = |(claimed, claim): (&Claimed, &Claim)| match claimed {
+        Claimed::Topic(name) if claim.topic_id.is_none() && observed.topics.contains_key(name) => Some(name.clone()),
+        _ => None,
+    };
+    // Without an id, only their settings tell whether they are the ones that were claimed.
+    let unsure: Vec<String> = claims.log.left(desired).filter_map(is_unsure).collect();
+    if !unsure.is_empty() {
+        cluster.describe(&unsure, &mut observed.topics).await?;
+    }
     let deletes = desired.claimant.as_ref().is_some_and(|claimant| claimant.deletion.is_some());
     let left = claims.left_topics(desired, observed).map(|(name, _, topic)| (name.to_owned(), topic.partitions));
     let left: BTreeMap<String, u32> = left.collect();
@@ -133,8 +154,11 @@ async fn observe_left_subjects(connection: &Connection, desired: &Desired, claim
         return Ok(());
     };
     let client = Client::of(endpoint, connection)?;
-    claims.subjects = client.existing().await?;
-    claims.registry = Some(client.url().to_owned());
+    match client.existing().await {
+        Ok(subjects) => (claims.subjects, claims.registry) = (subjects, Some(client.url().to_owned())),
+        Err(Error::Registry { reason: Reason::Authorization(why), .. }) => claims.subjects_withheld = Some(why),
+        Err(error) => return Err(error),
+    }
     Ok(())
 }
 
@@ -146,5 +170,5 @@ async fn observe_registry(connection: &Connection, desired: &Desired) -> Result<
         return Ok(None);
     }
     let client = Client::of(endpoint, connection)?;
-    client.observe(&desired.subjects).await.map(Some)
+    client.observe_allowed(&desired.subjects).await.map(Some)
 }

@@ -21,11 +21,13 @@
 //! * `change`: what a step does, a type for each kind.
 //! * `findings`: steps, problems and notices; `differences`: what changes in a schema.
 //! * `topics`, `partitions`, `configs`: what is compared of a topic; `risks`: what changed settings do.
+//! * `renames`: what is copied from an earlier name.
 //! * `replicas`: how many a topic has; `placement`: which brokers get them; `leaders`, `reassign`, `cancel`: what
 //!   is asked for by hand.
 //! * `subjects`, `schemas`, `settings`: what is compared of a subject.
 //! * `access`: what principals may do; `users`: who can log in; `quotas`: how much clients may use.
 //! * `claims`: what left the manifest, and what others have made; `handover`: what it takes over, and gives up.
+//! * `sharing`: rights that several manifests need; `mending`: what is remembered wrongly, after a run that was cut off.
 //! * `progress`: services that would begin anew; `interrupted`: runs that have not come to their end.
 //! * `reversal`: what undoes each kind of change; `undo`: the steps that undo a run.
 
@@ -49,6 +51,7 @@ mod reassign;
 mod cancel;
 mod configs;
 mod risks;
+mod renames;
 mod subjects;
 mod schemas;
 mod settings;
@@ -56,6 +59,8 @@ mod access;
 mod users;
 mod quotas;
 mod claims;
+mod sharing;
+mod mending;
 mod handover;
 mod progress;
 mod interrupted;
@@ -67,9 +72,9 @@ mod tests;
 
 pub use cancel::{CancelReassignment, cancel};
 pub use change::{
-    AddPartitions, AlterConfig, Change, CompatibilityOrder, ConfigureSubject, Contract, CreateTopic, DeleteSubject,
-    DeleteTopic, DeleteVersion, HandOver, LimitChange, Override, PlannedReference, ProtectTopic, RegisterSchema,
-    SetCompatibility, SetMode, SetQuota, SetUser,
+    AddPartitions, AlterConfig, Change, CompatibilityOrder, ConfigureSubject, Contract, CopyRecords, CreateTopic,
+    DeleteSubject, DeleteTopic, DeleteVersion, HandOver, LimitChange, Override, PlannedReference, ProtectTopic,
+    RegisterSchema, SetCompatibility, SetMode, SetQuota, SetUser,
 };
 pub use claims::PlannedClaim;
 pub use configs::KEPT_CONFIG;
@@ -79,6 +84,7 @@ pub(crate) use differences::title;
 pub use findings::{Notice, Problem, Step};
 pub use handover::{Adoption, adopt, release};
 pub use leaders::{ElectLeaders, ElectedLeader, elect};
+pub use mending::MendedClaim;
 pub use reassign::reassign;
 pub use replicas::{LiftThrottle, Reassign, ReassignedPartition, ReplicaChange};
 pub(crate) use replicas::{MIN_IN_SYNC, held_back};
@@ -120,6 +126,9 @@ pub struct Plan {
     /// What the cluster is to remember of the steps.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub claims: Vec<PlannedClaim>,
+    /// What the cluster is to remember anew of things that no step changes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub mended: Vec<MendedClaim>,
     /// Whether everything goes that the manifest has made.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub destroys: bool,
@@ -145,6 +154,7 @@ pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
 pub fn plan_with_claims(desired: &Desired, observed: &Observed, claims: &Claims) -> Plan {
     let mut findings = Findings::default();
     topics::compare(desired, observed, &mut findings);
+    renames::compare(desired, observed, &mut findings);
     subjects::compare(desired, observed, &mut findings);
     access::compare(desired, observed, &mut findings);
     users::compare(desired, observed, claims, &mut findings);
@@ -160,10 +170,10 @@ impl Plan {
         self.steps.is_empty() && self.problems.is_empty()
     }
 
-    /// Whether there is something to do, or a run to come to its end.
+    /// Whether there is something to do or to remember, or a run to come to its end.
     pub(crate) fn has_work(&self) -> bool {
         let is_open = |notice: &Notice| matches!(notice, Notice::RunInterrupted { .. } | Notice::RunUnderWay { .. });
-        !self.steps.is_empty() || self.notices.iter().any(is_open)
+        !self.steps.is_empty() || !self.mended.is_empty() || self.notices.iter().any(is_open)
     }
 
     /// Whether something declared cannot be done, so that `apply` refuses the plan.

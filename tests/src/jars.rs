@@ -16,6 +16,15 @@ pub fn folder() -> PathBuf {
     JARS.get_or_init(|| fetch("tests/java/pom.xml", "java-libraries")).clone()
 }
 
+/// The same of `tests/java/strimzi/pom.xml`, whose libraries are of other versions.
+///
+/// # Panics
+///
+/// If Maven cannot fetch them.
+pub fn strimzi() -> PathBuf {
+    fetch("tests/java/strimzi/pom.xml", "strimzi-libraries")
+}
+
 /// Fetches what a `pom.xml` of the repository names into a folder of the target directory, unless it is there.
 ///
 /// # Panics

@@ -1,7 +1,7 @@
 //! Lets the cluster remember what a plan makes.
 //!
 //! What comes into being is claimed before it is there, so that whoever is interrupted finds it in the next plan; once the steps
-//! have an outcome, claims are put right. Where a cluster does not take claims, the steps run all the same.
+//! have an outcome, claims are put right, and what may have come stays claimed. Where a cluster does not take claims, the steps run all the same.
 
 use std::collections::BTreeMap;
 
@@ -9,12 +9,14 @@ use super::Outcome;
 use super::journal::Journal;
 use crate::claims::{Claim, Claimed};
 use crate::cluster::Cluster;
-use crate::error::Error;
+use crate::error::{Error, Reason};
 use crate::plan::{Change, Plan, PlannedClaim, Step};
 
 /// What is remembered of a plan while it runs.
 pub(super) struct Memory<'a> {
     planned: Vec<(&'a PlannedClaim, &'a Step)>,
+    /// Whether the cluster has taken the claims on what is about to be made.
+    has_begun: bool,
     refusal: Option<Error>,
 }
 
@@ -25,10 +27,11 @@ impl<'a> Memory<'a> {
         let planned: Vec<_> =
             plan.claims.iter().filter_map(|claim| Some((claim, *steps.get(claim.step.as_str())?))).collect();
         let new = planned.iter().filter(|(_, step)| step.change.adds());
-        let new: Vec<(&Claimed, Option<&Claim>)> =
-            new.map(|(claim, _)| (&claim.claimed, claim.after.as_ref())).collect();
+        let new = new.map(|(claim, _)| (&claim.claimed, claim.after.as_ref()));
+        let mended = plan.mended.iter().map(|claim| (&claim.claimed, claim.after.as_ref()));
+        let new: Vec<(&Claimed, Option<&Claim>)> = new.chain(mended).collect();
         let refusal = if new.is_empty() { None } else { cluster.write_claims(&new).await.err() };
-        Self { planned, refusal }
+        Self { planned, has_begun: refusal.is_none(), refusal }
     }
 
     /// Writes down what came of the steps that have an outcome. Some of them are nothing but that: they end here.
@@ -36,12 +39,19 @@ impl<'a> Memory<'a> {
         let is_open = |(_, step): &(_, &Step)| !step.change.is_note() && journal.is_open(step);
         let (open, planned) = std::mem::take(&mut self.planned).into_iter().partition(is_open);
         self.planned = planned;
-        if self.refusal.is_none() && !self.planned.is_empty() {
+        let is_forbidden = matches!(self.refusal, Some(Error::Cluster { reason: Reason::Authorization(_), .. }));
+        if !is_forbidden && !self.planned.is_empty() {
             let ids = cluster.topic_ids(&self.created(journal)).await;
-            let claims: Vec<(&Claimed, Option<Claim>)> =
-                self.planned.iter().filter_map(|(claim, step)| settled(claim, step, &ids, journal)).collect();
+            let news = self.planned.iter().filter_map(|(planned, step)| {
+                let (claimed, claim) = settled(planned, step, &ids, journal)?;
+                let is_written = self.has_begun && step.change.adds() && claim == planned.after;
+                (!is_written).then_some((claimed, claim))
+            });
+            let claims: Vec<(&Claimed, Option<Claim>)> = news.collect();
             let claims: Vec<_> = claims.iter().map(|(claimed, claim)| (*claimed, claim.as_ref())).collect();
-            self.refusal = if claims.is_empty() { None } else { cluster.write_claims(&claims).await.err() };
+            if !claims.is_empty() {
+                self.refusal = cluster.write_claims(&claims).await.err();
+            }
         }
         for step in notes {
             journal.finish(
@@ -74,7 +84,8 @@ fn settled<'a>(
 ) -> Option<(&'a Claimed, Option<Claim>)> {
     let PlannedClaim { claimed, before, after, .. } = planned;
     if !step.change.is_note() && !journal.is_done(step) {
-        return step.change.adds().then(|| (claimed, before.clone()));
+        let claim = if journal.is_in_doubt(step) { after } else { before };
+        return step.change.adds().then(|| (claimed, claim.clone()));
     }
     let id = if let Claimed::Topic(name) = claimed { ids.get(name) } else { None };
     let after = after.clone().map(|claim| Claim { topic_id: id.cloned().or(claim.topic_id), ..claim });
