@@ -15,6 +15,7 @@ mod import;
 mod lint;
 mod manual;
 mod mermaid;
+mod owners;
 mod progress;
 mod promises;
 mod registered;
@@ -22,6 +23,7 @@ mod rename;
 mod replicas;
 mod schema;
 mod silence;
+mod state;
 mod up;
 mod users;
 

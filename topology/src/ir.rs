@@ -15,6 +15,7 @@ mod traffic;
 mod flow;
 mod part;
 mod rows;
+mod upstream;
 mod test;
 
 use std::collections::BTreeMap;
@@ -34,8 +35,8 @@ pub use contract::{
 };
 pub use failure::{FailureRole, FailureTopic};
 pub use flow::{
-    Aggregate, Emit, FieldMapping, Function, Join, JoinKind, Mapping, Operation, Outcome, Results, Stage, StageId,
-    Upcast, Window, WindowShape, Within,
+    Aggregate, Emit, Enrich, FieldMapping, Function, Join, JoinKind, Mapping, Operation, Outcome, Results, Stage,
+    StageId, Upcast, Window, WindowShape, Within,
 };
 pub use part::{FlowRole, FlowTopic, Input, Part};
 pub use quota::{Clients, Limit, Limits, Quota, Trait, Usage};
@@ -295,6 +296,8 @@ pub struct Topic {
     pub doc: Option<String>,
     /// The producer or team that answers for it.
     pub owner: Option<Spanned<String>>,
+    /// Its earlier name: what a topic of that name has is copied to it.
+    pub was: Option<Spanned<TopicName>>,
     /// What keys are.
     pub key: Spanned<Payload>,
     /// What values are.

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::change::Change;
 use super::differences::Difference;
 use super::interrupted;
-use super::{FORMAT_VERSION, Plan, PlannedClaim};
+use super::{FORMAT_VERSION, MendedClaim, Plan, PlannedClaim};
 use crate::claims::Claims;
 use crate::desired::{Desired, Subject};
 use crate::observed::Observed;
@@ -69,6 +69,44 @@ pub enum Notice {
         /// Their names, sorted.
         topics: Vec<String>,
     },
+    /// The registry keeps these subjects from this principal. Nothing happens to them.
+    SubjectsNotCompared {
+        /// Their names, sorted.
+        subjects: Vec<String>,
+        /// What the registry says: a phrase.
+        why: String,
+    },
+    /// Topics that are to go stay, since nobody knows whether some groups read them.
+    ReadersNotKnown {
+        /// The topics.
+        topics: Vec<String>,
+        /// The groups that this principal may not describe.
+        groups: Vec<String>,
+    },
+    /// All that a topic has under its earlier name has been copied.
+    Copied {
+        /// The earlier name.
+        from: String,
+        /// The name in the manifest.
+        topic: String,
+    },
+    /// A topic has records, and nothing says that they come from its earlier name. Nothing is copied.
+    NotCopied {
+        /// The earlier name.
+        from: String,
+        /// The name in the manifest.
+        topic: String,
+    },
+    /// Topics that the plan changes, and that no manifest has made.
+    NotMadeHere {
+        /// Their names, sorted.
+        topics: Vec<String>,
+    },
+    /// The cluster's record of whose these are cannot be read.
+    ClaimsDamaged {
+        /// Each with its kind, such as `topic orders`.
+        things: Vec<String>,
+    },
     /// A schema is registered, but a newer version follows it.
     NewerVersion {
         /// The subject.
@@ -105,6 +143,20 @@ pub enum Notice {
     StateOutdated {
         /// The aggregate.
         aggregate: String,
+    },
+    /// A stage keeps something else than what is kept for it: its processor does not start with that.
+    StageOutdated {
+        /// The processor.
+        processor: String,
+        /// The stage.
+        stage: String,
+    },
+    /// Records of a topic are in other partitions than those of the same keys in a topic that is read together with it.
+    KeysElsewhere {
+        /// The processor that reads both.
+        processor: String,
+        /// The topic.
+        topic: String,
     },
     /// A registry took a schema and dropped what is declared beside it.
     NotKept {
@@ -198,6 +250,7 @@ pub(super) struct Findings {
     pub(super) steps: Vec<Step>,
     pub(super) problems: Vec<Problem>,
     pub(super) notices: Vec<Notice>,
+    pub(super) mended: Vec<MendedClaim>,
     pub(super) unchanged: usize,
     pub(super) unchanged_rights: usize,
     pub(super) unchanged_clients: usize,
@@ -228,6 +281,7 @@ impl Findings {
             unchanged_rights: self.unchanged_rights,
             unchanged_clients: self.unchanged_clients,
             claims: planned,
+            mended: self.mended,
             destroys: deletion.is_some_and(|deletion| deletion.everything),
             undoes: None,
             after_run: claims.last_run.clone(),
