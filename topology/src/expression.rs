@@ -3,6 +3,8 @@
 //! It is parsed here, so that a syntax error is a finding at its place in the YAML, and compiled in the generated
 //! crate, whose compiler errors come back to the same place through [`Expression::locate`].
 
+mod depth;
+
 use std::ops::Range;
 
 use crate::source::Location;
@@ -21,9 +23,12 @@ pub struct Expression {
 }
 
 impl Expression {
-    /// The expression as syntax.
+    /// The expression as syntax, unless it is none or nests too deep for the parser.
     pub fn parse(&self) -> syn::Result<syn::Expr> {
-        syn::parse_str(&self.text)
+        match self.excess() {
+            Some(excess) => Err(syn::Error::new(proc_macro2::Span::call_site(), excess)),
+            None => syn::parse_str(&self.text),
+        }
     }
 
     /// Its text without spaces: the same however it is laid out.

@@ -123,9 +123,7 @@ impl Keeper<'_> {
     fn functions(&self) -> Vec<(Function, Option<String>)> {
         let Operation::Aggregate(aggregate) = &self.stage.operation else { return Vec::new() };
         let function = |(_, outcome): (_, &Outcome)| match outcome {
-            Outcome::Function { function, argument, .. } => {
-                Some((*function, argument.as_ref().map(Expression::words)))
-            }
+            Outcome::Function { function, argument, .. } => Some((*function, argument.as_ref().map(Expression::words))),
             Outcome::Shared(_) => None,
         };
         aggregate.results.iter().filter_map(function).collect()

@@ -631,3 +631,9 @@ fn says_what_is_wrong_with_earlier_names() {
         ),
     ]));
 }
+
+#[test]
+fn an_aggregate_that_nests_without_end_is_refused() {
+    let deep = format!("aggregate: \"sum({}amount{})\"\n        into: long", "(".repeat(4000), ")".repeat(4000));
+    assert!(codes(&filter("true").replace("filter: 'true'", &deep)).contains(&"expression::too-complex"));
+}
