@@ -72,6 +72,13 @@ pub(crate) fn consumer_config(service: &Service, group: &str) -> ClientConfig {
     overridden(config, service.settings())
 }
 
+/// The same for a consumer that reads partitions together. A table mostly has nothing new, so a fetch that is left with it waits for
+/// `fetch.wait.max.ms`: enough of the others has to be there to work on meanwhile.
+pub(crate) fn reading_together(mut config: ClientConfig, service: &Service) -> ClientConfig {
+    config.set("queued.min.messages", "6000");
+    overridden(config, service.settings())
+}
+
 /// The `max.message.bytes` of topics.
 fn limits(topics: &[TopicSchemas]) -> impl Iterator<Item = u32> {
     topics.iter().map(|topic| topic.max_message_bytes.unwrap_or(MAX_MESSAGE_BYTES))

@@ -122,6 +122,9 @@ pub(crate) async fn run(
     let topics: Vec<&'static str> = names(&routes);
     let mut config = kafka::consumer_config(service, group);
     let beside = Beside::of(&routes);
+    if !beside.is_empty() {
+        config = kafka::reading_together(config, service);
+    }
     if !beside.is_empty() || routes.iter().any(|route| route.passes_time()) {
         // Whoever reads several partitions together, or lets time pass without records, has to know when one of them has nothing more.
         config.set("enable.partition.eof", "true");

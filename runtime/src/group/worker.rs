@@ -55,6 +55,12 @@ const TAKEN: usize = 256;
 const MAX_IN_FLIGHT: usize = 2000;
 /// The same where they wait for the commit of a transaction, which takes longer than an acknowledgement.
 const MAX_UNCOMMITTED: usize = 20_000;
+/// How many records count as one there if they change state and write nothing: nothing of them waits in memory.
+const WEIGHTLESS: usize = 8;
+/// A run that has gathered so many records is one of a backlog, and waits so long for the next fetch: a key that changes in both is
+/// written once.
+const BACKLOG: usize = 1000;
+const LINGER: Duration = Duration::from_millis(80);
 /// The longest run of records that is acknowledged as one: after a crash, no more than that comes again because of it.
 const LONGEST_RUN: Duration = Duration::from_millis(100);
 
@@ -227,23 +233,25 @@ impl<H: Handle> Worker<H> {
         }
         self.handle.answer(&mut self.scratch);
         self.settle().await?;
-        let has_room = self.in_flight.iter().map(|run| run.count).sum::<usize>() < self.most_in_flight();
+        let has_room = self.in_flight.iter().map(|run| run.weight).sum::<usize>() < self.most_in_flight();
         if has_room {
             let records = self.supply.take(TAKEN);
             if records.len() > 0 {
                 return self.work(Arc::new(records)).await;
             }
         }
-        if let Some(run) = self.open.take() {
+        let lingers = self.open.as_ref().filter(|run| run.count >= BACKLOG).map(|run| run.began + LINGER);
+        let lingers = lingers.filter(|until| has_room && *until > Instant::now());
+        if let Some(run) = self.open.take_if(|_| lingers.is_none()) {
             return self.close(run).await;
         }
-        let tick = self.quiet.as_ref().map(Quiet::next_tick).filter(|_| has_room);
+        let tick = self.quiet.as_ref().map(Quiet::next_tick).filter(|_| has_room && lingers.is_none());
         if tick.is_some_and(|tick| tick <= Instant::now()) {
             return Box::pin(self.tick()).await;
         }
         tokio::select! {
             biased;
-            () = quiet::until(tick) => Ok(()),
+            () = quiet::until(lingers.or(tick)) => Ok(()),
             () = self.settled.notified() => Ok(()),
             filled = self.supply.filled(), if has_room => filled.map_err(|_| Halted),
             () = self.handle.asked(&mut self.scratch) => Ok(()),
@@ -343,8 +351,14 @@ impl<H: Handle> Worker<H> {
         let now = self.laps.tried(&self.tools.metrics);
         // A transaction holds back what others are to see, and the next handler may take as long as it likes.
         (self.tools.transactions.is_some() && self.handle.may_wait())
-            || run.count >= MAX_UNCOMMITTED
+            || self.weight(run) >= MAX_UNCOMMITTED
             || now.is_some_and(|now| now - run.began > LONGEST_RUN)
+    }
+
+    /// For how many records a run counts until it is acknowledged.
+    fn weight(&self, run: &Run) -> usize {
+        let is_state = self.tools.transactions.is_some() && self.handle.keeps();
+        if is_state { run.tally.kept().clamp(run.count / WEIGHTLESS, run.count) } else { run.count }
     }
 
     fn run_of(&self, records: &Arc<Records>) -> Run {
@@ -370,6 +384,7 @@ impl<H: Handle> Worker<H> {
             self.has_failed = true;
             return Err(Halted);
         }
+        run.weight = self.weight(&run);
         match &self.tools.transactions {
             None => run.tally.close(),
             Some(transactions) => {

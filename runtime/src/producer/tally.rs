@@ -159,6 +159,11 @@ impl Tally {
         false
     }
 
+    /// How many records are kept for a transaction.
+    pub(crate) fn kept(&self) -> usize {
+        self.kept.len()
+    }
+
     /// Marks how far what is kept can be taken back from now on.
     pub(crate) fn mark(&mut self) -> usize {
         self.kept.mark()

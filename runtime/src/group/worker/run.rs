@@ -14,7 +14,9 @@ pub(super) struct Run {
     pub(super) tally: Tally,
     /// How many records it has.
     pub(super) count: usize,
-    /// The same for each topic that is read together.
+    /// For how many it counts among those in flight.
+    pub(super) weight: usize,
+    /// How many records it has of each topic that is read together.
     pub(super) counts: Vec<u64>,
     /// For each topic that is read together the offset behind its last record.
     pub(super) ends: Vec<Option<i64>>,
@@ -30,6 +32,7 @@ impl Run {
             records,
             tally,
             count: 0,
+            weight: 0,
             counts: vec![0; topics],
             ends: vec![None; topics],
             together: Vec::new(),
