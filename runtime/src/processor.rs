@@ -134,7 +134,7 @@ impl Processor {
         self
     }
 
-    /// Lets the flow functions call [`header`](crate::header).
+    /// Lets the flow functions call [`header`](crate::header()).
     #[must_use]
     pub fn with_headers(mut self) -> Self {
         self.reader.wishes.has_headers = true;

@@ -8,6 +8,7 @@
 //! new key, many values, an aggregate) it ends there.
 //!
 //! * `operation`: the function of each operation.
+//! * `totals`: those of stages `aggregate` and `late`; `held`: that of `suppress`.
 //! * `join`: those of tables and joins.
 //! * `rows`: those of stages that follow how the rows of a table change.
 //! * `process`: what a person has written, with a value and a timer for each key.
@@ -23,6 +24,7 @@
 mod decide;
 mod enrich;
 mod form;
+mod held;
 mod idle;
 mod join;
 mod operation;
@@ -32,6 +34,7 @@ mod rows;
 mod sink;
 pub(super) mod state;
 mod subtotals;
+mod totals;
 
 use std::collections::BTreeMap;
 

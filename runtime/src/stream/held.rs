@@ -78,7 +78,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Held<K, V> {
 }
 
 impl<K: Key, V: Encode + Decode + Clone + Send + Sync, W: Place> Held<K, V, W> {
-    /// As [`new`](Held::new), with or without windows.
+    /// As `new`, with or without windows.
     pub fn empty(form: u32, hold: Hold) -> Self {
         Self { hold, series: Series::new(form, |_, first| first), key: Vec::new(), keys: PhantomData }
     }

@@ -1,0 +1,166 @@
+//! What the records of a key come to, over all time or in windows, and those that come too late for that.
+
+use proc_macro2::TokenStream;
+use quote::quote;
+use topology::ir::{Aggregate, Emit, Operation, Payload, Stage, StageId, WindowShape};
+
+use super::operation::argument;
+use super::{Facts, Flow};
+use crate::services::aggregate::Result;
+use crate::services::made::Value;
+
+impl Flow<'_> {
+    pub(super) fn aggregate(&self, index: usize, from: StageId, aggregate: &Aggregate) -> TokenStream {
+        if self.follows_rows(index) {
+            return self.aggregate_rows(index, from, aggregate);
+        }
+        let store = self.stages.stage(index);
+        let results = Result::all(self.names, aggregate, self.stages, index);
+        let arguments = self.arguments(from);
+        let adds: Vec<TokenStream> = results.iter().filter_map(|result| result.add(&arguments)).collect();
+        let change = quote!(|kept| { #(#adds)* });
+        let pass_on = self.pass_on(index, aggregate);
+        let windows = aggregate.window.as_ref().map(|window| match window.shape {
+            WindowShape::Regular { .. } => quote!(state.#store.of(time)),
+            WindowShape::Sliding(_) => quote!(state.#store.of(key, time)),
+            WindowShape::Session(_) => {
+                let key = results.iter().any(Result::is_fold).then(|| quote!(key,));
+                quote!(state.#store.of(key, time, |all, one| all.merge(#key one)))
+            }
+        });
+        let name = self.processor.flow[index].name.as_str();
+        let late = self.facts[index].left_out.iter().map(|reader| self.call(*reader, &quote!(key), &quote!(event)));
+        let late: Vec<TokenStream> = late.collect();
+        let windows = windows.map(|windows| {
+            quote! {
+                let mut windows = #windows.peekable();
+                if windows.peek().is_none() {
+                    output.late(#name);
+                    #(#late?;)*
+                }
+            }
+        });
+        let (what, body) = match aggregate.window.as_ref().map(|window| window.emit) {
+            None => (
+                "puts the records of each key together",
+                quote! {
+                    let time = output.time();
+                    let (kept, time) = state.#store.update(key, time, #change);
+                    #pass_on
+                },
+            ),
+            Some(Emit::Eager) => (
+                "puts the records of each key and window together",
+                quote! {
+                    let time = output.time();
+                    #windows
+                    for window in windows {
+                        let (kept, time) = state.#store.update(key, window, time, #change);
+                        #pass_on?;
+                    }
+                    Ok(())
+                },
+            ),
+            Some(Emit::Final) => {
+                let finals = self.finals((index, from), aggregate, &TokenStream::new());
+                (
+                    "puts the records of each key and window together, and passes on what that is when the window is over",
+                    quote! {
+                        let time = output.time();
+                        #windows
+                        for window in windows {
+                            state.#store.update(key, window, time, #change);
+                        }
+                        #finals
+                        Ok(())
+                    },
+                )
+            }
+        };
+        let doc = format!(" Stage `{}`: {what}.", self.processor.flow[index].name);
+        let function = self.stage_function(index, &doc, &self.with_value(from, &body));
+        let made = self.made(index, from, aggregate, &results);
+        quote!(#function #made)
+    }
+
+    /// The function for records that `aggregate` leaves out.
+    pub(super) fn late(&self, index: usize, aggregate: StageId) -> TokenStream {
+        let Stage { name, key, value, .. } = &self.processor.flow[index];
+        let aggregate = &self.processor.stage(aggregate).name;
+        let doc = format!(" Stage `{name}`: passes on what comes too late for `{aggregate}`.");
+        let (key, event) = (self.names.borrowed(*key), self.names.borrowed(*value));
+        let (function, onward) = (self.stages.stage(index), self.onward(index, &quote!(key), &quote!(event)));
+        self.signature(&quote!(fn #function), &doc, &key, ("event", &event), index, &self.counting(index, &onward))
+    }
+
+    /// Passes on what an aggregate has come to: `kept`, at a `time`.
+    pub(super) fn pass_on(&self, index: usize, aggregate: &Aggregate) -> TokenStream {
+        let Facts { readers, apart, .. } = &self.facts[index];
+        if readers.is_empty() && apart.is_empty() {
+            return quote!(Ok::<(), HandlerError>(()));
+        }
+        let made = self.stages.made(index);
+        let window = aggregate.window.is_some().then(|| quote!(window,));
+        let onward = self.onward(index, &quote!(key), &quote!(&event));
+        let is_held = |stage: &Stage| {
+            matches!(stage.operation, Operation::Suppress { .. })
+                && self.processor.windows_before(stage).is_some_and(|(aggregate, _)| aggregate.0 == index)
+        };
+        let told = self.processor.flow.iter().any(is_held).then(|| quote!(output.set_window(window);));
+        quote! {
+            let event = #made(key, #window kept);
+            #told
+            output.at(time, |output| { #onward })
+        }
+    }
+
+    /// The function that makes what an aggregate passes on of what it keeps. Whoever asks the processor gets that too.
+    pub(super) fn made(
+        &self,
+        index: usize,
+        from: StageId,
+        aggregate: &Aggregate,
+        results: &[Result<'_>],
+    ) -> Option<TokenStream> {
+        let (from, into) = (self.processor.stage(from).key, aggregate.into.value);
+        let (key, other) =
+            (argument("key", from), if aggregate.window.is_some() { quote!(window) } else { quote!(&()) });
+        let shared = quote!(#key, #other);
+        let values: Vec<Value<'_>> = results.iter().filter_map(|result| result.field_value(&shared)).collect();
+        let value = match into {
+            Payload::Schema(schema) if !values.is_empty() => self.names.made(schema, &values),
+            _ => {
+                let values = results.iter().map(|result| result.value(&shared));
+                quote!(#(#values)*)
+            }
+        };
+        let (name, kept) = (self.stages.made(index), self.state.kept(index)?);
+        let (key, made) = (self.names.borrowed(from), self.names.owned(into));
+        let window = aggregate.window.is_some().then(|| quote!(window: stream::Window,));
+        let doc = format!(" Stage `{}`: what its records have come to.", self.name(index));
+        Some(quote! {
+            #[doc = #doc]
+            pub(crate) fn #name(key: #key, #window kept: &state::#kept) -> #made {
+                #value
+            }
+        })
+    }
+
+    /// Passes on what the windows of an aggregate have come to that are over. `note` comes before each.
+    pub(super) fn finals(
+        &self,
+        (index, from): (usize, StageId),
+        aggregate: &Aggregate,
+        note: &TokenStream,
+    ) -> TokenStream {
+        let (store, key) = (self.stages.stage(index), self.borrow_key(from, &quote!(closed.key)));
+        let pass_on = self.pass_on(index, aggregate);
+        quote! {
+            while let Some(closed) = state.#store.next_final() {
+                #note
+                let (key, window, kept, time) = (#key, closed.window, &closed.value, closed.time);
+                #pass_on?;
+            }
+        }
+    }
+}
