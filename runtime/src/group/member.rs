@@ -313,7 +313,7 @@ impl Member {
             let Some((topic, (route, tools))) = self.routes.get_key_value(element.topic()) else { continue };
             let Some(queue) = PartitionQueue::open(&client, topic, element.partition()) else { continue };
             let lane = Arc::new(Lane::new(element.partition()));
-            let supply = Supply::Fetched(queue);
+            let supply = Supply::fetched(queue);
             let task = Arc::clone(route).spawn(Arc::clone(&lane), supply, Arc::clone(tools), &self.handlers);
             assignment.insert(topic, element.partition(), Owned::new(lane, task));
         }
@@ -407,7 +407,9 @@ impl Member {
             }
         };
         for (topic, partition, owned) in self.assignment().iter_mut() {
-            let Some(found) = committed.find_partition(topic, partition) else { continue };
+            // A position that could not be told is asked for again: it must not pass for one that was never committed.
+            let found = committed.find_partition(topic, partition).filter(|found| found.error().is_ok());
+            let Some(found) = found else { continue };
             owned.is_announced = true;
             // Where nothing was ever committed, nothing is kept. But the first command for an aggregate may come from anywhere.
             let first = (self.is_called && owned.lane.is_idle()).then_some(owned.first);

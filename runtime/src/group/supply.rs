@@ -1,6 +1,7 @@
 //! Where the records of a partition come from: the client, or whoever feeds them by hand.
 
 mod merged;
+mod once;
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -9,6 +10,7 @@ use rdkafka::error::RDKafkaErrorCode;
 use tokio::sync::mpsc::UnboundedReceiver;
 
 use merged::Merged;
+use once::Once;
 
 use crate::group::raw::{Given, Raw};
 use crate::native::{Batch, Fetched, PartitionQueue};
@@ -17,7 +19,7 @@ use crate::native::{Batch, Fetched, PartitionQueue};
 #[derive(Debug)]
 pub(crate) enum Supply {
     /// What the client has fetched. It fetches no further than its limits.
-    Fetched(PartitionQueue),
+    Fetched(Once),
     /// What a test gives; the first of the next records, if it was looked at already.
     Given(UnboundedReceiver<Given>, Option<Given>),
     /// Some of the records of a partition that several handle; likewise.
@@ -55,6 +57,10 @@ enum From {
 pub(crate) struct Closed;
 
 impl Supply {
+    pub(crate) fn fetched(queue: PartitionQueue) -> Self {
+        Self::Fetched(Once::new(queue))
+    }
+
     /// The records of several partitions in the order of their times.
     #[cfg(feature = "streams")]
     pub(crate) fn merged(mut supplies: Vec<Self>) -> Self {

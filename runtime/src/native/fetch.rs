@@ -117,6 +117,18 @@ impl Batch {
         let message = *self.messages.get(index)?;
         Some(Fetched { message, batch: PhantomData })
     }
+
+    /// Gives back to the client what is not wanted.
+    pub(crate) fn retain(&mut self, is_wanted: impl Fn(Fetched<'_>) -> bool) {
+        self.messages.retain(|&message| {
+            let stays = is_wanted(Fetched { message, batch: PhantomData });
+            if !stays {
+                // SAFETY: it was handed out to us once, and leaves the batch here.
+                unsafe { bindings::rd_kafka_message_destroy(message) };
+            }
+            stays
+        });
+    }
 }
 
 impl fmt::Debug for Batch {
