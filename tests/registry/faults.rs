@@ -292,3 +292,16 @@ fn administer(cluster: &Cluster, work: impl AsyncFnOnce(&AdminClient<DefaultClie
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime can be made");
     runtime.block_on(work(&admin));
 }
+
+/// A coordinator reads its topic when that is new, and after every change of its leader.
+#[test]
+fn a_write_waits_for_a_coordinator_that_is_still_loading() {
+    let cluster = Cluster::start();
+    let mut registry = Registry::start(&cluster, &[]);
+    registry.kill();
+    cluster.fault(&["fail", "COORDINATOR_LOAD_IN_PROGRESS", "--api", "InitProducerId", "--times", "6"]);
+    registry.again();
+    registry.wait();
+    assert_eq!(registry.register("orders-value", &record("Order")), 1);
+    assert!(!registry.said().contains("there is no leader"), "{}", registry.said());
+}

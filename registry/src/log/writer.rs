@@ -232,10 +232,8 @@ impl From<KafkaError> for Failure {
 
 /// Whether a session did not open in its time: nobody answered, or what was answered last is to ask again.
 fn is_not_yet(error: &KafkaError) -> bool {
-    use RDKafkaErrorCode as Code;
     // The metadata come first and have their own limit: only the session is asked for again.
-    let KafkaError::Transaction(error) = error else { return false };
-    matches!(error.code(), Code::OperationTimedOut | Code::ConcurrentTransactions)
+    matches!(error, KafkaError::Transaction(error) if error.is_retriable())
 }
 
 fn is_fencing(code: RDKafkaErrorCode) -> bool {
