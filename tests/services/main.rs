@@ -107,6 +107,10 @@ const CLAIMS: &[Claim] = &[
         outbox::an_outbox_in_postgres_says_what_it_waits_for_and_goes_on,
     ),
     (
+        "a_relay_that_is_frozen_in_a_transaction_of_postgres_is_relieved",
+        outbox::a_relay_that_is_frozen_in_a_transaction_of_postgres_is_relieved,
+    ),
+    (
         "what_is_committed_in_sqlite_comes_once_and_in_order",
         outbox::what_is_committed_in_sqlite_comes_once_and_in_order,
     ),

@@ -252,6 +252,31 @@ pub(crate) fn an_outbox_in_postgres_says_what_it_waits_for_and_goes_on() {
     world.end::<Postgres>([bank]);
 }
 
+pub(crate) fn a_relay_that_is_frozen_in_a_transaction_of_postgres_is_relieved() {
+    const RELAYER: &str = "SELECT name FROM topology_outbox_relay";
+    const HELD_UP: &str = "SELECT query FROM pg_stat_activity \
+                           WHERE wait_event_type = 'Lock' AND query LIKE 'UPDATE topology_outbox_relay%'";
+    let postgres = postgres::Postgres::start();
+    payments::<Postgres>(&postgres.url());
+    let world = World::new::<Postgres>(postgres.url());
+    world.registry.set_up(true);
+    let frozen = world.start(0);
+    world.goes_on(0, slice::from_ref(&frozen));
+
+    // The relay is held up at the last statement of a transaction, and never comes to commit it.
+    let (mut holder, mut watcher) = (postgres.session(), postgres.session());
+    holder.ask("BEGIN");
+    let relayer = holder.ask("SELECT name FROM topology_outbox_relay FOR UPDATE");
+    poll::until("the relay waits", 60, || watcher.ask(HELD_UP).pop().ok_or_else(|| frozen.said()));
+    frozen.signal(Signal::STOP);
+    holder.ask("ROLLBACK");
+
+    let next = world.start(0);
+    poll::until("the next one relays", 60, || if watcher.ask(RELAYER) == relayer { Err(next.said()) } else { Ok(()) });
+    frozen.kill();
+    world.end::<Postgres>([next]);
+}
+
 /// Makes the tables of a bank in SQLite.
 #[cfg(feature = "tls")]
 pub(crate) fn prepare(url: &str) {

@@ -5,8 +5,10 @@ use std::os::unix::process::CommandExt as _;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
+use runtime::sqlx::{self, Connection as _, PgConnection};
 use rustix::process::{Pid, Signal, getuid, kill_process};
 use tempfile::TempDir;
+use tokio::runtime::{Builder, Runtime};
 use topology_tests::poll;
 
 /// Who it runs as where this test is root, which the server refuses to be.
@@ -60,6 +62,12 @@ impl Postgres {
         format!("postgres://bank@localhost/postgres?host={}", self.folder.path().display())
     }
 
+    pub(crate) fn session(&self) -> Session {
+        let runtime = Builder::new_current_thread().enable_all().build().expect("a runtime can be made");
+        let connection = runtime.block_on(PgConnection::connect(&self.url())).expect("the server answers");
+        Session { connection, runtime }
+    }
+
     fn data(&self) -> impl AsRef<Path> + AsRef<std::ffi::OsStr> {
         self.folder.path().join("data")
     }
@@ -89,4 +97,18 @@ fn unprivileged() -> (u32, u32) {
         Some((fields.get(2)?.parse().ok()?, fields.get(3)?.parse().ok()?))
     };
     USERS.iter().find_map(|name| ids(name)).expect("there is a user without privileges")
+}
+
+/// A connection of the test itself.
+pub(crate) struct Session {
+    connection: PgConnection,
+    runtime: Runtime,
+}
+
+impl Session {
+    /// The texts in the first column of what a statement gives.
+    pub(crate) fn ask(&mut self, statement: &'static str) -> Vec<String> {
+        let answer = sqlx::query_scalar(statement).fetch_all(&mut self.connection);
+        self.runtime.block_on(answer).expect("the server answers")
+    }
 }

@@ -240,7 +240,9 @@ storage!(sqlx::Postgres {
         include_str!("postgres.sql")
     ),
     options: |options| options,
-    begin: "BEGIN",
+    // A relay that vanishes in this transaction keeps its locks until the server notices, which can take hours, and the next
+    // relay would wait for them. One that is still there has given up after this time.
+    begin: "BEGIN; SET LOCAL idle_in_transaction_session_timeout = '10s'",
     delete: "DELETE FROM topology_outbox WHERE service = $1 \
              AND id = ANY (ARRAY(SELECT json_array_elements_text($2::json)::bigint))"
 });
