@@ -49,6 +49,8 @@ impl Fleet {
 
     /// Asks an instance to end, waits for that, and starts it again.
     pub(crate) fn restart(&mut self, instance: usize) {
+        // The signal kills a process that has only just begun and does not listen for it yet.
+        self.instances[instance].wait_ready();
         self.replace(instance, Service::end_well);
     }
 
