@@ -214,11 +214,21 @@ fn reads(holder: &mut Holder<'_, '_>, reading: &Reading) {
             holder.needs(Right::topic(Operation::Delete, &topic.name), "deletes there what it has read", place);
         }
     }
-    if service.is_aggregate()
-        && let Some(commands) = service.reads().next()
-    {
+    if service.is_aggregate() {
+        decides(holder);
+    }
+}
+
+/// An aggregate writes commands too, and reads its events: without that it could not tell that what it kept is lost.
+fn decides(holder: &mut Holder<'_, '_>) {
+    let (topology, service) = (holder.topology, holder.service);
+    if let Some(commands) = service.reads().next() {
         let right = Right::topic(Operation::Write, &topology[commands.value].name);
         holder.needs(right, "takes commands over HTTP", commands.location);
+    }
+    if let Some(events) = service.writes().next() {
+        let right = Right::topic(Operation::Read, &topology[events.value].name);
+        holder.needs(right, "looks there for a history before it begins with nothing", events.location);
     }
 }
 
