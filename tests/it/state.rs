@@ -48,3 +48,28 @@ fn a_stage_that_says_what_it_was_and_keeps_the_same_has_no_finding() {
     let said = binary::run(project.path(), &AGAINST).expect_code(0).stderr;
     assert!(!said.contains("flow::state"), "{said}");
 }
+
+#[test]
+fn other_partitions_are_refused_under_an_aggregate_and_told_under_a_stage_whose_keys_move() {
+    const BANK: &str = "\
+topology: bank
+version: 1
+topics:
+  commands: { key: string, value: long, partitions: 3 }
+  events: { key: string, value: long, partitions: 3, retention: forever }
+producers: { teller: { topics: [commands] } }
+aggregates:
+  account: { commands: commands, events: events, state: long, functions: account.rs }
+processors:
+  report:
+    flow:
+      events: { source: events }
+      totals: { from: events, aggregate: sum(event), into: long }
+      by-amount: { from: events, key_by: event, into: long }
+      counts: { from: by-amount, aggregate: count(), into: long }
+";
+    let project = folder(&[("topology.yaml", BANK), ("account.rs", "impl crate::Aggregate for crate::Account {}")]);
+    committed(project.path());
+    write(project.path(), "topology.yaml", &BANK.replace("partitions: 3", "partitions: 6"));
+    insta::assert_snapshot!(transcript(project.path(), &AGAINST));
+}

@@ -21,10 +21,11 @@ pub use against::{NOT_COMPARED, Promise, ROLL_OUT, SUBJECT_REMOVED, against};
 pub use audience::{Audience, audiences};
 pub use declared::{Compared, Declared};
 pub use progress::STARTS_OVER;
-pub use state::{STATE_CHANGED, STATE_LEFT_BEHIND};
+pub use state::{AGGREGATES_MOVED, STATE_CHANGED, STATE_LEFT_BEHIND};
 
 /// What only a comparison with an earlier revision finds, and a manifest may allow.
-pub(crate) const CODES: [&str; 5] = [ROLL_OUT, SUBJECT_REMOVED, STARTS_OVER, STATE_CHANGED, STATE_LEFT_BEHIND];
+pub(crate) const CODES: [&str; 6] =
+    [ROLL_OUT, SUBJECT_REMOVED, STARTS_OVER, STATE_CHANGED, STATE_LEFT_BEHIND, AGGREGATES_MOVED];
 
 /// The code of two schemas that are not of one format.
 pub const FORMAT_CHANGED: &str = "schema::format-changed";

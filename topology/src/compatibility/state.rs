@@ -1,8 +1,9 @@
-//! Stages that go on with what they have kept although it means something else now, or that lose it by their new name.
+//! Stages that go on with what they have kept although it means something else now, or that lose it by their new name or partitions.
 //!
 //! What a processor cannot read at all, it refuses when it starts. Here is what it could not tell, and all of it before anything runs.
 
 use std::collections::BTreeMap;
+use std::num::NonZeroU32;
 
 use schema::avro::Type;
 
@@ -19,12 +20,17 @@ pub const STATE_CHANGED: &str = "flow::state-changed";
 /// The code of a stage that would begin with nothing.
 pub const STATE_LEFT_BEHIND: &str = "flow::state-left-behind";
 
+/// The code of an aggregate whose commands have another number of partitions than before.
+pub const AGGREGATES_MOVED: &str = "aggregate::partitions-changed";
+
 /// A stage that keeps something.
 struct Keeper<'t> {
     topology: &'t Topology,
     service: &'t Service,
     processor: &'t Processor,
     stage: &'t Stage,
+    /// Those of its changelog, unless that goes on with what it has.
+    partitions: Option<NonZeroU32>,
 }
 
 pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
@@ -32,7 +38,7 @@ pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     let left: Vec<&Keeper<'_>> =
         before.iter().filter(|(name, _)| !now.contains_key(*name)).map(|(_, keeper)| keeper).collect();
     let finding = |(name, keeper): (&TopicName, &Keeper<'_>)| match before.get(name) {
-        Some(earlier) => keeper.changed(earlier),
+        Some(earlier) => keeper.moved(earlier).or_else(|| keeper.changed(earlier)),
         None => left.iter().find(|earlier| keeper.may_have_been(earlier)).map(|earlier| keeper.left_behind(earlier)),
     };
     now.iter().filter_map(finding).collect()
@@ -43,13 +49,37 @@ fn keepers(topology: &Topology) -> BTreeMap<TopicName, Keeper<'_>> {
     let of_service = topology.processors().flat_map(|(service, processor)| {
         topology.flow_topics(service).into_iter().filter_map(move |topic| {
             let FlowRole::Changelog(id) = topic.role else { return None };
-            Some((topic.name, Keeper { topology, service, processor, stage: processor.stage(id) }))
+            let partitions = (!topic.keeps_partitions).then_some(topic.partitions);
+            Some((topic.name, Keeper { topology, service, processor, stage: processor.stage(id), partitions }))
         })
     });
     of_service.collect()
 }
 
 impl Keeper<'_> {
+    /// With another number of partitions keys go to others, and what is kept of them stays.
+    fn moved(&self, earlier: &Self) -> Option<Diagnostic> {
+        let (now, before) = self.partitions.zip(earlier.partitions).filter(|(now, before)| now != before)?;
+        let mut read = self.service.reads().map(|topic| &self.topology[topic.value].partitions);
+        let place = read.find(|partitions| partitions.value == now)?.location;
+        let service = &self.service.name;
+        let finding = if self.service.is_aggregate() {
+            Diagnostic::error(AGGREGATES_MOVED, format!("aggregate `{service}` has {now} partitions, and had {before}"))
+                .note("Keys would move to other partitions, where nobody knows what has happened to them: each would begin anew.")
+                .help(format!("write `partitions: {before}`, or declare a new aggregate with topics of its own"))
+        } else {
+            let message = format!("stage `{}` of `{service}` has {now} partitions, and had {before}", self.stage.name);
+            Diagnostic::warning(STATE_CHANGED, message)
+                .note("Keys move to other partitions, and what is kept of them stays behind: they begin anew.")
+                .help(format!("write `partitions: {before}`, or declare a new topic and copy the records there"))
+        };
+        Some(
+            finding
+                .label(place, "this number has changed")
+                .label(self.stage.declared, "this keeps something for each key"),
+        )
+    }
+
     fn changed(&self, earlier: &Self) -> Option<Diagnostic> {
         let (what, follows) = self.difference(earlier)?;
         let service = &self.service.name;

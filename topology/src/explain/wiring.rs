@@ -125,8 +125,8 @@ topics: { areas: { value: order } }
     Rule {
         code: crate::compatibility::STATE_CHANGED,
         severity: Severity::Warning,
-        summary: "A stage that keeps another schema, other keys, functions or windows than at an earlier revision.",
-        why: "What is kept was made by the earlier flow. The service does not start with it, or mixes old results with new ones. \
+        summary: "A stage that keeps another schema, other keys, functions, windows or partitions than at an earlier revision.",
+        why: "What is kept was made by the earlier flow. The service does not start with it, does not find it, or mixes old results with new ones. \
               `topology replay` makes it anew.",
         example: "",
         fix: "",
@@ -136,6 +136,14 @@ topics: { areas: { value: order } }
         severity: Severity::Warning,
         summary: "A stage with a new name, where one that kept the same is gone.",
         why: "State belongs to a stage by its name, so it begins with nothing. `was: OLD-NAME` lets it go on.",
+        example: "",
+        fix: "",
+    },
+    Rule {
+        code: crate::compatibility::AGGREGATES_MOVED,
+        severity: Severity::Error,
+        summary: "An aggregate with more or fewer partitions than in the revision that it is compared with.",
+        why: "Keys would move to partitions that know nothing of their histories, and each would begin anew.",
         example: "",
         fix: "",
     },
