@@ -1,12 +1,13 @@
 //! Each rule: it fires where it should, says the right thing, and is silent beside it. That the example of each
 //! rule's explanation fires and its fix does not is tested with the explanations.
 
+mod expressions;
 mod formats;
 
 use std::fmt::Write as _;
 
 use super::lint;
-use crate::diagnostic::{Diagnostic, Severity};
+use crate::diagnostic::Diagnostic;
 use crate::testing::{SHOP, chapters, load_manifest, load_section, render};
 
 /// The findings of lint about a manifest without its first two lines, as text.
@@ -50,20 +51,6 @@ fn filter(expression: &str) -> String {
     )
 }
 
-/// A topology with one process over orders.
-fn process(expression: &str) -> String {
-    format!(
-        "schemas: {{ order: schemas/order.avsc, payment: schemas/payment.avsc }}\n\
-         topics: {{ orders: {{ key: string, value: order }}, notes: {{ key: string, value: string }} }}\n\
-         producers: {{ checkout: {{ topics: [orders] }} }}\n\
-         processors:\n  watch:\n    flow:\n\
-         \x20     orders: {{ source: orders }}\n\
-         \x20     noted:\n        from: orders\n        keeps: payment\n        into: string\n        process: '{expression}'\n\
-         \x20     out: {{ from: noted, sink: notes }}\n\
-         consumers: {{ billing: {{ topics: [notes] }} }}\n"
-    )
-}
-
 /// A topology with one map of orders to payments.
 fn map(mapping: &str) -> String {
     format!(
@@ -76,26 +63,6 @@ fn map(mapping: &str) -> String {
          \x20     out: {{ from: paid, sink: payments }}\n\
          consumers: {{ billing: {{ topics: [payments] }} }}\n"
     )
-}
-
-/// What lint says about each of these filters, the label of the first place included.
-fn filters(expressions: &[&str]) -> String {
-    let mut out = String::new();
-    for expression in expressions {
-        let section = filter(expression);
-        let loaded = load_section(&section);
-        let findings = lint(loaded.topology.as_ref().expect("the manifest is a mapping"));
-        let _ = writeln!(out, "{expression}");
-        for finding in &findings {
-            let _ = writeln!(out, "  {}: {}", finding.code, finding.message);
-            for label in &finding.labels {
-                let _ = writeln!(out, "    `{}` {}", loaded.sources.slice(label.location), label.text);
-            }
-            let fix = finding.fix.as_ref().map(|fix| format!(" (fix: `{}`)", fix.replacement)).unwrap_or_default();
-            let _ = writeln!(out, "    = {}{fix}", finding.help.as_deref().unwrap_or("-"));
-        }
-    }
-    out
 }
 
 #[test]
@@ -403,195 +370,6 @@ consumers: { billing: { topics: [orders] } }
 }
 
 #[test]
-fn says_what_is_wrong_with_an_expression_at_its_place() {
-    insta::assert_snapshot!(narrate(&filter("amount > 0.0 && region = Region::Eu")));
-}
-
-#[test]
-fn says_what_is_wrong_with_expressions() {
-    insta::assert_snapshot!(filters(&[
-        "amount >",
-        "amount > 0.0 and true",
-        "status = Status::Paid",
-        "type == 1",
-        "a b",
-        "\"",
-        "(amount",
-        "amout > 0.0",
-        "createdAt == created_at",
-        "colour == 1",
-        "Paid == status",
-        "status == Status::Payd",
-        "status == Status::PAID",
-        "status == Status::Gone",
-        "event.amout > 0.0",
-        "event.lines.is_empty() && event.colour",
-        "amount > 0",
-        "amount * 2 > 1.0",
-        "status == \"PAID\"",
-        "status == \"GONE\"",
-        "customer == 7",
-        "lines.len() > 1.5",
-        "amount && true",
-        "amount",
-        "customer",
-        "lines.len()",
-        "!amount",
-        "Some(amount)",
-        "note",
-        "Line { sku: key.to_string(), quantity: 1 }.quantity > 0",
-        "Line { sku: key.to_string(), quantity: 1, cost: 2.0, price: 1.0 }.quantity > 0",
-        "round(amount) > 1.0",
-        "lines.iter().any(|line| line.price > amout)",
-    ]));
-}
-
-#[test]
-fn what_may_be_right_has_no_finding() {
-    let expressions = [
-        "status == Status::Paid && amount > 0.0",
-        "lines.iter().any(|line| line.quantity > 3)",
-        "lines.iter().map(|amout| amout.price).sum::<f64>() > 1.0",
-        "matches!(status, Status::Paid | Status::New)",
-        "note.as_deref().unwrap_or_default().is_empty()",
-        "match status { Status::Paid => amount > 1.0, other => other == Status::New }",
-        "if amount > 1.0 { true } else { false }",
-        "{ let total = amount * 2.0; total > 1.0 }",
-        "{ fn double(x: f64) -> f64 { x * 2.0 } double(amount) > 1.0 }",
-        "event.amount > 1.0 && key.len() > 2",
-        "(amount as i64) % 2 == 0",
-        "amount.max(1.0) > 1.0 && f64::MAX > amount",
-        "created_at > TimestampMillis(5)",
-        "Status::ALL.contains(&status) && status.as_str() == \"PAID\"",
-        "customer.starts_with(\"a\") || *customer == *\"b\"",
-        "region == Region::Eu || Region::Us == region",
-        "note.is_some_and(|note| note.len() > 3)",
-        "if let Some(note) = note { note.len() > 3 } else { false }",
-        "format!(\"{customer}\") == \"x\"",
-        "lines.len() as f64 > amount",
-        "-amount < 0.0 && !customer.is_empty()",
-        "lines[0].price > 1.0",
-    ];
-    for expression in expressions {
-        assert_eq!(filters(&[expression]), format!("{expression}\n"));
-    }
-}
-
-#[test]
-fn an_expression_of_yaml_with_escapes_is_pointed_at_as_a_whole() {
-    let section = filter("X").replace("'X'", "\"amount > \\x30 && amout > 1.0\"");
-    assert_eq!(codes(&section), ["expression::operand-type", "expression::unknown-name"]);
-    insta::assert_snapshot!(narrate(&section));
-}
-
-#[test]
-fn says_what_is_wrong_with_a_map_of_fields() {
-    insta::assert_snapshot!(narrate(&map(
-        "{ order_id: amount, customer: status, region: '\"EU\"', amount: '1', paid_at: 'Some(created_at)' }"
-    )));
-}
-
-#[test]
-fn says_what_is_wrong_with_a_map_of_the_whole_value() {
-    insta::assert_snapshot!(narrate(&map("'event'")));
-    insta::assert_snapshot!(narrate(&map("'Line { sku: id.to_string(), quantity: 1, price: 1.0 }'")));
-}
-
-#[test]
-fn a_map_that_fits_has_no_finding() {
-    let fields = "{ order_id: '\"o-\".to_string() + id', customer: '\"x\"', region: Region::Eu, amount: 'amount * 2.0', paid_at: created_at }";
-    assert_eq!(narrate(&map(fields)), "");
-    let whole = "'Payment { order_id: id.into(), customer: customer.into(), region, amount, paid_at: created_at }'";
-    assert_eq!(narrate(&map(whole)), "");
-}
-
-#[test]
-fn a_process_can_change_what_it_keeps() {
-    for expression in ["*kept = None", "{ if event.is_none() { stage.send(key) } else { stage.wake_at(0) } }"] {
-        assert_eq!(codes(&process(expression)), [""; 0], "{expression}");
-    }
-    insta::assert_snapshot!(narrate(&process("if amount > 0.0 { stge.send(key) }")));
-}
-
-#[test]
-fn a_value_that_is_no_record_is_the_event() {
-    let section = "\
-topics: { words: { key: string, value: string }, long: { key: string, value: string } }
-producers: { web: { topics: [words] } }
-processors:
-  pick: { flow: { in: { source: words }, some: { from: in, filter: 'event.len() > 3 && key != \"\" && word == 1' }, out: { from: some, sink: long } } }
-consumers: { log: { topics: [long] } }
-";
-    insta::assert_snapshot!(narrate(section));
-}
-
-#[test]
-fn hostile_expressions_are_refused_and_do_not_crash() {
-    let hostile = [
-        "(".repeat(5_000),
-        "[".repeat(100) + &"]".repeat(100),
-        "!".repeat(9_000),
-        "-".repeat(9_000),
-        "a+".repeat(4_000) + "a",
-        "a.".repeat(4_000) + "a",
-        "if a {} else ".repeat(600),
-        "return ".repeat(1_200),
-        "|a| ".repeat(2_000),
-        "&mut ".repeat(1_900) + "a",
-        "x".repeat(1_000_000),
-        "a as b ".repeat(1_000),
-        "a<".repeat(3_000),
-        "\u{202e}é😀".to_owned(),
-    ];
-    for expression in hostile {
-        let codes = codes(&filter(&expression));
-        assert!(
-            codes.iter().any(|code| code.starts_with("expression::")),
-            "{}",
-            expression.chars().take(20).collect::<String>()
-        );
-    }
-}
-
-#[test]
-fn an_expression_of_a_map_that_is_twenty_thousand_deep_is_an_error() {
-    let deep = "(".repeat(20_000) + "amount" + &")".repeat(20_000);
-    let fields = "{ order_id: id, customer: customer, region: region, paid_at: created_at, amount: 'DEEP' }";
-    let findings = found(&map(&fields.replace("DEEP", &deep)));
-    let [finding] = &findings[..] else { panic!("one finding") };
-    assert_eq!((finding.code, finding.severity), ("expression::too-complex", Severity::Error));
-}
-
-#[test]
-fn what_is_just_allowed_does_not_crash() {
-    let limits = [
-        "!".repeat(200) + "true",
-        "-".repeat(199) + "1",
-        "a+".repeat(200) + "a",
-        "a.".repeat(200) + "a",
-        "return ".repeat(199) + "a",
-        "|a|".repeat(66) + " a",
-        "&".repeat(200) + "a",
-        "if a {} else ".repeat(100) + "{}",
-        "a<".repeat(25) + "a",
-        "a::<".repeat(18) + "a" + &">".repeat(18),
-        "a::<a,".repeat(18) + "a" + &">".repeat(18),
-        "a as a<".repeat(20) + "a" + &">".repeat(20),
-        "(".repeat(64) + &")".repeat(64),
-        "a as &".repeat(100) + "a",
-        "move || ".repeat(66) + "a",
-        "(".repeat(64) + &"!".repeat(130) + "a" + &")".repeat(64),
-        "(".repeat(32) + &"f(".repeat(32) + &"a+".repeat(190) + "a" + &")".repeat(64),
-        "{".repeat(64) + &"!".repeat(130) + "a" + &"}".repeat(64),
-        "[".repeat(64) + &"!".repeat(130) + "a" + &"]".repeat(64),
-        "Line { a: f(x), b: 1, c: 2.0 }, ".repeat(300),
-    ];
-    for expression in limits {
-        let _either = codes(&filter(&expression));
-    }
-}
-
-#[test]
 fn findings_are_in_the_order_of_their_places_and_always_the_same() {
     let section = filter("amout > 0 && status == \"x\"") + "defaults: { topics: { replication_factor: 9 } }\n";
     let first = found(&section);
@@ -630,10 +408,4 @@ fn says_what_is_wrong_with_earlier_names() {
             consumers("  log: { topics: [a], was: old }\n  archive: { topics: [a], group: shop-old }\n")
         ),
     ]));
-}
-
-#[test]
-fn an_aggregate_that_nests_without_end_is_refused() {
-    let deep = format!("aggregate: \"sum({}amount{})\"\n        into: long", "(".repeat(4000), ")".repeat(4000));
-    assert!(codes(&filter("true").replace("filter: 'true'", &deep)).contains(&"expression::too-complex"));
 }
