@@ -12,6 +12,7 @@ use std::process::ExitCode;
 use std::thread;
 use std::time::Duration;
 
+use broker::{Fault, Mishap, RequestFault};
 use fastrand::Rng;
 use runtime::format::{Nothing, Utf8};
 use runtime::stream::{Part, Rejection, Rules, Sourced, State, Store, Table, decide, happen};
@@ -20,7 +21,7 @@ use topology_tests::poll;
 
 use crate::admin;
 use crate::clusters::{self, Embedded, Mortal};
-use crate::fleet::Fleet;
+use crate::fleet::{Fleet, SESSION};
 use crate::kills::number;
 use crate::load::Load;
 use crate::process::Service;
@@ -177,6 +178,29 @@ pub(crate) fn accounts_do_not_begin_anew_when_their_changelog_is_lost() {
     assert!(said.contains("each would begin anew") && said.contains("`topology aggregates rebuild`"), "{said}");
 }
 
+/// An instance commits the positions of its partitions when it gets them, so that others find it. That commit is held up here until
+/// another instance has some of the partitions, and has handled commands in them.
+pub(crate) fn an_instance_takes_back_nothing_in_partitions_that_it_has_given_up() {
+    let cluster = admin::cluster();
+    make_topics(&cluster);
+    let refusal = RequestFault::api("TxnOffsetCommit", Mishap::Fail { error: "ILLEGAL_GENERATION".to_owned() });
+    let refusal = Fault::Requests(RequestFault { client_id: Some("account-0".to_owned()), ..refusal });
+    cluster.inject(refusal.clone()).expect("it is a fault");
+    let first = Service::start("account", &cluster, &[SESSION[1], ("TOPOLOGY_INSTANCE", "0")]);
+    first.wait_for("a transaction was aborted", 1);
+    let second = Service::start("account", &cluster, &[SESSION[1], ("TOPOLOGY_INSTANCE", "1")]);
+    second.wait_for("owns account-commands", 1);
+    for partition in 0..PARTITIONS {
+        admin::write_keyed(&cluster, COMMANDS.name(), partition, &format!("account-{partition}"), "deposit 1");
+    }
+    poll::until("the second one has done its half", 60, || {
+        let standing = admin::standing(&cluster, "accounts", COMMANDS.name())?;
+        if standing.lag == i64::from(PARTITIONS / 2) { Ok(()) } else { Err(format!("{standing:?}")) }
+    });
+    cluster.lift(&refusal).expect("it is in force");
+    admin::wait_done(&cluster, "accounts", COMMANDS.name());
+}
+
 fn make_topics(cluster: &dyn admin::Servers) {
     for topic in ["orders", COMMANDS.name(), EVENTS.name()] {
         admin::create(cluster, topic, PARTITIONS, &[]);
@@ -222,6 +246,8 @@ fn survive(name: &str, mut cluster: impl Mortal, times: usize) {
         let events = events(&cluster);
         let count = |word| events.iter().filter(|(_, event)| event.starts_with(word)).count();
         let (sent, refused, credited) = (count("sent "), count("refused "), count("credited "));
+        let doubled = (sent + refused).saturating_sub(expected(orders));
+        assert_eq!(doubled, 0, "so many orders were decided about twice");
         if sent + refused == expected(orders) && credited == sent {
             Ok(events)
         } else {

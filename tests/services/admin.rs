@@ -128,6 +128,13 @@ pub(crate) fn write(cluster: &dyn Servers, topic: &str, partition: i32, values: 
     producer.flush(PATIENCE).expect("the records are written");
 }
 
+/// Writes one record with a key to a partition.
+pub(crate) fn write_keyed(cluster: &dyn Servers, topic: &str, partition: i32, key: &str, value: &str) {
+    let producer: BaseProducer = client(cluster).create().expect("a client can be made");
+    producer.send(BaseRecord::to(topic).partition(partition).key(key).payload(value)).expect("the queue has room");
+    producer.flush(PATIENCE).expect("the record is written");
+}
+
 /// The topics that the cluster has.
 pub(crate) fn topics(cluster: &dyn Servers) -> Vec<String> {
     let consumer: BaseConsumer = client(cluster).create().expect("a client can be made");

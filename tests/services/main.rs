@@ -92,6 +92,10 @@ const CLAIMS: &[Claim] = &[
         "accounts_do_not_begin_anew_when_their_changelog_is_lost",
         accounts::accounts_do_not_begin_anew_when_their_changelog_is_lost,
     ),
+    (
+        "an_instance_takes_back_nothing_in_partitions_that_it_has_given_up",
+        accounts::an_instance_takes_back_nothing_in_partitions_that_it_has_given_up,
+    ),
     ("a_command_in_protobuf_is_sent_as_json", commands::a_command_in_protobuf_is_sent_as_json),
     (
         "a_replay_that_nobody_waits_for_changes_nothing_and_another_one_does",

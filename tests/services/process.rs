@@ -1,6 +1,7 @@
 //! A running service: what it says, what its HTTP port answers, and how it ends.
 
 use std::io::{BufRead, BufReader, Read};
+use std::os::unix::process::ExitStatusExt as _;
 use std::process::{Child, Command, Stdio};
 use std::sync::{Arc, Mutex};
 use std::thread::{self, JoinHandle};
@@ -136,13 +137,13 @@ impl Service {
         self.said()
     }
 
-    /// Waits until it has ended by itself, and gives the exit code; -1 after a signal.
+    /// Waits until it has ended by itself, and gives the exit code; after a signal, the negative of its number.
     #[track_caller]
     pub(crate) fn wait_end(&mut self) -> i32 {
         let status = poll::until("the service ends", 60, || {
             self.child.try_wait().map_err(|error| error.to_string())?.ok_or_else(|| self.said())
         });
-        status.code().unwrap_or(-1)
+        status.code().unwrap_or_else(|| -status.signal().unwrap_or(1))
     }
 }
 

@@ -24,7 +24,7 @@ pub(crate) struct Lane {
     turns: AtomicU64,
     /// The record that several handlers have been at for longest, where there are several.
     longest: Mutex<Option<(i64, Instant)>>,
-    /// Whether another member handles the partition, although this one was not asked to give it up.
+    /// Whether the partition may be another member's by now.
     lost: AtomicBool,
     halted: AtomicBool,
     halt: Stopping,

@@ -335,7 +335,9 @@ impl Member {
             partitions.iter().for_each(|(_, _, owned)| owned.lane.lose());
         }
         let progress = assignment::finish(&mut partitions, ShutdownDeadline::WORK, &self.clock);
-        for (topic, partition, _) in &partitions {
+        for (topic, partition, owned) in &partitions {
+            // No task waits for a position that is only renewed. Committed later, it would take back what the next owner has done.
+            owned.lane.lose();
             self.metrics.forget_lag(topic, *partition);
         }
         if client.assignment_lost() {
