@@ -10,7 +10,7 @@ use base64::engine::general_purpose::STANDARD as BASE64;
 use launch::command::{Helper, Stream};
 use launch::proc::identity::RunId;
 use serde_json::{Value, json};
-use topology::ir::{Environment, Service, Side, Step, Test};
+use topology::ir::{Environment, FailureRole, Service, Side, Step, Test};
 
 use super::formats::Formats;
 use crate::failure::Failure;
@@ -131,6 +131,7 @@ impl Player<'_> {
             helper = helper.env(name, value);
         }
         let (mut kept, mut answered) = (Value::Null, 0);
+        let steps: Vec<&Value> = lines.iter().filter(|line| line.get("topic").or(line.get("wait")).is_some()).collect();
         let ended = helper.run(|stream, line| {
             let answer = serde_json::from_str::<Value>(line).ok();
             let Some(answer) = answer.filter(|answer| stream == Stream::Out && answer.is_object()) else {
@@ -146,7 +147,7 @@ impl Player<'_> {
             } else if let Some(left) = answer.get("kept") {
                 kept = left.clone();
             } else {
-                played.written.extend(written(&answer));
+                played.written.extend(written(&answer).map(|record| as_given(record, steps.get(answered).copied())));
             }
         });
         let name = &self.service.name;
@@ -163,6 +164,19 @@ impl Player<'_> {
         Err(Failure::findings(format!("`{name}` ended before its test did: it {}\n{said}", ended.in_words()))
             .help("its `main` has to call `run` of the generated crate, and the runtime has to be of this version"))
     }
+}
+
+/// A record that is given up behind a `key_by` comes from a topic of the flow's own, which no test can name. So it stands for the
+/// record that was given. Anything else stays as it is.
+fn as_given(record: Written, step: Option<&Value>) -> Written {
+    let is_letter = record.topic.ends_with(&FailureRole::DeadLetters.suffix());
+    let Some(given) = step.filter(|_| is_letter).and_then(written) else { return record };
+    let origin = |(name, text): (String, String)| {
+        let text = if name == "topology-topic" { given.topic.clone() } else { text };
+        (name, text)
+    };
+    let headers = record.headers.into_iter().map(origin).collect();
+    Written { topic: record.topic, headers, ..given }
 }
 
 fn mishap(outcome: &Value) -> Option<Mishap> {
