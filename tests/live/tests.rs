@@ -19,7 +19,31 @@ doc: Turns paid orders into payments.
           - { in: orders, key: o2, value: { id: o2, customer: ada, region: EU, status: PAID, amount: 1.005, created_at: 0 } }
         expect: { payments: [{ key: o2, value: { customer: ada } }] }
         dead_letters: [{ in: orders, key: o1, error: it is null }]
+      orders are counted by two fields, and a late one is given up:
+        given:
+          - { in: orders, key: o1, at: 65s, value: &new { id: o1, customer: ada, region: EU, status: NEW, amount: 500, created_at: 0 } }
+          - { in: orders, key: o2, at: 66s, value: { <<: *new, amount: 5 } }
+          - crash
+          - { in: orders, key: o3, at: 67s, value: *new }
+          - { in: orders, key: o4, at: 5s, value: *new }
+        expect:
+          habits:
+            - { key: { customer: ada, is_large: true }, value: 1 }
+            - { key: { customer: ada, is_large: false }, value: 1 }
+            - { key: { customer: ada, is_large: true }, value: 2 }
+        dead_letters: [{ in: orders, key: o4, error: too late for the windows of stage `habits` }]
 ";
+
+/// Keys with a schema, and windows that give up what comes too late.
+const HABITS: &str = "\
+out:    { from: payment, sink: payments }
+      buyers: { from: orders, into: buyer, key_by: { customer: customer, is_large: amount > 100.0 } }
+      habits: { from: buyers, window: { tumbling: 1m, late: dead_letter }, aggregate: count(), into: long }
+      habits-out: { from: habits, sink: habits }
+";
+
+const BUYER: &str = r#"{"type": "record", "name": "Buyer", "namespace": "shop",
+  "fields": [{"name": "customer", "type": "string"}, {"name": "is_large", "type": "boolean"}]}"#;
 
 /// What comes too late for a minute goes somewhere else.
 const LATE: &str = "\
@@ -72,6 +96,10 @@ pub(crate) fn tests_of_the_manifest_pass_or_show_what_came(story: &mut Story) {
         "topics:\n",
         "topics:\n  late-payments: { key: string, value: payment }\n  products: { key: string, value: long }\n",
     );
+    std::fs::write(story.shop().join("schemas/buyer.avsc"), BUYER).expect("the folder is writable");
+    edit(&manifest, "schemas:\n", "schemas:\n  buyer: schemas/buyer.avsc\n");
+    edit(&manifest, "topics:\n", "topics:\n  habits: { key: buyer, value: long }\n");
+    edit(&manifest, "out:    { from: payment, sink: payments }\n", HABITS);
     edit(&manifest, "revenue:   { from: minutes, sink: revenue-per-minute }\n", LATE);
     edit(&manifest, "orders:    { source: orders }\n", PRODUCTS);
     edit(&manifest, "words are counted whatever their case:\n", CORRECTED);

@@ -35,8 +35,8 @@ pub use contract::{
 };
 pub use failure::{FailureRole, FailureTopic};
 pub use flow::{
-    Aggregate, Emit, Enrich, FieldMapping, Function, Join, JoinKind, Mapping, Operation, Outcome, Results, Stage,
-    StageId, Upcast, Window, WindowShape, Within,
+    Aggregate, Emit, Enrich, FieldMapping, Function, Join, JoinKind, Lateness, Mapping, Operation, Outcome, Results,
+    Stage, StageId, Upcast, Window, WindowShape, Within,
 };
 pub use part::{FlowRole, FlowTopic, Input, Part};
 pub use quota::{Clients, Limit, Limits, Quota, Trait, Usage};

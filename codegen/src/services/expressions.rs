@@ -122,12 +122,16 @@ pub(crate) fn sites<'a>(names: &Names<'_>, processor: &'a Processor, stages: &St
             Operation::Filter { predicate } => sites.push(of_stage(predicate, Makes::Condition, "filter")),
             Operation::Peek { effect } => sites.push(of_stage(effect, Makes::Effect, "peek")),
             Operation::FlatMap { values, into } => sites.push(of_stage(values, Makes::Values(into.value), "flat map")),
-            Operation::KeyBy { key } => sites.push(of_stage(key, Makes::Key(stage.key), "key")),
+            Operation::KeyBy { key: Mapping::Expression(key), into } if !matches!(into.value, Payload::Schema(_)) => {
+                sites.push(of_stage(key, Makes::Key(into.value), "key"));
+            }
             Operation::Process { step, keeps, into } => {
                 let makes = Makes::Calls { keeps: keeps.value, into: into.value };
                 sites.push(Site { is_optional: true, ..of_stage(step, makes, "process") });
             }
-            Operation::Map { mapping, into } | Operation::Join(Join { mapping, into, .. }) => {
+            Operation::Map { mapping, into }
+            | Operation::KeyBy { key: mapping, into }
+            | Operation::Join(Join { mapping, into, .. }) => {
                 if let (Operation::Join(Join { on: Some(on), .. }), Some(other)) =
                     (&stage.operation, processor.inputs(stage).nth(1))
                 {

@@ -460,6 +460,7 @@ impl Flow<'_> {
         let mut made = self.processor.flow.iter().flat_map(|stage| {
             let (fields, into): (Vec<&str>, _) = match &stage.operation {
                 Operation::Map { mapping: Mapping::Fields(fields), into }
+                | Operation::KeyBy { key: Mapping::Fields(fields), into }
                 | Operation::Join(Join { mapping: Mapping::Fields(fields), into, .. }) => {
                     (fields.iter().map(|mapping| mapping.field.value.as_str()).collect(), into.value)
                 }

@@ -132,6 +132,7 @@ impl StageNames {
         for (stage, name) in processor.flow.iter().zip(&stages) {
             let wanted: Vec<String> = match &stage.operation {
                 Operation::Map { mapping: Mapping::Fields(fields), .. }
+                | Operation::KeyBy { key: Mapping::Fields(fields), .. }
                 | Operation::Join(Join { mapping: Mapping::Fields(fields), .. }) => {
                     fields.iter().map(|field| format!("{}_{}", unraw(name), field.field.value)).collect()
                 }

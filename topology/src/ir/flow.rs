@@ -85,8 +85,10 @@ pub enum Operation {
     Enrich(Enrich),
     /// Gives each record a new key.
     KeyBy {
-        /// The Rust expression for the key.
-        key: Expression,
+        /// How the key is made: field by field only if it has a schema.
+        key: Mapping,
+        /// What it is.
+        into: Spanned<Payload>,
     },
     /// Passes on the records of several stages.
     Merge,
@@ -241,6 +243,17 @@ pub struct Window {
     pub grace: Duration,
     /// When values are passed on. Default: at every change.
     pub emit: Emit,
+    /// What becomes of a record that no window takes any more. Default: it is left out.
+    pub late: Spanned<Lateness>,
+}
+
+/// What becomes of a record that comes too late for its windows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Lateness {
+    /// The aggregate leaves it out.
+    Drop,
+    /// It fails, and is given up.
+    DeadLetter,
 }
 
 /// Which stretches of time windows are.

@@ -69,11 +69,17 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
                     let made = made(predicate, &scope, findings);
                     findings.extend(made.and_then(|made| filter(stage, predicate, &made, &types)));
                 }
-                Operation::Map { mapping, into } => map(stage, mapping, into, &scope, findings),
-                // What they make is iterated over, written as a text, or nobody's business: the compiler knows whether it can be.
-                Operation::FlatMap { values: expression, .. }
-                | Operation::KeyBy { key: expression }
-                | Operation::Peek { effect: expression } => {
+                // A plain key is anything that can be made into one.
+                Operation::KeyBy { key: Mapping::Expression(key), into }
+                    if !matches!(into.value, Payload::Schema(_)) =>
+                {
+                    made(key, &scope, findings);
+                }
+                Operation::Map { mapping, into } | Operation::KeyBy { key: mapping, into } => {
+                    map(stage, mapping, into, &scope, findings);
+                }
+                // What they make is iterated over, or nobody's business: the compiler knows whether it can be.
+                Operation::FlatMap { values: expression, .. } | Operation::Peek { effect: expression } => {
                     made(expression, &scope, findings);
                 }
                 Operation::Join(join) => {

@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;
-use crate::ir::{Aggregate, Join, Operation, Processor, Service, Stage, StageId, Topology, Window, WindowShape};
+use crate::ir::{
+    Aggregate, Join, Lateness, Operation, Processor, Service, Stage, StageId, Then, Topology, Window, WindowShape,
+};
 
 /// A manifest that counts clicks in windows.
 macro_rules! windows {
@@ -42,6 +44,15 @@ const LONG_GRACE: Rule = Rule {
           `emit: final` waits for all of it.",
     example: windows!("tumbling: 10s, grace: 1m", ""),
     fix: windows!("tumbling: 1m, grace: 10s", ""),
+};
+
+const NO_LETTERS: Rule = Rule {
+    code: "flow::late-without-letters",
+    severity: Severity::Error,
+    summary: "`late: dead_letter` in a processor that has no dead letters, or beside a stage that reads what is late.",
+    why: "A late record fails then. It would stop the service or be skipped, and no stage gets what has failed.",
+    example: windows!("tumbling: 1m, late: dead_letter", ""),
+    fix: windows!("tumbling: 1m, late: dead_letter", "    on_error: { then: dead_letter }\n"),
 };
 
 const WAITS: Rule = Rule {
@@ -128,7 +139,7 @@ consumers: { log: { topics: [counts] } }
 ",
 };
 
-pub(super) const RULES: &[Rule] = &[UNEVEN, LONG_GRACE, WAITS, NEEDLESS_IDLE, APPEND_TIME, FORGOTTEN];
+pub(super) const RULES: &[Rule] = &[UNEVEN, LONG_GRACE, NO_LETTERS, WAITS, NEEDLESS_IDLE, APPEND_TIME, FORGOTTEN];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     for (service, processor) in topology.processors() {
@@ -137,6 +148,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
             if let Operation::Aggregate(Aggregate { window: Some(window), .. }) = &stage.operation {
                 findings.extend(uneven(stage, window));
                 findings.extend(long_grace(stage, window));
+                findings.extend(no_letters(processor, stage, window));
             }
             let Some(span) = span(stage) else { continue };
             for source in sources(processor, stage) {
@@ -145,6 +157,28 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
             }
         }
     }
+}
+
+/// What keeps late records from becoming the dead letters that a window asks for.
+fn no_letters(processor: &Processor, stage: &Stage, window: &Window) -> Option<Diagnostic> {
+    if window.late.value != Lateness::DeadLetter {
+        return None;
+    }
+    let finding = |message: String| NO_LETTERS.finding(message).label(window.late.location, "late records fail");
+    let reads_late = |other: &&Stage| {
+        matches!(other.operation, Operation::Late) && processor.inputs(other).any(|read| read.name == stage.name)
+    };
+    if let Some(reader) = processor.flow.iter().find(reads_late) {
+        let finding = finding(format!("stage `{}` gets none of the late records of `{}`", reader.name, stage.name));
+        return Some(
+            finding.label(reader.declared, "so none comes here").help("remove this stage, or `late` of the window"),
+        );
+    }
+    (processor.reading.on_error.then != Then::DeadLetter).then(|| {
+        finding(format!("late records of stage `{}` cannot become dead letters", stage.name))
+            .note("What becomes of a record that fails is up to `on_error` of its processor.")
+            .help("write `on_error: { then: dead_letter }` beside `flow`")
+    })
 }
 
 /// For how long records belong together in a stage, if that goes by their times.

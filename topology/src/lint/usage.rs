@@ -108,7 +108,9 @@ fn used_schemas(topology: &Topology) -> BTreeSet<SchemaId> {
     let payloads = topology.topics.iter().flat_map(|topic| [topic.key.value, topic.value.value]);
     let stages = topology.processors().flat_map(|(_, processor)| &processor.flow);
     let made = stages.flat_map(|stage| match &stage.operation {
-        Operation::Map { into, .. } | Operation::FlatMap { into, .. } => vec![into.value],
+        Operation::Map { into, .. } | Operation::FlatMap { into, .. } | Operation::KeyBy { into, .. } => {
+            vec![into.value]
+        }
         Operation::Aggregate(aggregate) => vec![aggregate.into.value],
         Operation::Enrich(enrich) => vec![enrich.into.value],
         Operation::Join(join) => vec![join.into.value],

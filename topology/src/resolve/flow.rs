@@ -33,7 +33,7 @@ use super::setting::settings;
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
 use crate::findings::Findings;
-use crate::ir::{FieldMapping, Operation, Payload, Processor, Service, ServiceKind, Stage, Topic, TopicId};
+use crate::ir::{FieldMapping, Operation, Processor, Service, ServiceKind, Stage, Topic, TopicId};
 use crate::name::{StageName, TopologyName};
 use crate::source::{Location, Spanned};
 use crate::syntax::Value;
@@ -148,8 +148,6 @@ struct Draft<'t> {
     operation: Operation,
     time: Option<Expression>,
     headers: Vec<FieldMapping>,
-    /// What keys are after it, if not what they were.
-    key: Option<Payload>,
 }
 
 /// Reads `processors`.
@@ -274,7 +272,6 @@ fn draft<'t>(entry: &Field<'t>, scope: &Scope<'_, 't>, findings: &mut Findings) 
     let time = time.and_then(|field| mapping::expression(&field, findings));
     let headers = fields.get("headers").filter(|_| word == "sink");
     let headers = headers.map(|field| mapping::headers(&field, findings)).unwrap_or_default();
-    let mut key = None;
     let operation = match word {
         "source" => Operation::Source { topic: scope.declared.find(&operation, findings)? },
         "global" => Operation::Global { topic: scope.declared.find(&operation, findings)? },
@@ -293,8 +290,8 @@ fn draft<'t>(entry: &Field<'t>, scope: &Scope<'_, 't>, findings: &mut Findings) 
         "dedupe" => Operation::Dedupe { within: aggregate::duration(&operation, findings)? },
         "suppress" => Operation::Suppress { wait: aggregate::duration(&operation, findings)? },
         "key_by" => {
-            key = Some(fields.get("into").map_or(Some(Payload::String), |into| mapping::key(&into, findings))?);
-            Operation::KeyBy { key: mapping::expression(&operation, findings)? }
+            let (key, into) = mapping::key(&fields, &operation, scope.contracts, findings)?;
+            Operation::KeyBy { key, into }
         }
         "flat_map" => {
             let into = mapping::into(&fields, scope.contracts, findings);
@@ -312,7 +309,7 @@ fn draft<'t>(entry: &Field<'t>, scope: &Scope<'_, 't>, findings: &mut Findings) 
             Operation::Map { mapping, into }
         }
     };
-    Some(Draft { name: name?, declared, was, inputs: inputs?, operation, time, headers, key })
+    Some(Draft { name: name?, declared, was, inputs: inputs?, operation, time, headers })
 }
 
 /// The fields that name the stages of a `merge`.

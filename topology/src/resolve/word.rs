@@ -4,8 +4,8 @@ use schema::Format;
 use schema::compatibility::{Level, Policy};
 
 use crate::ir::{
-    Coordination, Database, Emit, Guarantee, JoinKind, Medium, Mode, RuleKind, RuleMode, SaslMechanism, ScramMechanism,
-    SecurityProtocol, SettingKind, Start, SubjectNameStrategy, Then,
+    Coordination, Database, Emit, Guarantee, JoinKind, Lateness, Medium, Mode, RuleKind, RuleMode, SaslMechanism,
+    ScramMechanism, SecurityProtocol, SettingKind, Start, SubjectNameStrategy, Then,
 };
 use crate::platform::Platform;
 
@@ -198,6 +198,11 @@ impl Word for Medium {
 impl Word for Emit {
     const NOUN: &'static str = "a time to pass values on";
     const WORDS: &'static [(&'static str, Self)] = &[("eager", Self::Eager), ("final", Self::Final)];
+}
+
+impl Word for Lateness {
+    const NOUN: &'static str = "an action on a late record";
+    const WORDS: &'static [(&'static str, Self)] = &[("drop", Self::Drop), ("dead_letter", Self::DeadLetter)];
 }
 
 impl Word for JoinKind {

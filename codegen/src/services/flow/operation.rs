@@ -78,8 +78,11 @@ impl Flow<'_> {
                 let doc = format!(" Stage `{name}`: passes on each of `{}`.", one_line(&values.text));
                 Some(self.flat_map(index, from, into.value, &doc))
             }
-            (Operation::KeyBy { key }, Some(from)) => {
-                let doc = format!(" Stage `{name}`: makes `{}` the key.", one_line(&key.text));
+            (Operation::KeyBy { key, .. }, Some(from)) => {
+                let doc = match key {
+                    Mapping::Expression(key) => format!(" Stage `{name}`: makes `{}` the key.", one_line(&key.text)),
+                    Mapping::Fields(_) => format!(" Stage `{name}`: makes a key of several fields."),
+                };
                 Some(self.key_by(index, from, &doc))
             }
         }
@@ -219,7 +222,13 @@ impl Flow<'_> {
 
     /// The new key of a record.
     pub(super) fn new_key(&self, index: usize, from: StageId) -> TokenStream {
-        self.as_key(self.processor.flow[index].key, &self.call_expression(index, from))
+        let stage = &self.processor.flow[index];
+        match (&stage.operation, stage.key) {
+            (Operation::KeyBy { key, .. }, Payload::Schema(_)) => {
+                self.mapped(index, key, stage.key, &self.arguments(from))
+            }
+            _ => self.as_key(stage.key, &self.call_expression(index, from)),
+        }
     }
 
     /// What an expression makes as a key of its own.

@@ -2,7 +2,7 @@
 
 use proc_macro2::TokenStream;
 use quote::quote;
-use topology::ir::{Aggregate, Emit, Operation, Payload, Stage, StageId, WindowShape};
+use topology::ir::{Aggregate, Emit, Lateness, Operation, Payload, Stage, StageId, WindowShape};
 
 use super::operation::argument;
 use super::{Facts, Flow};
@@ -28,15 +28,12 @@ impl Flow<'_> {
                 quote!(state.#store.of(key, time, |all, one| all.merge(#key one)))
             }
         });
-        let name = self.processor.flow[index].name.as_str();
-        let late = self.facts[index].left_out.iter().map(|reader| self.call(*reader, &quote!(key), &quote!(event)));
-        let late: Vec<TokenStream> = late.collect();
-        let windows = windows.map(|windows| {
+        let windows = windows.zip(aggregate.window.as_ref()).map(|(windows, window)| {
+            let late = self.when_late(index, window.late.value);
             quote! {
                 let mut windows = #windows.peekable();
                 if windows.peek().is_none() {
-                    output.late(#name);
-                    #(#late?;)*
+                    #late
                 }
             }
         });
@@ -81,6 +78,25 @@ impl Flow<'_> {
         let function = self.stage_function(index, &doc, &self.with_value(from, &body));
         let made = self.made(index, from, aggregate, &results);
         quote!(#function #made)
+    }
+
+    /// What an aggregate does with a record that no window takes.
+    fn when_late(&self, index: usize, lateness: Lateness) -> TokenStream {
+        let name = self.processor.flow[index].name.as_str();
+        match lateness {
+            Lateness::Drop => {
+                let readers =
+                    self.facts[index].left_out.iter().map(|reader| self.call(*reader, &quote!(key), &quote!(event)));
+                quote! {
+                    output.late(#name);
+                    #(#readers?;)*
+                }
+            }
+            Lateness::DeadLetter => {
+                let reason = format!("it comes too late for the windows of stage `{name}`");
+                quote!(return Err(HandlerError::reject(#reason));)
+            }
+        }
     }
 
     /// The function for records that `aggregate` leaves out.

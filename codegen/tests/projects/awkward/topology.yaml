@@ -184,6 +184,17 @@ processors:
       counts-out: { from: counts, peek: "event.name.as_str()" }
       first: { from: state, join: once, within: 1m, into: small, map: other }
       pairs: { from: first, sink: smalls }
+  keys:
+    on_error: { then: dead_letter }
+    flow:
+      smalls: { source: smalls }
+      key: { from: smalls, into: small, key_by: { name: key, count: count / 10 } }
+      counts: { from: key, aggregate: count(), into: long }
+      windows: { from: key, window: { sliding: 1m, late: dead_letter }, aggregate: max(key.count), into: int }
+      rows: { table: texts }
+      group: { from: rows, into: small, key_by: "Small { name: event.to_owned(), count: 1 }" }
+      sizes: { from: group, aggregate: count(), into: long }
+      seen: { from: sizes, peek: key.name.as_str() }
   rows:
     flow:
       change: { table: numbers, history: 1h }

@@ -102,6 +102,10 @@ processors:
       customers: { source: customers }
       named: { from: customers, filter: "!event.name.is_empty()" }
       out: { from: named, sink: customers }
+      by-message: { from: customers, into: customer, key_by: event.clone() }
+      messages: { from: by-message, aggregate: count(), into: long }
+      by-object: { from: customers, into: click, key_by: Default::default() }
+      objects: { from: by-object, aggregate: count(), into: long }
   collect:
     flow:
       clicks: { source: clicks }

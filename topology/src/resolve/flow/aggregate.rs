@@ -12,13 +12,13 @@ use super::mapping;
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
 use crate::findings::Findings;
-use crate::ir::{Aggregate, Emit, Function, Outcome, Results, Window, WindowShape};
-use crate::source::Location;
+use crate::ir::{Aggregate, Emit, Function, Lateness, Outcome, Results, Window, WindowShape};
+use crate::source::{Location, Spanned};
 use crate::syntax::Kind;
 
 const WINDOW: Shape = Shape {
     noun: "the window of stage",
-    keys: &["tumbling", "hopping", "every", "sliding", "session", "grace", "emit"],
+    keys: &["tumbling", "hopping", "every", "sliding", "session", "grace", "emit", "late"],
     later: &["on_late"],
 };
 /// The code of findings about what functions take.
@@ -181,7 +181,15 @@ fn window(field: &Field<'_>, findings: &mut Findings) -> Option<Window> {
     let grace = fields.get("grace").map_or(Some(Duration::ZERO), |field| self::length(&field, findings));
     let emit = fields.get("emit").and_then(|field| field.word(findings));
     let emit = emit.map_or(Emit::Eager, |emit| emit.value);
-    Some(Window { declared: field.key.location(), shape: shape?, grace: grace?, emit })
+    let declared = field.key.location();
+    let late = fields.get("late").and_then(|field| field.word(findings));
+    Some(Window {
+        declared,
+        shape: shape?,
+        grace: grace?,
+        emit,
+        late: late.unwrap_or(Spanned::new(Lateness::Drop, declared)),
+    })
 }
 
 /// A duration above 0.

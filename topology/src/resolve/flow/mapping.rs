@@ -100,15 +100,17 @@ pub(super) fn payload<'t>(
     Some(Spanned::new(Payload::Schema(schema), text.location))
 }
 
-/// What `key_by` makes of keys.
-pub(super) fn key(into: &Field<'_>, findings: &mut Findings) -> Option<Payload> {
-    const EXPECTED: &str = "`string`, `bytes`, `int` or `long`";
-    let text = into.text(EXPECTED, findings)?;
-    let found = PLAIN.iter().find(|(word, _)| *word == text.value);
-    if found.is_none() {
-        into.report_mismatch(EXPECTED, findings);
+/// Reads `key_by` as a `map`, whose `into` is a text unless it says otherwise. A mapping of fields has to name their schema.
+pub(super) fn key<'t>(
+    fields: &Fields<'t>,
+    operation: &Field<'t>,
+    contracts: &Contracts<'t>,
+    findings: &mut Findings,
+) -> Option<(Mapping, Spanned<Payload>)> {
+    if fields.get("into").is_some() || matches!(operation.value.kind(), Kind::Mapping(_)) {
+        return resolve(fields, operation, contracts, findings);
     }
-    found.map(|(_, payload)| *payload)
+    Some((Mapping::Expression(expression(operation, findings)?), Spanned::new(Payload::String, operation.location())))
 }
 
 /// Reads what is written for each field of the record that a stage makes.

@@ -7,7 +7,7 @@ use super::super::fields::{Field, list};
 use super::{Draft, Scope};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
-use crate::ir::{Operation, Payload, Stage, StageId, Topic};
+use crate::ir::{Operation, Stage, StageId, Topic};
 use crate::source::Spanned;
 use crate::syntax::Value;
 
@@ -131,7 +131,7 @@ impl<'s, 't> Order<'s, 't> {
                 let read = self.stages[inputs.first()?.value.0].inputs.first();
                 read.map_or(passed, |read| (self.stages[read.value.0].key, self.stages[read.value.0].value))
             }
-            (Operation::KeyBy { .. }, Some((_, value))) => (draft.key.unwrap_or(Payload::String), value),
+            (Operation::KeyBy { into, .. }, Some((_, value))) => (into.value, value),
             (
                 Operation::Filter { .. }
                 | Operation::Else
