@@ -253,14 +253,20 @@ where
     Ok(())
 }
 
-/// Keeps the readiness honest about the connections to brokers.
+/// Keeps the readiness honest about the connections to brokers. A client that has nothing to do does not connect again after an
+/// outage, so its word counts only while no other client of the service has a connection.
 pub(crate) fn note_brokers(statistics: &Statistics, readiness: &Readiness) {
     let mut brokers = statistics.brokers.values().filter(|broker| broker.nodeid >= 0).peekable();
-    if brokers.peek().is_none() || brokers.any(|broker| broker.state == "UP") {
+    let knows_none = brokers.peek().is_none();
+    let is_connected = brokers.any(|broker| broker.state == "UP");
+    if is_connected {
+        readiness.note_connection();
+    }
+    if knows_none || is_connected {
         if readiness.met(Need::Brokers) {
             tracing::info!("connected to the cluster again");
         }
-    } else {
+    } else if !readiness.was_connected(STATISTICS_INTERVAL * 3 / 2) {
         note_unreachable(readiness);
     }
 }
@@ -292,5 +298,27 @@ pub(crate) fn log_line(level: RDKafkaLogLevel, facility: &str, line: &str) {
         Emerg | Alert | Critical => tracing::error!(target: "kafka", "{facility}: {line}"),
         Debug => tracing::trace!(target: "kafka", "{facility}: {line}"),
         _ => tracing::debug!(target: "kafka", "{facility}: {line}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rdkafka::statistics::Broker;
+
+    use super::*;
+
+    fn told(state: &str) -> Statistics {
+        let broker = Broker { nodeid: 1, state: state.to_owned(), ..Broker::default() };
+        Statistics { brokers: [("1".to_owned(), broker)].into(), ..Statistics::default() }
+    }
+
+    #[test]
+    fn a_client_without_a_connection_is_no_outage_while_another_has_one() {
+        let readiness = Readiness::new();
+        note_brokers(&told("INIT"), &readiness);
+        assert!(readiness.met(Need::Brokers), "alone, it is believed");
+        note_brokers(&told("UP"), &readiness);
+        note_brokers(&told("INIT"), &readiness);
+        assert!(!readiness.met(Need::Brokers));
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 /// What a service can wait for. The order is the order in which they are met.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -35,6 +35,8 @@ struct State {
     unmet: BTreeMap<Need, String>,
     last_error: Option<String>,
     stuck: Vec<Stuck>,
+    /// When any client last told of a connection to a broker.
+    connected: Option<Instant>,
 }
 
 /// A record that its handler has been at for too long.
@@ -66,7 +68,7 @@ pub(crate) struct Report {
 impl Readiness {
     pub(crate) fn new() -> Self {
         let unmet = BTreeMap::from([(Need::Start, "starting".to_owned())]);
-        Self { state: Mutex::new(State { unmet, last_error: None, stuck: Vec::new() }) }
+        Self { state: Mutex::new(State { unmet, last_error: None, stuck: Vec::new(), connected: None }) }
     }
 
     /// Takes note of what the service waits for. Says whether that is news, so that it is logged once.
@@ -89,6 +91,16 @@ impl Readiness {
         if !self.state().unmet.contains_key(&Need::Stop) {
             tracing::info!("started");
         }
+    }
+
+    /// Takes note that a client has a connection to a broker.
+    pub(crate) fn note_connection(&self) {
+        self.state().connected = Some(Instant::now());
+    }
+
+    /// Whether any has had one within this time.
+    pub(crate) fn was_connected(&self, within: Duration) -> bool {
+        self.state().connected.is_some_and(|connected| connected.elapsed() < within)
     }
 
     /// Keeps the last error of a record or the client for whoever asks `/ready`.
