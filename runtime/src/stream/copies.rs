@@ -89,7 +89,10 @@ impl<S> Here<S> {
         if self.copies.ending.is_set() {
             return Some(copy);
         }
-        self.copies.places().of.insert(self.partition, Place::Elsewhere(copy));
+        // State whose way back was cut short does not say what it contains. It would pass for empty, and get a file on top of it.
+        if !copy.marks.is_empty() {
+            self.copies.places().of.insert(self.partition, Place::Elsewhere(copy));
+        }
         None
     }
 }
@@ -263,5 +266,28 @@ impl<S: State> Copy<S> {
             }
             Ok(())
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rdkafka::ClientConfig;
+
+    use super::*;
+    use crate::readiness::Readiness;
+
+    /// What an instance has of a partition that comes back, after it has left it with these marks.
+    fn left_with(marks: Marks) -> Option<&'static str> {
+        let cluster = Arc::new(Cluster::new(ClientConfig::new(), None, Arc::new(Readiness::new())));
+        let places = Mutex::new(Places { of: HashMap::new(), turns: 0, heard: Instant::now() });
+        let copies = Arc::new(Copies { cluster, ending: Ending::new(), places });
+        assert!(copies.take(0).0.leave(Copy { state: "counts", marks }).is_none());
+        copies.take(0).1.map(|copy| copy.state)
+    }
+
+    #[test]
+    fn state_is_a_copy_only_if_it_says_what_it_contains() {
+        assert_eq!(left_with(vec![("counts-changelog", Mark { topic: (1, 1), next: 7 })]), Some("counts"));
+        assert_eq!(left_with(Marks::new()), None);
     }
 }
