@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use rdkafka::config::FromClientConfigAndContext as _;
+use rdkafka::config::{ClientConfig, FromClientConfigAndContext as _};
 use rdkafka::consumer::Consumer as _;
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
@@ -112,20 +112,21 @@ impl<S: State> Copies<S> {
     pub(super) fn begin(cluster: &Arc<Cluster>, ending: &Ending) -> Arc<Self> {
         let places = Mutex::new(Places { of: HashMap::new(), turns: 0, heard: Instant::now() });
         let copies = Arc::new(Self { cluster: Arc::clone(cluster), ending: ending.clone(), places });
+        let Some(config) = cluster.config().cloned() else { return copies };
         let follower = Arc::clone(&copies);
         // The client has moments in which it lets nobody go on, and no partition in work should wait for that.
-        if let Err(error) = thread::Builder::new().name("copies".to_owned()).spawn(move || follower.follow()) {
+        if let Err(error) = thread::Builder::new().name("copies".to_owned()).spawn(move || follower.follow(&config)) {
             tracing::warn!("what other instances keep is read only when it is needed: {error}");
         }
         copies
     }
 
-    fn follow(&self) {
+    fn follow(&self, config: &ClientConfig) {
         let mut topics = Vec::new();
         S::new().each(&mut |topic, _| topics.push(topic));
         let mut backoff = Backoff::startup();
         while !topics.is_empty() && !self.ending.is_set() {
-            match Follower::begin(self, &topics) {
+            match Follower::begin(self, config, &topics) {
                 Ok(follower) => match follower.run(self) {
                     Ok(()) => backoff = Backoff::startup(),
                     Err(error) => {
@@ -177,8 +178,8 @@ struct Log {
 }
 
 impl Follower {
-    fn begin<S: State>(copies: &Copies<S>, topics: &[&'static str]) -> Result<Self, KafkaError> {
-        let client = Arc::new(Client::from_config_and_context(copies.cluster.config(), Quiet)?);
+    fn begin<S: State>(copies: &Copies<S>, config: &ClientConfig, topics: &[&'static str]) -> Result<Self, KafkaError> {
+        let client = Arc::new(Client::from_config_and_context(config, Quiet)?);
         let count = count(&client, topics[0])?;
         let ids = ids(&client, topics);
         let (mut logs, mut all) = (Vec::new(), TopicPartitionList::new());
@@ -271,8 +272,6 @@ impl<S: State> Copy<S> {
 
 #[cfg(test)]
 mod tests {
-    use rdkafka::ClientConfig;
-
     use super::*;
     use crate::readiness::Readiness;
 

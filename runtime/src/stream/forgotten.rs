@@ -35,7 +35,7 @@ pub(super) async fn check<S: State>(
     if !is_empty || lane.is_halted() {
         return Ok(());
     }
-    let (config, partition) = (cluster.config().clone(), lane.partition());
+    let (Some(config), partition) = (cluster.config().cloned(), lane.partition()) else { return Ok(()) };
     match ended(spawn_blocking(move || has_history(&config, events, partition))).await {
         Ok(true) if !lane.is_halted() => return Err(ServiceError::Forgotten { events, partition }),
         Ok(_) => {}

@@ -47,7 +47,8 @@ pub(super) type Marks = Vec<(&'static str, Mark)>;
 
 /// How the changelogs of a cluster are read.
 pub(crate) struct Cluster {
-    config: ClientConfig,
+    /// None where the cluster is a model.
+    config: Option<ClientConfig>,
     origin: Box<dyn Origin>,
     pub(super) snapshots: Option<Arc<Snapshots>>,
     /// The end of a service that follows what other instances keep.
@@ -61,23 +62,23 @@ pub(crate) struct Cluster {
 impl Cluster {
     pub(crate) fn new(config: ClientConfig, snapshots: Option<Arc<Snapshots>>, readiness: Arc<Readiness>) -> Self {
         let origin = Kafka { config: config.clone(), has_ids: snapshots.is_some() };
-        Self { config, ..Self::of(Box::new(origin), snapshots, readiness) }
+        Self { config: Some(config), ..Self::of(Box::new(origin), snapshots, readiness) }
     }
 
     /// One whose changelogs are there.
     pub(super) fn of(origin: Box<dyn Origin>, snapshots: Option<Arc<Snapshots>>, readiness: Arc<Readiness>) -> Self {
-        let (config, permits, waiting) = (ClientConfig::new(), Semaphore::new(AT_A_TIME), AtomicUsize::new(0));
+        let (config, permits, waiting) = (None, Semaphore::new(AT_A_TIME), AtomicUsize::new(0));
         Self { config, origin, snapshots, stands_by: None, permits, readiness, waiting }
     }
 
     /// Follows what other instances keep until the service ends.
     pub(crate) fn standing_by(self, ending: Ending) -> Self {
-        let origin = Box::new(Kafka { config: self.config.clone(), has_ids: true });
+        let origin = Box::new(Kafka { config: self.config.clone().unwrap_or_default(), has_ids: true });
         Self { origin, stands_by: Some(ending), ..self }
     }
 
-    pub(super) fn config(&self) -> &ClientConfig {
-        &self.config
+    pub(super) fn config(&self) -> Option<&ClientConfig> {
+        self.config.as_ref()
     }
 
     fn is_waited_for(&self) {

@@ -25,19 +25,21 @@
 //! | 23 | what is held back needs time to go on, by records or by `idle` | `held::nothing_is_told_while_time_stands_still`, `the_last_window_ends_without_a_record_only_with_idle` |
 //! | 24 | how much is committed at once changes no last value | `slots::tells_the_last_value_of_each_key_once`, and every comparison of `streams` |
 //! | 25 | a key finds its partition as Java's does | `native::places::a_key_has_the_partition_that_java_gives_it` |
-//! | 26 | what is committed ends behind what was read, whatever lies between the records | [`simulation`] |
+//! | 26 | what is committed ends behind what was read, whatever lies between the records | `simulation::what_passes_a_topic_of_the_flow_is_counted_once` |
 //! | 27 | time comes back with the state | `what_was_late_is_late_after_a_restart`, `time_comes_back_that_records_have_left_nothing_of` |
-//! | 28, 29 | state comes back up to the end of its changelog, with all that is committed and nothing else | [`simulation`] |
-//! | 30 | a record that fails leaves no trace | `a_record_that_fails_changes_nothing`, `slots::a_record_that_failed_leaves_no_trace` |
-//! | 31 to 34 | whoever has lost a partition commits nothing of it, and whoever gives one up commits all | [`simulation`] |
+//! | 28, 29 | state comes back up to the end of its changelog, with all that is committed and nothing else | `faults::state_comes_back_with_what_was_committed_and_nothing_that_was_left_open` |
+//! | 30 | a record that fails leaves no trace | `a_record_that_fails_changes_nothing`, `faults::a_transaction_that_is_aborted_leaves_nothing_in_the_state` |
+//! | 31, 33 | whoever has lost a partition commits nothing of it | `faults::an_instance_that_was_taken_for_dead_commits_nothing`, `services::a_copier_that_was_frozen_while_another_took_over_doubles_nothing` |
+//! | 32 | whoever gives a partition up commits all | `faults::an_instance_that_gives_up_one_partition_commits_what_all_have_led_to` |
+//! | 34 | a partition that comes back begins where it was committed | `services::a_copier_that_has_lost_its_partitions_goes_on_at_once`, `faults::a_partition_that_comes_back_to_its_copy_goes_on_from_the_last_commit` |
 //! | 35 | a timer rings once; one that is set again catches up in order | `timers::timers_ring_once_in_order_before_a_record_that_is_as_late`, `timers::a_timer_that_is_set_again_catches_up_among_the_others` |
 //! | 36 | what is over is gone from the changelog | `windows_that_are_over_are_gone_from_the_changelog` |
 //! | 37 | whoever is at a record for long stays in the group | `services::a_handler_that_hangs_is_named_until_it_comes_back` |
 //! | 38 | a duplicate is one after a restart too | `once::a_record_that_failed_has_not_come` |
 //! | 39 | a dead letter is committed with the position behind its record | `simulation::a_record_that_is_given_up_is_among_the_dead_letters_once` |
 //! | 40 | the topics of a flow keep the times of records, whatever the cluster does by default | the rule `flow::append-time`, `provision::plan::risks::what_is_stricter_than_what_holds_is_a_risk` |
-//! | 41 | nothing is committed of which something was not written | [`simulation`] |
-//! | 42 | positions are committed again while nothing comes, and never move back by that | [`simulation`] |
+//! | 41 | nothing is committed of which something was not written | `faults::nothing_is_committed_of_which_a_record_was_lost`, `services::a_record_above_the_limit_is_given_up_in_a_transaction` |
+//! | 42 | positions are committed again while nothing comes, and never move back by that | `faults::a_position_that_is_committed_again_does_not_move_back`, `services::an_instance_takes_back_nothing_in_partitions_that_it_has_given_up` |
 //!
 //! Bad input, beside what `lint` and `plan` find:
 //!

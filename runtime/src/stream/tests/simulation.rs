@@ -8,11 +8,13 @@
 //! * `world`, `broker`, `turns`: the model of a cluster, and who is next.
 //! * `client`, `logs`, `instance`: a process of the service, and how it speaks with the model.
 //! * `files`: the folder that processes leave state in.
+//! * `faults`: runs in which only one or two things go wrong, for each rule that is about these.
 //! * `drawn`: flows that come from the seed as well; `plain` says what they are to come to.
 
 mod broker;
 mod client;
 mod drawn;
+mod faults;
 mod files;
 mod instance;
 mod logs;
@@ -21,6 +23,7 @@ mod turns;
 mod world;
 
 use std::collections::BTreeMap;
+use std::panic::RefUnwindSafe;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -37,7 +40,7 @@ use broker::Place;
 use client::PARTITIONS;
 use files::Files;
 use instance::Instance;
-use world::World;
+use world::{Fault, World};
 
 const BY_SIZE: Topic<Utf8, Long> = Topic::new("by-size");
 const SIZES: Topic<Utf8, Long> = Topic::new("sizes");
@@ -68,10 +71,13 @@ struct Simulation {
 
 impl Simulation {
     fn new(seed: u64, service: fn() -> Processor, topics: &[&'static str]) -> Self {
+        Self::of(Arc::new(World::new(seed)), service, topics)
+    }
+
+    fn of(world: Arc<World>, service: fn() -> Processor, topics: &[&'static str]) -> Self {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build();
         let runtime = runtime.expect("a test may have a runtime");
         let places = topics.iter().flat_map(|topic| partitions().map(|partition| ((*topic, partition), None)));
-        let world = Arc::new(World::new(seed));
         let (places, instances, files) = (places.collect(), Vec::new(), Files::new());
         let mut new = Self { world, runtime, files, service, places, instances, processes: 0, input: input() };
         for slot in 0..INSTANCES {
@@ -175,24 +181,24 @@ impl Simulation {
 
     /// Lets something go wrong now and then.
     fn fail(&mut self, slot: usize) {
-        if self.world.fails(300) {
+        if self.world.fails(Fault::Kill, 300) {
             self.kill(slot);
-        } else if self.world.fails(200) {
+        } else if self.world.fails(Fault::Expulsion, 200) {
             // Others have its partitions before it knows.
             self.instances[slot].is_expelled = true;
             self.disown(slot);
             self.regroup();
-        } else if self.world.fails(100) {
+        } else if self.world.fails(Fault::Revocation, 100) {
             let own: Vec<Place> =
                 self.places.iter().filter(|(_, of)| **of == Some(slot)).map(|(place, _)| *place).collect();
             if let Some(place) = own.first() {
                 self.instances[slot].halt(*place);
             }
-        } else if self.world.fails(20) {
+        } else if self.world.fails(Fault::Damage, 20) {
             self.files.tear(&self.world);
-        } else if self.world.fails(50) {
+        } else if self.world.fails(Fault::Compaction, 50) {
             self.world.broker().compact(self.world.below(100));
-        } else if self.world.fails(500) {
+        } else if self.world.fails(Fault::Expiry, 500) {
             let turn = if self.world.below(2) == 0 { "" } else { ".second" };
             self.world.broker().expire(&format!("service-{slot}{turn}"));
         }
@@ -264,7 +270,7 @@ fn input() -> Vec<Given> {
 }
 
 /// Calls `check` with so many seeds, or with those in `TOPOLOGY_SIMULATION`: one as `7`, or many as `0..5000`.
-fn with_seeds(count: u64, check: fn(u64)) {
+fn with_seeds(count: u64, check: impl Fn(u64) + RefUnwindSafe) {
     let seeds = std::env::var("TOPOLOGY_SIMULATION").ok().map(|seeds| {
         let (first, end) = seeds.split_once("..").unwrap_or((&seeds, ""));
         let [first, end] = [first, end].map(|seed| seed.parse::<u64>().ok());
@@ -358,30 +364,6 @@ fn totals(written: &mut Written, topic: &Topic<Utf8, Long>) -> BTreeMap<String, 
         assert!(before < Some(record.value), "{} had {before:?} before {}", record.key, record.value);
     }
     totals
-}
-
-#[test]
-fn totals_and_windows_are_those_of_a_sequential_reading() {
-    with_seeds(SEEDS, |seed| {
-        let service = || processor(Part::new().input(SALES, sale)).sink(TOTALS).sink(MINUTES);
-        let committed = Simulation::new(seed, service, &[SALES.name()]).run(&[TOTALS.name(), MINUTES.name()]);
-        let mut expected = (BTreeMap::new(), Vec::new());
-        for partition in partitions() {
-            let mut harness = harness();
-            for record in input().into_iter().filter(|record| record.partition == partition) {
-                let (time, shop, value) = read(&record);
-                harness.send_at(time, &SALES, &shop, &value);
-            }
-            expected.0.extend(written(&mut harness, &TOTALS).into_iter().map(|(key, total, _)| (key, total)));
-            expected.1.extend(written(&mut harness, &MINUTES).into_iter().map(|(key, total, _)| (key, total)));
-        }
-        let mut outputs = outputs(committed);
-        assert_eq!(totals(&mut outputs, &TOTALS), expected.0);
-        let mut minutes: Vec<_> = outputs.take(&MINUTES).into_iter().map(|record| (record.key, record.value)).collect();
-        minutes.sort();
-        expected.1.sort();
-        assert_eq!(minutes, expected.1);
-    });
 }
 
 #[test]

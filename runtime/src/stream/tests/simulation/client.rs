@@ -10,7 +10,7 @@ use rdkafka::error::RDKafkaErrorCode;
 
 use super::broker::{Fenced, Place};
 use super::instance::lock;
-use super::world::World;
+use super::world::{Fault, World};
 use crate::group::Given;
 use crate::native::{GroupMetadata, Outgoing, TransactionError};
 use crate::producer::transactor::Transactor;
@@ -69,7 +69,11 @@ impl Client {
         if self.process.is_killed.load(Ordering::Relaxed) || self.is_fenced() {
             return Err(failure("fenced", true, false));
         }
-        if self.process.world.fails(12) { Err(failure("the request timed out", false, true)) } else { Ok(()) }
+        if self.process.world.fails(Fault::Silence, 12) {
+            Err(failure("the request timed out", false, true))
+        } else {
+            Ok(())
+        }
     }
 
     fn fenced(&self) -> TransactionError {
@@ -86,8 +90,8 @@ impl Client {
         let (id, epoch) = self.own();
         let world = &self.process.world;
         world.broker().finish(id, epoch, is_commit).map_err(|Fenced| self.fenced())?;
-        if world.fails(10) {
-            if world.fails(3) {
+        if world.fails(Fault::Silence, 10) {
+            if world.fails(Fault::Expiry, 3) {
                 world.broker().expire(id);
                 return Err(self.fenced());
             }
@@ -118,11 +122,11 @@ impl Transactor for Client {
         if is_killed.load(Ordering::Relaxed) || self.is_fenced() {
             return Err(RDKafkaErrorCode::Fatal);
         }
-        if world.fails(30) {
+        if world.fails(Fault::Congestion, 30) {
             return Err(RDKafkaErrorCode::QueueFull);
         }
         let topic = topics[record.topic];
-        if world.fails(200) {
+        if world.fails(Fault::LostRecord, 200) {
             lock(lost).push(topic);
             return Ok(());
         }
@@ -148,7 +152,7 @@ impl Transactor for Client {
 
     fn flush(&self, _: Duration) -> usize {
         self.process.world.turns.pass(self.process.thread);
-        usize::from(self.process.world.fails(10))
+        usize::from(self.process.world.fails(Fault::Congestion, 10))
     }
 
     fn send_offsets(
@@ -167,7 +171,7 @@ impl Transactor for Client {
         let world = &self.process.world;
         let added = world.broker().add_positions(self.own(), &group.member(), &positions);
         added.map_err(|Fenced| self.fenced())?.map_err(|_| failure("another generation of the group", false, false))?;
-        if world.fails(12) { Err(failure("the answer got lost", false, true)) } else { Ok(()) }
+        if world.fails(Fault::Silence, 12) { Err(failure("the answer got lost", false, true)) } else { Ok(()) }
     }
 
     fn commit(&self, _: Duration) -> Result<(), TransactionError> {

@@ -12,7 +12,7 @@ use tokio::task;
 use super::broker::Place;
 use super::client::{Client, Process};
 use super::logs::Logs;
-use super::world::World;
+use super::world::{Fault, World};
 use crate::aside::Aside;
 use crate::group::lane::Lane;
 use crate::group::supply::Supply;
@@ -91,7 +91,10 @@ impl Instance {
     ) -> Self {
         let mut made = None;
         let logs = Box::new(Logs(Arc::clone(world)));
-        let changelogs = Cluster::of(logs, Some(Arc::clone(snapshots)), Arc::new(Readiness::new()));
+        let (reader, ending) = (service.into_reader(), Ending::new());
+        let mut changelogs = Cluster::of(logs, Some(Arc::clone(snapshots)), Arc::new(Readiness::new()));
+        // The first one leaves files, which those that stand by do only when they end.
+        changelogs.stands_by = (reader.stands_by && slot > 0).then(|| ending.clone());
         let connect = |written: &[TopicSchemas]| {
             let process = Arc::new(Process {
                 world: Arc::clone(world),
@@ -108,9 +111,9 @@ impl Instance {
                 Box::new(move |turn| Box::new(Client::of(&process, turn.transactional_id(&process.transactional_id)))),
             )
         };
-        let parts = service.into_reader().into_parts(connect, Some(Changelogs::Cluster(Arc::new(changelogs))));
+        let parts = reader.into_parts(connect, Some(Changelogs::Cluster(Arc::new(changelogs))));
         register(&parts.schemas, &BTreeMap::new());
-        let (process, ending) = (made.expect("every service has a producer here"), Ending::new());
+        let process = made.expect("every service has a producer here");
         let membership =
             Membership { member: format!("member-{number}"), generation: Mutex::default(), world: Arc::clone(world) };
         let membership = Arc::new(membership);
@@ -176,11 +179,10 @@ impl Instance {
     pub(super) fn step(&mut self, place: Place) {
         let Self { places, process, transactions, .. } = self;
         let (world, Some(partition)) = (&process.world, places.get_mut(&place)) else { return };
-        if world.fails(40)
+        if world.fails(Fault::Renewal, 40)
             && partition.lane.is_idle()
             && let Some(end) = partition.lane.next()
         {
-            // As once a day, so that the cluster does not forget it.
             transactions.renew(Handled { lane: Arc::clone(&partition.lane), topic: place.0, end });
         }
         let Some(next) = partition.next else {

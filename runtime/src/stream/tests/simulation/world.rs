@@ -7,10 +7,39 @@ use std::time::{Duration, Instant};
 use super::broker::Broker;
 use super::turns::Turns;
 
+/// Something that goes wrong.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Fault {
+    /// A process ends in the middle of whatever it does.
+    Kill,
+    /// The group takes an instance for dead, which learns that later.
+    Expulsion,
+    /// An instance is asked for one of its partitions.
+    Revocation,
+    /// A transaction is open for too long.
+    Expiry,
+    /// A request, or its answer, does not arrive.
+    Silence,
+    /// The client has no room for a record at the moment.
+    Congestion,
+    /// The client has taken a record, and gives it up later.
+    LostRecord,
+    /// A file of state is not as it was written.
+    Damage,
+    /// A changelog is rid of what is outdated.
+    Compaction,
+    /// A position is committed again, as once a day, so that the cluster does not forget it.
+    Renewal,
+}
+
 pub(super) struct World {
     pub(super) turns: Turns,
     /// From here on nothing fails.
     pub(super) is_calm: AtomicBool,
+    /// What alone goes wrong, and more often than among all others; none if anything does.
+    only: Option<&'static [Fault]>,
+    /// What has gone wrong so far.
+    pub(super) met: Mutex<Vec<Fault>>,
     broker: Mutex<Broker>,
     chance: Mutex<u64>,
     began: Instant,
@@ -23,11 +52,18 @@ impl World {
         Self {
             turns: Turns::new(),
             is_calm: AtomicBool::new(false),
+            only: None,
+            met: Mutex::default(),
             broker: Mutex::default(),
             chance: Mutex::new(seed),
             began: Instant::now(),
             milliseconds: AtomicU64::new(0),
         }
+    }
+
+    /// The same where nothing else goes wrong.
+    pub(super) fn with_only(self, faults: &'static [Fault]) -> Self {
+        Self { only: Some(faults), ..self }
     }
 
     pub(super) fn broker(&self) -> MutexGuard<'_, Broker> {
@@ -53,7 +89,14 @@ impl World {
     }
 
     /// Whether something goes wrong that does so once in `times`.
-    pub(super) fn fails(&self, times: usize) -> bool {
-        !self.is_calm.load(Ordering::Relaxed) && self.below(times) == 0
+    pub(super) fn fails(&self, fault: Fault, times: usize) -> bool {
+        let times = match self.only {
+            None => times,
+            Some(faults) if faults.contains(&fault) => times.div_ceil(5).max(10),
+            Some(_) => return false,
+        };
+        let fails = !self.is_calm.load(Ordering::Relaxed) && self.below(times) == 0;
+        self.met.lock().unwrap_or_else(PoisonError::into_inner).extend(fails.then_some(fault));
+        fails
     }
 }
