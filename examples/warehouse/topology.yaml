@@ -19,6 +19,7 @@ schemas:
   offer:    schemas/offer.avsc
   stock:    schemas/stock.avsc
   delivery: schemas/delivery.avsc
+  moves:    schemas/moves.avsc
 
 topics:
   articles:  { key: string, value: article, cleanup: compact }
@@ -39,6 +40,11 @@ topics:
   postage:   { doc: "In cents, by article.", key: string, value: long }
   loads:     { doc: "Pieces that have left within ten seconds, by town.", key: string, value: long }
   days:      { doc: "Pieces that have left on a day so far, by town.", key: string, value: long }
+  moves:     { doc: "By article.", key: string, value: moves, cleanup: compact }
+  owed:      { doc: "In cents, what was sold and has not left, by article.", key: string, value: long, cleanup: compact }
+  repricings: { doc: "How many prices an article has had.", key: string, value: long, cleanup: compact }
+  vans:      { doc: "Small deliveries, in a partition for each ramp.", key: string, value: delivery }
+  trucks:    { doc: "Large ones, likewise.", key: string, value: delivery }
 
 producers:
   office: { doc: Keeps the tables., topics: [articles, suppliers, shelves, prices, sales, deliveries] }
@@ -188,6 +194,50 @@ processors:
           loads: [{ key: Bonn, value: 2 }, { key: Bonn, value: 2 }, { key: Bonn, value: 7, at: 2025-12-31T00:00:01Z }]
           days: [{ key: Bonn, value: 4 }, { key: Bonn, value: 7 }]
 
+  dispatch:
+    doc: Says what customers still wait for, and sends each delivery to its ramp.
+    flow:
+      sales:      { source: sales }
+      deliveries: { source: deliveries }
+      moves:
+        cogroup: [sales, deliveries]
+        into: moves
+        aggregate: { sold: sales.sum(event), left: deliveries.sum(pieces), town: deliveries.last(town) }
+      moves-out:  { from: moves, sink: moves }
+      latest:     { to_table: moves }                      # so that a new price counts as well as a new sale
+      prices:     { table: prices }
+      owed:       { from: latest, join: prices, into: long, map: (sold - left) * other }
+      owed-out:   { from: owed, sink: owed }
+      changes:    { to_stream: prices }                    # a table has one price for each article
+      repricings: { from: changes, aggregate: count(), into: long }
+      counted:    { from: repricings, sink: repricings }
+      ramps:
+        from: deliveries
+        sink: [vans, trucks]
+        choose: if pieces < 100 { "vans" } else { "trucks" }
+        partition: match town { "Bonn" => 0, "Kiel" => 1, _ => 2 }
+    tests:
+      what is owed follows sales, deliveries and prices:
+        given:
+          - { in: prices, key: tea, value: 300 }
+          - { in: sales, key: tea, value: 5 }
+          - { in: sales, key: rice, value: 1 }
+          - crash
+          - { in: deliveries, key: tea, value: *parcel }
+          - { in: prices, key: tea, value: 400 }
+          - { in: prices, key: tea, value: null }
+        expect:
+          moves: { tea: { sold: 5, left: 2, town: Bonn }, rice: { sold: 1, left: 0, town: null } }
+          owed: [{ key: tea, value: 1500 }, { key: tea, value: 900 }, { key: tea, value: 1200 }, { key: tea, value: null }]
+          repricings: { tea: 2 }
+      a large delivery takes a truck:
+        given:
+          - { in: deliveries, key: tea, value: *parcel }
+          - { in: deliveries, key: rice, value: { <<: *parcel, pieces: 100 } }
+        expect:
+          vans: [{ key: tea }]
+          trucks: [{ key: rice }]
+
 consumers:
   shop: { doc: Shows what can be bought., topics: [offers, stock, places, orders, reminders, takings, receipts, demand, rushes] }
-  accounts: { doc: Pays the carriers., topics: [postage, loads, days] }
+  accounts: { doc: Pays the carriers., topics: [postage, loads, days, moves, owed, repricings, vans, trucks] }

@@ -232,6 +232,14 @@ impl Output {
         }
     }
 
+    /// Puts the record that was written last into one of so many partitions: the remainder of a number.
+    pub fn partition(&mut self, number: impl TryInto<i128>, partitions: u32) {
+        let remainder = number.try_into().unwrap_or(i128::MAX).checked_rem_euclid(partitions.into());
+        if let Some(last) = self.records.last_mut() {
+            last.partition = remainder.and_then(|remainder| remainder.try_into().ok());
+        }
+    }
+
     /// What an [`enrich`](crate::Processor::enrich) has said about the record in work. They have numbers from 0 on.
     ///
     /// # Errors

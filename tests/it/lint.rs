@@ -246,3 +246,68 @@ consumers: { billing: { topics: [paid] } }
 "
     ));
 }
+
+#[test]
+fn what_a_cogroup_cannot_put_together_is_named() {
+    insta::assert_snapshot!(lint(
+        "topics:
+  orders: { key: string, value: order }
+  refunds: { key: string, value: long }
+  numbered: { key: long, value: long }
+  prices: { key: string, value: long, cleanup: compact }
+producers: { checkout: { topics: [orders, refunds, numbered, prices] } }
+processors:
+  books:
+    flow:
+      orders: { source: orders }
+      paid-back: { source: refunds }
+      numbered: { source: numbered }
+      prices: { table: prices }
+      nameless: { cogroup: [orders, paid-back], aggregate: count(), into: long }
+      misspelt: { cogroup: [orders, paid-back], aggregate: paid_bak.sum(event), into: long }
+      twice: { from: orders, cogroup: [orders, paid-back], aggregate: orders.cout(), into: long }
+      rows: { cogroup: [orders, prices], aggregate: orders.count(), into: long }
+      keys: { cogroup: [orders, numbered], aggregate: orders.count(), into: long }
+      empty:
+        cogroup: [orders, paid-back]
+        into: order
+        aggregate: { id: key, status: orders.last(status), amount: paid_back.sum(amount) }
+"
+    ));
+}
+
+#[test]
+fn sinks_that_write_where_nobody_looks_are_found() {
+    insta::assert_snapshot!(lint(
+        "topics:
+  orders: { key: string, value: order }
+  small: { key: string, value: order }
+  large: { key: string, value: order, cleanup: compact }
+  counts: { key: string, value: long }
+producers: { checkout: { topics: [orders] } }
+processors:
+  sort:
+    flow:
+      orders: { source: orders }
+      unchosen: { from: orders, sink: [small, large] }
+      alone: { from: orders, sink: small, choose: id }
+      misfit: { from: orders, sink: [small, counts], choose: 'if amount < 9.0 { \"small\" } else { \"count\" }' }
+      placed: { from: orders, sink: [small, large], choose: id, partition: id.len() }
+consumers: { billing: { topics: [small, large, counts] } }
+"
+    ));
+}
+
+#[test]
+fn topics_that_forget_sooner_than_a_reader_is_back_are_found() {
+    insta::assert_snapshot!(lint(
+        "topics:
+  orders: { key: string, value: order, retention: 2d }
+  open: { key: string, value: order, cleanup: compact }
+  usual: { key: string, value: order }
+  kept: { key: string, value: order, retention: forever }
+producers: { checkout: { topics: [orders, open, usual, kept] } }
+consumers: { billing: { topics: [orders, open, usual, kept], downtime: 3d } }
+"
+    ));
+}

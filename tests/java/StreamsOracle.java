@@ -124,6 +124,9 @@ public class StreamsOracle {
                 case "table-table" -> tables();
                 case "foreign-key" -> foreignKey();
                 case "group" -> group();
+                case "cogroup" -> cogroup();
+                case "to-table" -> stream("left").toTable(Materialized.with(TEXT, TEXT))
+                    .filter((key, value) -> value.compareTo("5") < 0).toStream();
                 case "filter" -> table("left").filter((key, value) -> value.compareTo("5") < 0).toStream();
                 case "suppress" -> table("left").suppress(Suppressed.untilTimeLimit(
                     time("wait"), Suppressed.BufferConfig.unbounded())).toStream();
@@ -259,6 +262,15 @@ public class StreamsOracle {
                 .groupBy((key, value) -> KeyValue.pair(value.substring(0, 1), value.substring(1)), Grouped.with(TEXT, TEXT))
                 .aggregate(() -> "", (key, value, all) -> sorted(all + value), (key, value, all) -> without(all, value),
                     Materialized.with(TEXT, TEXT))
+                .toStream();
+        }
+
+        /** The values of the left stream in their order, a slash, and those of the right one. */
+        private KStream<String, String> cogroup() {
+            return stream("left").groupByKey(Grouped.with(TEXT, TEXT))
+                .<String>cogroup((key, value, all) -> all.replace("/", value + "/"))
+                .cogroup(stream("right").groupByKey(Grouped.with(TEXT, TEXT)), (key, value, all) -> all + value)
+                .aggregate(() -> "/", Materialized.with(TEXT, TEXT))
                 .toStream();
         }
 

@@ -64,6 +64,8 @@ fn a_load_is_told_although_nothing_comes_after_it(warehouse: &mut Story) {
         })
     };
     assert_eq!(records(warehouse, "postage", "salt")[0]["value"], 500);
+    // Its key would lead to another partition.
+    assert_eq!(records(warehouse, "vans", "salt")[0]["partition"], 1);
     warehouse.kill("shipping");
     let loads = records(warehouse, "loads", "Kiel");
     assert!(

@@ -13,17 +13,19 @@ struct Kept {
     left: Table<Utf8, String>,
     right: Table<Utf8, String>,
     groups: Table<Utf8, Collect<String>>,
+    cogroups: Table<Utf8, (Collect<String>, Collect<String>)>,
 }
 
 impl State for Kept {
     fn new() -> Self {
-        Self { left: Table::new(1), right: Table::new(1), groups: Table::new(1) }
+        Self { left: Table::new(1), right: Table::new(1), groups: Table::new(1), cogroups: Table::new(1) }
     }
 
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
         see("left-rows", &mut self.left);
         see("right-rows", &mut self.right);
         see("groups", &mut self.groups);
+        see("cogroups", &mut self.cogroups);
     }
 }
 
@@ -115,6 +117,26 @@ fn group(key: &str, value: &Option<String>, kept: &mut Kept, output: &mut Output
     Ok(())
 }
 
+/// Adds a record of one of two streams to what both have come to.
+fn cogroup<const IS_LEFT: bool>(
+    key: &str,
+    value: &Option<String>,
+    kept: &mut Kept,
+    output: &mut Output,
+) -> Result<(), HandlerError> {
+    let Some(value) = value else { return Ok(()) };
+    let ((left, right), time) =
+        kept.cogroups.update(key, output.time(), |(left, right)| if IS_LEFT { left } else { right }.add(value));
+    let both = format!("{}/{}", left.value().concat(), right.value().concat());
+    output.at(time, |output| output.send(&OUT, key, &Some(both)))
+}
+
+#[test]
+fn streams_that_are_grouped_together_come_to_the_same() {
+    let part = || Part::new().input(LEFT, cogroup::<true>).input(RIGHT, cogroup::<false>);
+    agree(part, &json!({"topology": "cogroup"}), RANDOM, Alike::InOrder);
+}
+
 #[test]
 fn a_record_meets_the_row_that_is_there_when_it_comes() {
     let topology = |kind| json!({"topology": "stream-table", "kind": kind});
@@ -136,7 +158,10 @@ fn joins_of_tables_have_the_same_rows() {
 #[test]
 fn a_filtered_table_has_the_same_rows() {
     let random = Random { topics: &["left"], value: crate::records::digit, ..RANDOM };
-    agree(|| Part::new().input(LEFT, filter), &json!({"topology": "filter"}), random, Alike::AsTables);
+    // A table of a stream is kept as one of a topic is.
+    for topology in ["filter", "to-table"] {
+        agree(|| Part::new().input(LEFT, filter), &json!({"topology": topology}), random, Alike::AsTables);
+    }
 }
 
 #[test]

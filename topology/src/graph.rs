@@ -28,7 +28,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
-use crate::ir::{Environment, Operation, Payload, Service, ServiceKind, StageId, Topic, TopicId, Topology};
+use crate::ir::{Environment, Payload, Service, ServiceKind, StageId, Topic, TopicId, Topology};
 use crate::source::Spanned;
 
 use environment::{cluster, control, registry};
@@ -290,10 +290,7 @@ fn records(topology: &Topology) -> Vec<Edge> {
 /// The topics that a processor makes the records of a topic from; none if it is all that it reads.
 fn only_from(service: &Service, topic: TopicId) -> BTreeSet<TopicId> {
     let Some(processor) = service.processor() else { return BTreeSet::new() };
-    let writes = |stage: &StageId| match &processor.stage(*stage).operation {
-        Operation::Sink { topic: written } => written.value == topic,
-        _ => false,
-    };
+    let writes = |stage: &StageId| processor.stage(*stage).operation.sinks().iter().any(|sink| sink.value == topic);
     let sinks = (0..processor.flow.len()).map(StageId).filter(writes);
     let sources: BTreeSet<TopicId> = sinks.flat_map(|sink| processor.sources(sink)).collect();
     if distinct(service.reads()).all(|read| sources.contains(&read)) { BTreeSet::new() } else { sources }

@@ -13,6 +13,7 @@ mod service;
 mod setting;
 mod traffic;
 mod flow;
+mod aggregate;
 mod part;
 mod rows;
 mod upstream;
@@ -29,15 +30,13 @@ use crate::source::{FileId, Location, Spanned};
 use crate::template::Template;
 
 pub use access::{Access, Grant, Granted};
+pub use aggregate::{Aggregate, Emit, Function, Lateness, Outcome, Results, Window, WindowShape};
 pub use contract::{
     Choice, DataRule, Metadata, Mode, Reference, RuleKind, RuleMode, RuleSet, Schema, SchemaFile, SchemaKind, Settings,
     Side, Subject, SubjectNameStrategy,
 };
 pub use failure::{FailureRole, FailureTopic};
-pub use flow::{
-    Aggregate, Emit, Enrich, FieldMapping, Function, Join, JoinKind, Lateness, Mapping, Operation, Outcome, Results,
-    Stage, StageId, Upcast, Window, WindowShape, Within,
-};
+pub use flow::{Enrich, FieldMapping, Join, JoinKind, Mapping, Operation, Sink, Stage, StageId, Upcast, Within};
 pub use part::{FlowRole, FlowTopic, Input, Part};
 pub use quota::{Clients, Limit, Limits, Quota, Trait, Usage};
 pub use rows::Gives;

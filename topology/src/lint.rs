@@ -17,9 +17,11 @@ mod stages;
 mod state;
 mod time;
 mod sources;
+mod sinks;
 mod aggregates;
 mod joins;
 mod rows;
+mod cogroups;
 mod cluster;
 mod platform;
 mod contracts;
@@ -55,9 +57,11 @@ pub fn lint(topology: &Topology) -> Vec<Diagnostic> {
     state::check(topology, &mut findings);
     time::check(topology, &mut findings);
     sources::check(topology, &mut findings);
+    sinks::check(topology, &mut findings);
     aggregates::check(topology, &flows, &mut findings);
     joins::check(topology, &mut findings);
     rows::check(topology, &mut findings);
+    cogroups::check(topology, &mut findings);
     cluster::check(topology, &mut findings);
     platform::check(topology, &mut findings);
     contracts::check(topology, &mut findings);
@@ -84,9 +88,11 @@ pub(crate) fn rules() -> impl Iterator<Item = &'static Rule> {
         state::RULES,
         time::RULES,
         sources::RULES,
+        sinks::RULES,
         aggregates::RULES,
         joins::RULES,
         rows::RULES,
+        cogroups::RULES,
         cluster::RULES,
         platform::RULES,
         contracts::RULES,

@@ -7,7 +7,7 @@
 //!
 //! In reading order:
 //! * [`fields`]: reads keys by name and values by type.
-//! * [`word`], [`mod@unit`]: fixed words; durations and sizes.
+//! * [`word`], [`mod@unit`], [`mod@time`]: fixed words; durations and sizes.
 //! * [`declared`]: names and references to them.
 //! * [`allowance`]: `allow`, wherever it stands.
 //! * [`setting`]: settings of services.
@@ -20,6 +20,7 @@
 mod fields;
 mod word;
 mod unit;
+mod time;
 mod declared;
 mod allowance;
 mod environment;

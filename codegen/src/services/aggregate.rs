@@ -3,7 +3,7 @@
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 use schema::avro::{NamedKind, Type};
-use topology::ir::{Aggregate, Function, Outcome, Payload, Results, SchemaId};
+use topology::ir::{Aggregate, Function, Outcome, Payload, Results, SchemaId, Stage};
 use topology::rust::RustType;
 
 use super::fields::{self, Field};
@@ -183,11 +183,15 @@ impl<'a> Result<'a> {
     }
 
     /// The value for its field; none if it is the whole value.
-    pub(crate) fn field_value(&self, shared: &TokenStream) -> Option<Value<'_>> {
+    pub(crate) fn field_value(&self, stage: &Stage, shared: &TokenStream) -> Option<Value<'_>> {
         let Target::Field(field) = &self.target else { return None };
         let (name, expression) = (self.name(), &self.functions.own);
         let is_optional = matches!(self.avro, Some((RustType::Option(..), _)));
         Some(match self.outcome {
+            // Its stage may have had no record of the key.
+            Outcome::Function { function, .. } if stage.is_cogroup() && function.needs_a_record() => {
+                Value { field, code: quote!((!kept.#name.is_empty()).then(|| kept.#name.value())), is_converted: false }
+            }
             Outcome::Function { .. } if is_optional => {
                 Value { field, code: quote!(Some(kept.#name.value())), is_converted: false }
             }
@@ -203,7 +207,10 @@ impl<'a> Result<'a> {
         let (name, expression) = (self.name(), &self.functions.own);
         match self.outcome {
             Outcome::Function { .. } => quote!(kept.#name.value()),
-            Outcome::Shared(_) => quote!(expressions::#expression(#shared).into()),
+            Outcome::Shared(_) if matches!(self.target, Target::Whole(Payload::String | Payload::Bytes)) => {
+                quote!(expressions::#expression(#shared).into())
+            }
+            Outcome::Shared(_) => quote!(expressions::#expression(#shared)),
         }
     }
 }

@@ -74,6 +74,10 @@ enum Makes {
         keeps: Payload,
         into: Payload,
     },
+    /// The name of a topic.
+    Name,
+    /// A whole number of any type.
+    Number,
     /// The time of a record.
     Time,
     /// Nothing that anybody wants.
@@ -111,7 +115,7 @@ pub(crate) fn sites<'a>(names: &Names<'_>, processor: &'a Processor, stages: &St
             Operation::Source { .. }
             | Operation::Table { .. }
             | Operation::Global { .. }
-            | Operation::Sink { .. }
+            | Operation::ToStream
             | Operation::Enrich(_)
             | Operation::Merge
             | Operation::Late
@@ -119,6 +123,11 @@ pub(crate) fn sites<'a>(names: &Names<'_>, processor: &'a Processor, stages: &St
             | Operation::Decide { .. }
             | Operation::Dedupe { .. }
             | Operation::Suppress { .. } => {}
+            Operation::Sink(sink) => {
+                sites.extend(sink.choice.iter().map(|choice| of_stage(choice, Makes::Name, "topic")));
+                let partition = sink.partition.iter().map(|partition| of_stage(partition, Makes::Number, "partition"));
+                sites.extend(partition.map(|site| Site { function: stages.partition(index), ..site }));
+            }
             Operation::Filter { predicate } => sites.push(of_stage(predicate, Makes::Condition, "filter")),
             Operation::Peek { effect } => sites.push(of_stage(effect, Makes::Effect, "peek")),
             Operation::FlatMap { values, into } => sites.push(of_stage(values, Makes::Values(into.value), "flat map")),
@@ -168,7 +177,12 @@ pub(crate) fn sites<'a>(names: &Names<'_>, processor: &'a Processor, stages: &St
                         Target::Whole(_) => format!("the aggregate of stage `{}`", stage.name),
                     };
                     match result.outcome {
-                        Outcome::Function { .. } => sites.extend(of_function(&result, &title, site)),
+                        Outcome::Function { input, .. } => {
+                            let event = processor.stage(stage.inputs[*input].value).value;
+                            let site =
+                                |name, expression, makes, title| Site { event, ..site(name, expression, makes, title) };
+                            sites.extend(of_function(&result, &title, site));
+                        }
                         Outcome::Shared(expression) => {
                             let makes = match result.target {
                                 Target::Field(field) => Makes::Field(field),
@@ -191,7 +205,7 @@ fn of_function<'a>(
     title: &str,
     site: impl Fn(Ident, &'a Expression, Makes, String) -> Site<'a>,
 ) -> Vec<Site<'a>> {
-    let Outcome::Function { argument: Some(argument), function, merge, remove } = result.outcome else {
+    let Outcome::Function { argument: Some(argument), function, merge, remove, .. } = result.outcome else {
         return Vec::new();
     };
     let (functions, kept) = (&result.functions, &result.kept);
@@ -325,6 +339,8 @@ fn returned(names: &Names<'_>, makes: &Makes) -> Option<TokenStream> {
     Some(match makes {
         Makes::Effect => return None,
         Makes::Condition => quote!(bool),
+        Makes::Name => quote!(impl AsRef<str>),
+        Makes::Number => quote!(impl TryInto<i128>),
         Makes::Time => quote!(impl ::topology_runtime::Moment),
         Makes::Calls { .. } => quote!(impl ::topology_runtime::stream::Ending),
         Makes::Field(field) => field.made.clone(),

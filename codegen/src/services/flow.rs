@@ -16,7 +16,7 @@
 //! * `idle`: time that passes without records.
 //! * `decide`: aggregates.
 //! * `references`: joins of rows with those that they refer to.
-//! * `sink`: the ways to write to a topic.
+//! * `sink`: the ways to write to a topic, and to choose it.
 //! * `subtotals`: records that are added up before they are handed on.
 //! * `state`: what the flow keeps, and the topics of its own.
 //! * `form`: the number by which kept bytes are known for what they mean.
@@ -41,9 +41,7 @@ use std::collections::BTreeMap;
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
 use syn::parse_quote;
-use topology::ir::{
-    FlowRole, Gives, Input, Join, Mapping, Operation, Part, Payload, Processor, Service, Stage, StageId, TopicId,
-};
+use topology::ir::{FlowRole, Gives, Input, Operation, Part, Payload, Processor, Service, Stage, StageId, TopicId};
 
 use super::fields;
 use super::names::{Names, StageNames, ident};
@@ -81,8 +79,8 @@ struct Facts {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Reader {
     stage: usize,
-    /// Whether it joins the records to those that it reads `from` elsewhere.
-    is_join: bool,
+    /// Which of its functions gets them: see [`StageNames::input`].
+    position: usize,
 }
 
 impl Facts {
@@ -111,7 +109,7 @@ fn facts(names: &Names<'_>, processor: &Processor, gives: &[Gives], parts: &[Par
     let mut facts = vec![Facts::default(); processor.flow.len()];
     for (index, stage) in processor.flow.iter().enumerate() {
         facts[index].tombstones = match &stage.operation {
-            Operation::Source { topic } | Operation::Table { topic, .. } | Operation::Global { topic } => {
+            Operation::Source { topic } | Operation::Table { topic: Some(topic), .. } | Operation::Global { topic } => {
                 names.topology[topic.value].tombstones
             }
             // A row that a filter or a join has no more is gone.
@@ -136,7 +134,7 @@ fn facts(names: &Names<'_>, processor: &Processor, gives: &[Gives], parts: &[Par
             if is_join && gives[input.value.0] == Gives::Rows && gives[index] != Gives::Rows {
                 continue;
             }
-            let reader = Reader { stage: index, is_join };
+            let reader = Reader { stage: index, position: if stage.operation.is_merge() { 0 } else { position } };
             if stage.operation.is_left_out() {
                 facts[input.value.0].left_out.insert(0, reader);
                 continue;
@@ -284,7 +282,7 @@ impl Flow<'_> {
             Operation::Source { .. }
             | Operation::Table { .. }
             | Operation::Join(_)
-            | Operation::Sink { .. }
+            | Operation::Sink(_)
             | Operation::Aggregate(_)
             | Operation::Process { .. }
             | Operation::Decide { .. }
@@ -450,31 +448,18 @@ impl Flow<'_> {
     }
 
     /// The call of one stage.
-    fn call(&self, Reader { stage, is_join }: Reader, key: &TokenStream, event: &TokenStream) -> TokenStream {
-        let name = if is_join { self.stages.other(stage) } else { self.stages.stage(stage) };
+    fn call(&self, Reader { stage, position }: Reader, key: &TokenStream, event: &TokenStream) -> TokenStream {
+        let name = self.stages.input(stage, position);
         let state = self.facts[stage].state.as_ref().map(|_| quote!(state,));
         quote!(#name(#key, #event, #state output))
     }
 
     fn makes_deprecated(&self) -> bool {
-        let mut made = self.processor.flow.iter().flat_map(|stage| {
-            let (fields, into): (Vec<&str>, _) = match &stage.operation {
-                Operation::Map { mapping: Mapping::Fields(fields), into }
-                | Operation::KeyBy { key: Mapping::Fields(fields), into }
-                | Operation::Join(Join { mapping: Mapping::Fields(fields), into, .. }) => {
-                    (fields.iter().map(|mapping| mapping.field.value.as_str()).collect(), into.value)
-                }
-                Operation::Aggregate(aggregate) => {
-                    let fields = aggregate.results.iter().filter_map(|(field, _)| Some(field?.value.as_str()));
-                    (fields.collect(), aggregate.into.value)
-                }
-                _ => (Vec::new(), Payload::Nothing),
-            };
-            fields.into_iter().map(move |field| (field, into))
-        });
-        made.any(|(field, into)| {
+        self.processor.flow.iter().filter_map(|stage| stage.operation.fields()).any(|(made, into)| {
             let Payload::Schema(schema) = into else { return false };
-            fields::target(self.names, schema, field).is_some_and(|field| field.is_deprecated)
+            made.into_iter()
+                .filter_map(|field| fields::target(self.names, schema, field))
+                .any(|field| field.is_deprecated)
         })
     }
 }

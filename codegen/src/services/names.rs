@@ -9,7 +9,7 @@ use std::slice;
 
 use proc_macro2::{Ident, Span};
 use topology::Topology;
-use topology::ir::{Aggregate, FlowRole, Join, Mapping, Operation, Payload, Processor, Results, TopicId};
+use topology::ir::{FlowRole, Payload, Processor, TopicId};
 use topology::rust::{RustTypes, ident as rust_ident};
 
 use crate::events::catalog::Catalog;
@@ -79,6 +79,8 @@ pub(crate) struct StageNames {
     derived: BTreeMap<&'static str, Vec<String>>,
     /// For each stage, the functions of its fields.
     fields: Vec<Vec<String>>,
+    /// For each stage, the functions for the records of each stage of its `cogroup`.
+    members: Vec<Vec<String>>,
     /// For each stage, those of what folds say beside, by one of [`BESIDE`]: of the whole value, or of each field.
     beside: BTreeMap<&'static str, Vec<Vec<String>>>,
 }
@@ -108,8 +110,21 @@ const VARIABLES: [&str; 20] = [
 ];
 
 /// What comes behind the name of a stage in the names of what else it has.
-const DERIVED: [&str; 12] =
-    ["again", "other", "pair", "row", "on", "questions", "answers", "references", "call", "made", "subtotal", "tick"];
+const DERIVED: [&str; 13] = [
+    "again",
+    "other",
+    "pair",
+    "row",
+    "on",
+    "questions",
+    "answers",
+    "references",
+    "call",
+    "made",
+    "subtotal",
+    "tick",
+    "partition",
+];
 
 /// What comes behind the name of a function in the names of those for the named arguments of a fold.
 const BESIDE: [&str; 2] = ["merge", "remove"];
@@ -130,17 +145,9 @@ impl StageNames {
         let derived = DERIVED.map(&mut allocate).into();
         let mut fields = Vec::new();
         for (stage, name) in processor.flow.iter().zip(&stages) {
-            let wanted: Vec<String> = match &stage.operation {
-                Operation::Map { mapping: Mapping::Fields(fields), .. }
-                | Operation::KeyBy { key: Mapping::Fields(fields), .. }
-                | Operation::Join(Join { mapping: Mapping::Fields(fields), .. }) => {
-                    fields.iter().map(|field| format!("{}_{}", unraw(name), field.field.value)).collect()
-                }
-                Operation::Aggregate(Aggregate { results: Results::Fields(fields), .. }) => {
-                    fields.iter().map(|(field, _)| format!("{}_{}", unraw(name), field.value)).collect()
-                }
-                _ => stage.headers.iter().map(|header| format!("{}_{}", unraw(name), header.field.value)).collect(),
-            };
+            let headers = || stage.headers.iter().map(|header| header.field.value.as_str()).collect();
+            let made = stage.operation.fields().map_or_else(headers, |(fields, _)| fields);
+            let wanted: Vec<String> = made.iter().map(|field| format!("{}_{field}", unraw(name))).collect();
             fields.push(claim(&wanted, &mut taken));
         }
         let beside = BESIDE.map(|what| {
@@ -151,7 +158,13 @@ impl StageNames {
             });
             (what, names.collect())
         });
-        Self { stages, derived, fields, beside: beside.into() }
+        let members = processor.flow.iter().zip(&stages).map(|(stage, name)| {
+            let members = processor.inputs(stage).filter(|_| stage.is_cogroup());
+            let wanted: Vec<String> = members.map(|member| format!("{}_of_{}", unraw(name), member.name)).collect();
+            claim(&wanted, &mut taken)
+        });
+        let members = members.collect();
+        Self { stages, derived, fields, members, beside: beside.into() }
     }
 
     /// The function of a stage, and of its expression.
@@ -159,9 +172,23 @@ impl StageNames {
         ident(&self.stages[stage])
     }
 
+    /// The function for the records of a stage that this one reads, by its position: a join and a cogroup have one for each.
+    pub(crate) fn input(&self, stage: usize, position: usize) -> Ident {
+        match self.members[stage].get(position) {
+            Some(member) => ident(member),
+            None if position == 0 => self.stage(stage),
+            None => self.other(stage),
+        }
+    }
+
     /// The function for the other records of a join.
     pub(crate) fn other(&self, stage: usize) -> Ident {
         ident(&self.derived["other"][stage])
+    }
+
+    /// The function for the partition that a sink writes a record to.
+    pub(crate) fn partition(&self, stage: usize) -> Ident {
+        ident(&self.derived["partition"][stage])
     }
 
     /// The function for two records that belong together.

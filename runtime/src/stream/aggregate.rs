@@ -110,6 +110,11 @@ impl Average {
         self.count += other.count;
     }
 
+    /// Whether it is made of nothing.
+    pub fn is_empty(&self) -> bool {
+        self.count == 0
+    }
+
     /// The average; 0 of nothing.
     pub fn value(&self) -> f64 {
         if self.count == 0 { 0.0 } else { self.sum / self.count.as_f64() }
@@ -145,6 +150,11 @@ macro_rules! extremes {
             /// Compares with what another one has found.
             pub fn merge(&mut self, other: Self) {
                 other.0.into_iter().for_each(|value| self.add(value));
+            }
+
+            /// Whether nothing was added.
+            pub fn is_empty(&self) -> bool {
+                self.0.is_none()
             }
 
             /// The value.
@@ -191,6 +201,11 @@ macro_rules! ends {
             /// Looks at what another one has found.
             pub fn merge(&mut self, other: Self) {
                 other.0.into_iter().for_each(|(time, value)| self.add(time, value));
+            }
+
+            /// Whether nothing was added.
+            pub fn is_empty(&self) -> bool {
+                self.0.is_none()
             }
 
             /// The value.

@@ -149,11 +149,13 @@ impl Keeper<'_> {
         payloads.into_iter().map(|payload| self.described(payload)).collect()
     }
 
-    /// The functions of an aggregate with their arguments, however these are laid out.
-    fn functions(&self) -> Vec<(Function, Option<String>)> {
+    /// The functions of an aggregate with their stages and arguments, however these are laid out.
+    fn functions(&self) -> Vec<(Function, usize, Option<String>)> {
         let Operation::Aggregate(aggregate) = &self.stage.operation else { return Vec::new() };
         let function = |(_, outcome): (_, &Outcome)| match outcome {
-            Outcome::Function { function, argument, .. } => Some((*function, argument.as_ref().map(Expression::words))),
+            Outcome::Function { function, input, argument, .. } => {
+                Some((*function, *input, argument.as_ref().map(Expression::words)))
+            }
             Outcome::Shared(_) => None,
         };
         aggregate.results.iter().filter_map(function).collect()

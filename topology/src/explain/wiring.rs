@@ -357,6 +357,17 @@ processors: { all: { flow: { in: { source: a }, counts: { from: in, aggregate: c
 ",
     },
     Rule {
+        code: "flow::function-without-stage",
+        severity: Severity::Error,
+        summary: "A function in a `cogroup` that names none of its stages.",
+        why: "The stages have different records, and each function goes over those of one: `orders.count()`.",
+        example: "\
+topics: { a: { key: string, value: string }, b: { key: string, value: long } }
+processors: { all: { flow: { a: { source: a }, b: { source: b }, both: { cogroup: [a, b], aggregate: count(), into: long } } } }
+",
+        fix: "",
+    },
+    Rule {
         code: "flow::function-arguments",
         severity: Severity::Error,
         summary: "A function over records with too many expressions, or without the one that it needs.",

@@ -1,7 +1,7 @@
 //! The flow of a processor: its stages, what records pass between them, and the topics at its edges.
 
 use super::{Edge, EdgeKind, Graph, NodeKind, boxed, distinct, edge, node, topic, topic_id, values};
-use crate::ir::{FlowRole, FlowTopic, Operation, Processor, Service, StageId, Topology};
+use crate::ir::{FlowRole, FlowTopic, Processor, Service, StageId, Topology};
 
 /// The picture of a processor's flow; none for another service. `about` says something of each topic that it has for itself,
 /// such as how much is in it.
@@ -45,7 +45,7 @@ fn between(topology: &Topology, processor: &Processor) -> Vec<Edge> {
         let is_apart = |input: StageId| repartitions.get(&input).is_some_and(|readers| readers.contains(&id));
         let inputs = stage.inputs.iter().map(|input| input.value).filter(|input| !is_apart(*input));
         edges.extend(inputs.map(|input| edge(stage_id(input), stage_id(id), String::new(), EdgeKind::Records)));
-        if let Operation::Sink { topic } = &stage.operation {
+        for topic in stage.operation.sinks() {
             edges.push(edge(stage_id(id), topic_id(topic.value), values(topology, topic.value), EdgeKind::Records));
         }
     }

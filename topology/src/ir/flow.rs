@@ -3,7 +3,7 @@
 use std::num::NonZeroU32;
 use std::time::Duration;
 
-use super::{Payload, SchemaId, TopicId};
+use super::{Aggregate, Payload, Results, SchemaId, TopicId};
 use crate::expression::Expression;
 use crate::name::StageName;
 use crate::source::{Location, Spanned};
@@ -43,10 +43,10 @@ pub enum Operation {
         /// The topic.
         topic: Spanned<TopicId>,
     },
-    /// Reads a topic as a table: the last value of each key is the one that it has.
+    /// Reads records as a table: the last value of each key is the one that it has.
     Table {
-        /// The topic.
-        topic: Spanned<TopicId>,
+        /// The topic that has them; none where they are those of a stage (`to_table`).
+        topic: Option<Spanned<TopicId>>,
         /// For how long a value can still be asked for that another has taken the place of; none if only the last one can.
         history: Option<Duration>,
     },
@@ -55,6 +55,8 @@ pub enum Operation {
         /// The topic.
         topic: Spanned<TopicId>,
     },
+    /// Passes on each change of a table as a record.
+    ToStream,
     /// Passes on what an expression holds for.
     Filter {
         /// A Rust expression of type `bool`.
@@ -102,7 +104,7 @@ pub enum Operation {
         /// How long that is, by the clock of the records, from the first of them.
         wait: Duration,
     },
-    /// Puts the records of each key together.
+    /// Puts the records of each key together: those of one stage, or of several (`cogroup`).
     Aggregate(Aggregate),
     /// Passes on the records that an aggregate leaves out because their windows are over.
     Late,
@@ -125,10 +127,18 @@ pub enum Operation {
         upcasts: Vec<Upcast>,
     },
     /// Writes a topic.
-    Sink {
-        /// The topic.
-        topic: Spanned<TopicId>,
-    },
+    Sink(Sink),
+}
+
+/// Where records are written.
+#[derive(Clone, Debug)]
+pub struct Sink {
+    /// The topic, or those of which each record goes to one; not empty.
+    pub topics: Vec<Spanned<TopicId>>,
+    /// The Rust expression for the name of the topic of a record; none where there is only one.
+    pub choice: Option<Expression>,
+    /// The Rust expression for a whole number, whose remainder is the partition. Default: that of the key.
+    pub partition: Option<Expression>,
 }
 
 /// How other systems are asked about records.
@@ -167,118 +177,6 @@ pub struct FieldMapping {
     pub field: Spanned<String>,
     /// The Rust expression for its value.
     pub expression: Expression,
-}
-
-/// What the records of a key come to.
-#[derive(Clone, Debug)]
-pub struct Aggregate {
-    /// Over which stretches of time. Default: over all time.
-    pub window: Option<Window>,
-    /// What it makes.
-    pub results: Results,
-    /// What that is (`into`).
-    pub into: Spanned<Payload>,
-}
-
-/// What an aggregate makes.
-#[derive(Clone, Debug)]
-pub enum Results {
-    /// The value.
-    Value(Outcome),
-    /// Each field of the `into` record.
-    Fields(Vec<(Spanned<String>, Outcome)>),
-}
-
-/// What one value of an aggregate is.
-#[derive(Clone, Debug)]
-pub enum Outcome {
-    /// What a function makes of all records.
-    Function {
-        /// Which.
-        function: Function,
-        /// The Rust expression that it takes of each record; none where it needs none.
-        argument: Option<Expression>,
-        /// What two results of a fold come to together; none where it does not say.
-        merge: Option<Expression>,
-        /// What a result of a fold is without a record that it was made of; none where it does not say.
-        remove: Option<Expression>,
-    },
-    /// A Rust expression over `key` and `window`, which all records have in common.
-    Shared(Expression),
-}
-
-/// A function over all records of a key.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Function {
-    /// How many there are.
-    Count,
-    /// All added up.
-    Sum,
-    /// The average.
-    Average,
-    /// The smallest.
-    Min,
-    /// The largest.
-    Max,
-    /// That of the earliest record.
-    First,
-    /// That of the latest record.
-    Last,
-    /// All of them.
-    Collect,
-    /// How many different ones there are.
-    CountDistinct,
-    /// What an expression makes of each record and of what it has made before.
-    Fold,
-}
-
-/// Stretches of time over which records are put together.
-#[derive(Clone, Debug)]
-pub struct Window {
-    /// Where it is written.
-    pub declared: Location,
-    /// Which stretches these are.
-    pub shape: WindowShape,
-    /// For how long after its end it takes late records. Default: 0.
-    pub grace: Duration,
-    /// When values are passed on. Default: at every change.
-    pub emit: Emit,
-    /// What becomes of a record that no window takes any more. Default: it is left out.
-    pub late: Spanned<Lateness>,
-}
-
-/// What becomes of a record that comes too late for its windows.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Lateness {
-    /// The aggregate leaves it out.
-    Drop,
-    /// It fails, and is given up.
-    DeadLetter,
-}
-
-/// Which stretches of time windows are.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum WindowShape {
-    /// Of one size, at regular times.
-    Regular {
-        /// How long one is.
-        size: Duration,
-        /// How long after it the next one begins: the size, unless they overlap.
-        every: Duration,
-    },
-    /// Any stretch of this length that has records.
-    Sliding(Duration),
-    /// As long as records of a key come without a pause that is longer than this.
-    Session(Duration),
-}
-
-/// When the values of a window are passed on.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Emit {
-    /// At every change.
-    Eager,
-    /// Once, when the window and its grace are over.
-    Final,
 }
 
 /// How records are put beside others of their keys. The second input of the stage has them.
@@ -320,57 +218,15 @@ pub struct Within {
     pub grace: Duration,
 }
 
-impl Function {
-    /// Every function by its name in expressions.
-    pub const ALL: [(&'static str, Self); 10] = [
-        ("count", Self::Count),
-        ("sum", Self::Sum),
-        ("avg", Self::Average),
-        ("min", Self::Min),
-        ("max", Self::Max),
-        ("first", Self::First),
-        ("last", Self::Last),
-        ("collect", Self::Collect),
-        ("count_distinct", Self::CountDistinct),
-        ("fold", Self::Fold),
-    ];
-
-    /// Whether a record can be taken out again that it has taken in, without being told how.
-    pub fn can_forget(self) -> bool {
-        matches!(self, Self::Count | Self::Sum | Self::Average | Self::Collect)
-    }
-
-    /// Its name in expressions.
-    pub fn name(self) -> &'static str {
-        Self::ALL.iter().find(|(_, function)| *function == self).map_or("", |(name, _)| name)
-    }
-}
-
-impl Outcome {
-    /// Whether a record can be taken out again that it has taken in.
-    pub fn can_forget(&self) -> bool {
-        match self {
-            Self::Function { function, remove, .. } => function.can_forget() || remove.is_some(),
-            Self::Shared(_) => true,
-        }
-    }
-}
-
-impl Results {
-    /// Each value with the field that it is for; none where it is the whole.
-    pub fn iter(&self) -> impl Iterator<Item = (Option<&Spanned<String>>, &Outcome)> {
-        let (value, fields) = match self {
-            Self::Value(outcome) => (Some((None, outcome)), &[][..]),
-            Self::Fields(fields) => (None, &fields[..]),
-        };
-        value.into_iter().chain(fields.iter().map(|(field, outcome)| (Some(field), outcome)))
-    }
-}
-
 impl Stage {
     /// The name that its state and its own topics are called after.
     pub fn origin(&self) -> &StageName {
         self.was.as_ref().map_or(&self.name, |was| &was.value)
+    }
+
+    /// Whether it is an aggregate over several stages.
+    pub fn is_cogroup(&self) -> bool {
+        matches!(self.operation, Operation::Aggregate(_)) && self.inputs.len() > 1
     }
 }
 
@@ -379,7 +235,9 @@ impl Operation {
     pub fn word(&self) -> &'static str {
         match self {
             Self::Source { .. } => "source",
-            Self::Table { .. } => "table",
+            Self::Table { topic: Some(_), .. } => "table",
+            Self::Table { topic: None, .. } => "to_table",
+            Self::ToStream => "to_stream",
             Self::Global { .. } => "global",
             Self::Filter { .. } => "filter",
             Self::Else => "else",
@@ -396,7 +254,7 @@ impl Operation {
             Self::Join(_) => "join",
             Self::Process { .. } => "process",
             Self::Decide { .. } => "decide",
-            Self::Sink { .. } => "sink",
+            Self::Sink(_) => "sink",
         }
     }
 
@@ -413,7 +271,7 @@ impl Operation {
     /// Whether it is worth something by itself, and not only for those that read it.
     pub fn is_an_end(&self) -> bool {
         match self {
-            Self::Sink { .. } | Self::Peek { .. } => true,
+            Self::Sink(_) | Self::Peek { .. } => true,
             // What they keep says nothing but what they pass on.
             Self::Dedupe { .. } | Self::Suppress { .. } => false,
             _ => self.has_state(),
@@ -453,7 +311,8 @@ impl Operation {
     pub fn needs_keys(&self) -> bool {
         matches!(
             self,
-            Self::Dedupe { .. }
+            Self::Table { topic: None, .. }
+                | Self::Dedupe { .. }
                 | Self::Suppress { .. }
                 | Self::Aggregate(_)
                 | Self::Process { .. }
@@ -465,7 +324,31 @@ impl Operation {
     /// The topic that it reads, if it reads one and no stage.
     pub fn source(&self) -> Option<&Spanned<TopicId>> {
         match self {
-            Self::Source { topic } | Self::Table { topic, .. } | Self::Global { topic } => Some(topic),
+            Self::Source { topic } | Self::Global { topic } => Some(topic),
+            Self::Table { topic, .. } => topic.as_ref(),
+            _ => None,
+        }
+    }
+
+    /// The topics that it writes.
+    pub fn sinks(&self) -> &[Spanned<TopicId>] {
+        match self {
+            Self::Sink(sink) => &sink.topics,
+            _ => &[],
+        }
+    }
+
+    /// The fields that it makes one by one, and of what.
+    pub fn fields(&self) -> Option<(Vec<&str>, Payload)> {
+        match self {
+            Self::Map { mapping: Mapping::Fields(fields), into }
+            | Self::KeyBy { key: Mapping::Fields(fields), into }
+            | Self::Join(Join { mapping: Mapping::Fields(fields), into, .. }) => {
+                Some((fields.iter().map(|mapping| mapping.field.value.as_str()).collect(), into.value))
+            }
+            Self::Aggregate(Aggregate { results: Results::Fields(fields), into, .. }) => {
+                Some((fields.iter().map(|(field, _)| field.value.as_str()).collect(), into.value))
+            }
             _ => None,
         }
     }

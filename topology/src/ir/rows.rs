@@ -3,7 +3,7 @@
 //! A record says something new. A row takes the place of the one that its key had before, so whoever reads rows has to know what
 //! that was: a row that no longer passes a filter is gone behind it, and a total has to be rid of the old value.
 
-use super::{Join, Operation, Processor, Stage, StageId};
+use super::{Join, Operation, Processor, Sink, Stage, StageId};
 
 /// What the records of a stage are.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,12 +39,15 @@ impl Processor {
     }
 
     /// Whether a record that a sink writes takes the place of the one before it with the same key. Where several sinks write a
-    /// topic, the one before may say something else.
+    /// topic, or the partition is not that of the key, the one before may say something else.
     pub fn writes_updates(&self, sink: StageId) -> bool {
-        let Stage { operation: Operation::Sink { topic }, inputs, .. } = self.stage(sink) else { return false };
-        let writes =
-            |stage: &&Stage| matches!(&stage.operation, Operation::Sink { topic: other } if other.value == topic.value);
-        let is_alone = self.flow.iter().filter(writes).count() == 1;
+        let Stage { operation: Operation::Sink(Sink { topics, partition: None, .. }), inputs, .. } = self.stage(sink)
+        else {
+            return false;
+        };
+        let written = self.flow.iter().flat_map(|stage| stage.operation.sinks());
+        let is_alone =
+            written.filter(|other| topics.iter().any(|own| own.value == other.value)).count() == topics.len();
         is_alone && inputs.first().is_some_and(|input| self.gives_updates(input.value))
     }
 

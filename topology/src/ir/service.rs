@@ -130,6 +130,8 @@ pub struct Reading {
     pub group_named: Option<Location>,
     /// Where a group without offsets begins. Default: earliest.
     pub start: Start,
+    /// For how long it may be down without missing a record, if that is written.
+    pub downtime: Option<Spanned<Duration>>,
     /// How often a record takes effect when something fails. Default: at least once.
     pub guarantee: Guarantee,
     /// What a failing record leads to.
@@ -241,10 +243,7 @@ impl Service {
             ServiceKind::Processor(processor) => (&[][..], &processor.flow[..]),
             ServiceKind::Consumer(consumer) => (&consumer.produces[..], &[][..]),
         };
-        topics.iter().chain(flow.iter().filter_map(|stage| match &stage.operation {
-            Operation::Sink { topic } => Some(topic),
-            _ => None,
-        }))
+        topics.iter().chain(flow.iter().flat_map(|stage| stage.operation.sinks()))
     }
 }
 

@@ -70,8 +70,7 @@ impl Processor {
         let mut passes_them: Vec<bool> = Vec::with_capacity(self.flow.len());
         let mut sees = Vec::with_capacity(self.flow.len());
         for (stage, gives) in self.flow.iter().zip(gives) {
-            let read =
-                if stage.operation.is_merge() { &stage.inputs[..] } else { &stage.inputs[..stage.inputs.len().min(1)] };
+            let read = if let Operation::Join(_) = stage.operation { &stage.inputs[..1] } else { &stage.inputs[..] };
             let has_them = match &stage.operation {
                 Operation::Join(Join { within: Some(_), .. }) | Operation::Process { .. } => false,
                 Operation::Late => read.iter().all(|aggregate| sees[aggregate.value.0]),

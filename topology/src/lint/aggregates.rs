@@ -149,7 +149,8 @@ pub(super) fn check(topology: &Topology, flows: &Flows, findings: &mut Vec<Diagn
         for stage in &processor.flow {
             match &stage.operation {
                 Operation::Source { topic } => findings.extend(no_id(service, stage, &topology[topic.value])),
-                Operation::Sink { topic } => {
+                Operation::Sink(sink) => {
+                    let topic = &sink.topics[0];
                     findings.extend(expires(service, stage, &topology[topic.value]));
                     findings.extend(others(topology, service, topic.value, flows));
                     findings.extend(outgrown(topology, service, &topology[topic.value]));

@@ -48,7 +48,8 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
             // What an expression sees is what its stage reads: another stage, or a topic.
             let input = processor.inputs(stage).next().unwrap_or(stage);
             let functions = processor.functions.as_ref().map(|functions| &functions.names);
-            let scope = Scope { has_headers, functions, ..scope(&types, input) };
+            let over = |input| Scope { has_headers, functions, ..scope(&types, input) };
+            let scope = over(input);
             // Whether they make a time and texts, the compiler knows.
             for expression in stage.time.iter().chain(stage.headers.iter().map(|header| &header.expression)) {
                 made(expression, &scope, findings);
@@ -57,7 +58,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
                 Operation::Source { .. }
                 | Operation::Table { .. }
                 | Operation::Global { .. }
-                | Operation::Sink { .. }
+                | Operation::ToStream
                 | Operation::Enrich(_)
                 | Operation::Merge
                 | Operation::Late
@@ -65,6 +66,12 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
                 | Operation::Decide { .. }
                 | Operation::Dedupe { .. }
                 | Operation::Suppress { .. } => {}
+                // Whether they make a name and a number, the compiler knows.
+                Operation::Sink(sink) => {
+                    for expression in sink.choice.iter().chain(&sink.partition) {
+                        made(expression, &scope, findings);
+                    }
+                }
                 Operation::Filter { predicate } => {
                     let made = made(predicate, &scope, findings);
                     findings.extend(made.and_then(|made| filter(stage, predicate, &made, &types)));
@@ -98,7 +105,9 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
                     let also = &["kept", "stage"];
                     made(step, &Scope { record: None, also, is_optional: true, may_assign: true, ..scope }, findings);
                 }
-                Operation::Aggregate(aggregate) => outcomes(stage, aggregate, &scope, findings),
+                Operation::Aggregate(aggregate) => {
+                    outcomes(stage, aggregate, &processor.inputs(stage).map(over).collect::<Vec<_>>(), findings);
+                }
             }
         }
     }
@@ -137,8 +146,9 @@ fn made(expression: &Expression, scope: &Scope<'_>, findings: &mut Vec<Diagnosti
     }
 }
 
-/// What an aggregate takes of each record, and what it says of all.
-fn outcomes(stage: &Stage, aggregate: &Aggregate, scope: &Scope<'_>, findings: &mut Vec<Diagnostic>) {
+/// What an aggregate takes of each record, and what it says of all. `scopes` are those of the stages that it reads.
+fn outcomes(stage: &Stage, aggregate: &Aggregate, scopes: &[Scope<'_>], findings: &mut Vec<Diagnostic>) {
+    let Some(scope) = scopes.first() else { return };
     let of_all =
         |also| Scope { event: Payload::Nothing, record: None, is_of_all: true, has_headers: false, also, ..*scope };
     let shared = of_all(if aggregate.window.is_some() { &["window"] } else { &[] });
@@ -146,9 +156,9 @@ fn outcomes(stage: &Stage, aggregate: &Aggregate, scope: &Scope<'_>, findings: &
     findings.extend(aggregate::format(stage, aggregate, scope.types));
     for (field, outcome) in aggregate.results.iter() {
         match outcome {
-            Outcome::Function { function, argument, merge, remove } => {
+            Outcome::Function { function, input, argument, merge, remove } => {
                 let also: &[&str] = if *function == Function::Fold { &["before"] } else { &[] };
-                let of_record = Scope { also, ..*scope };
+                let of_record = Scope { also, ..scopes[*input] };
                 let named =
                     [(remove, &of_record), (merge, &of_results)].into_iter().filter(|(named, _)| named.is_some());
                 for (argument, scope) in iter::once((argument, &of_record)).chain(named) {

@@ -158,7 +158,9 @@ fn groups(stage: &Stage, sides: [(&Stage, Gives); 2]) -> Option<Diagnostic> {
             .label(stage.declared, "this stage joins them")
             .label(side.declared, "several rows can have the same key here")
             .note("A join needs one row for each key.")
-            .help("put the rows of a key together with an `aggregate` first, or read the topic with `source`"),
+            .help(
+                "put the rows of a key together with an `aggregate` and a `to_table`, or read the topic with `source`",
+            ),
     )
 }
 
@@ -209,7 +211,7 @@ fn time(stage: &Stage, join: &Join, [(_, left), (other, right)]: [(&Stage, Gives
                 .finding(format!("join of stage `{}` does not say how near in time its records must be", stage.name))
                 .label(place, format!("`{}` is a stream", other.name))
                 .label(other.declared, "declared here")
-                .help("add such as `within: 10m`, or read its topic with `table` to join the last value of each key"),
+                .help("add such as `within: 10m`, or join the last value of each key: read a topic with `table`, a stage with `to_table`"),
         ),
         (true, Some(_)) => Some(
             TABLE_TIME

@@ -56,7 +56,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
             let (Operation::Aggregate(aggregate), Some(from)) = (&stage.operation, stage.inputs.first()) else {
                 continue;
             };
-            if gives[from.value.0] != Gives::Records {
+            if gives[from.value.0] != Gives::Records && !stage.is_cogroup() {
                 let from = processor.stage(from.value);
                 findings.extend(window(stage, aggregate, from).or_else(|| function(stage, aggregate, from)));
             }

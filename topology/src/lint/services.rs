@@ -1,11 +1,11 @@
 //! Services: how many there are and who shares a consumer group.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::renames;
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;
-use crate::ir::{Consumer, Guarantee, OnError, Reading, Service, ServiceKind, Topic, Topology};
+use crate::ir::{Consumer, Guarantee, OnError, Reading, Service, ServiceKind, Topic, TopicId, Topology};
 use crate::name::GroupId;
 
 const IDLE_INSTANCES: Rule = Rule {
@@ -99,7 +99,26 @@ consumers: { log: { topics: [clicks], produces: [seen], guarantee: exactly_once 
 ",
 };
 
-pub(super) const RULES: &[Rule] = &[IDLE_INSTANCES, SHARED_GROUP, BRIEF_RETENTION, FAILURE_TOPIC, EXACTLY_ONCE];
+const DOWNTIME: Rule = Rule {
+    code: "service::downtime-outlasts-retention",
+    severity: Severity::Warning,
+    summary: "A service whose `downtime` is longer than one of its topics keeps records, or deletions.",
+    why: "What is written while a service is down has to be there when it is back. A topic that does not say how long it keeps it is \
+          taken to have Kafka's defaults: records for a week, and deletions of a compacted topic for a day.",
+    example: "\
+topics: { clicks: { value: string, retention: 1d } }
+producers: { web: { topics: [clicks] } }
+consumers: { log: { topics: [clicks], downtime: 3d } }
+",
+    fix: "\
+topics: { clicks: { value: string, retention: 4d } }
+producers: { web: { topics: [clicks] } }
+consumers: { log: { topics: [clicks], downtime: 3d } }
+",
+};
+
+pub(super) const RULES: &[Rule] =
+    &[IDLE_INSTANCES, SHARED_GROUP, BRIEF_RETENTION, DOWNTIME, FAILURE_TOPIC, EXACTLY_ONCE];
 
 /// Kafka's limit for the names of topics.
 const LONGEST_NAME: usize = 249;
@@ -120,6 +139,8 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     for reader in readers {
         findings.extend(idle_instances(topology, &reader));
         findings.extend(brief_retention(&reader));
+        let read: BTreeSet<TopicId> = reader.service.reads_as_group().map(|topic| topic.value).collect();
+        findings.extend(read.into_iter().filter_map(|topic| missed_while_down(&reader, &topology[topic])));
         findings.extend(taken_names(topology, &reader));
         findings.extend(long_group(&reader));
         findings.extend(exactly_once(reader.service));
@@ -235,6 +256,42 @@ fn longest_retry_ms(on_error: &OnError) -> u128 {
         pause *= 2;
     }
     total
+}
+
+fn missed_while_down(reader: &Reader<'_>, topic: &Topic) -> Option<Diagnostic> {
+    const DAY_MS: u128 = 86_400_000;
+    let downtime = reader.reading.downtime.as_ref()?;
+    let deletes = topic.config.get("cleanup.policy").is_none_or(|policy| policy.value.contains("delete"));
+    let limits = [
+        deletes.then_some(("records", "retention.ms", "a `retention`", 7 * DAY_MS, "a week")),
+        topic.tombstones.then_some((
+            "deletions",
+            "delete.retention.ms",
+            "a `delete.retention.ms` in `config`",
+            DAY_MS,
+            "a day",
+        )),
+    ];
+    limits.into_iter().flatten().find_map(|(what, name, key, default_ms, default)| {
+        // What is kept for ever is -1.
+        let (kept_ms, place, label) = match topic.config.get(name) {
+            Some(setting) => (setting.value.parse().ok()?, setting.location, format!("{what} are kept for so long")),
+            None => (
+                default_ms,
+                topic.declared,
+                format!("{what} are kept for {default}, unless the cluster says otherwise"),
+            ),
+        };
+        let (noun, service) = (reader.service.noun(), &reader.service.name);
+        (kept_ms < downtime.value.as_millis()).then(|| {
+            DOWNTIME
+                .finding(format!("{noun} `{service}` may be down for longer than topic `{}` keeps {what}", topic.name))
+                .label(downtime.location, "the longest time without it")
+                .label(place, label)
+                .note(format!("It would never see the {what} that are older when it is back."))
+                .help(format!("give the topic {key} of at least that length"))
+        })
+    })
 }
 
 fn brief_retention(reader: &Reader<'_>) -> Option<Diagnostic> {

@@ -115,7 +115,9 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     for (service, processor) in topology.processors() {
         for stage in &processor.flow {
             findings.extend(match &stage.operation {
-                Operation::Table { topic, .. } | Operation::Global { topic } => expiring(stage, &topology[topic.value]),
+                Operation::Table { topic: Some(topic), .. } | Operation::Global { topic } => {
+                    expiring(stage, &topology[topic.value])
+                }
                 Operation::Filter { predicate } => unreachable(processor, stage, predicate),
                 Operation::Enrich(_) => enriches_late(processor, stage),
                 _ => None,

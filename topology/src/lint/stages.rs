@@ -2,7 +2,7 @@
 
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;
-use crate::ir::{Operation, Payload, Processor, SchemaId, SchemaKind, Service, Stage, Topic, Topology};
+use crate::ir::{Operation, Payload, Processor, SchemaId, SchemaKind, Service, Stage, Topic, TopicId, Topology};
 use crate::source::Spanned;
 
 const SINK_MISMATCH: Rule = Rule {
@@ -138,8 +138,8 @@ pub(super) const RULES: &[Rule] = &[SINK_MISMATCH, UNUSED_STAGE, NO_SINK, LATE, 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     for (service, processor) in topology.processors() {
         for stage in &processor.flow {
-            findings.extend(processor.inputs(stage).find_map(|input| mismatch(topology, input, stage)));
             let read = processor.inputs(stage).next();
+            findings.extend(stage.operation.sinks().iter().filter_map(|topic| mismatch(topology, read?, topic)));
             findings.extend(read.and_then(|read| match stage.operation {
                 Operation::Late => never_late(read, stage),
                 Operation::Else => no_filter(processor, read, stage),
@@ -183,9 +183,8 @@ fn no_filter(processor: &Processor, read: &Stage, stage: &Stage) -> Option<Diagn
     })
 }
 
-/// What is wrong if a sink reads `source`.
-fn mismatch(topology: &Topology, source: &Stage, stage: &Stage) -> Option<Diagnostic> {
-    let Operation::Sink { topic } = &stage.operation else { return None };
+/// What is wrong if the records of `source` are written to a topic.
+fn mismatch(topology: &Topology, source: &Stage, topic: &Spanned<TopicId>) -> Option<Diagnostic> {
     let target = &topology[topic.value];
     let (what, made, declared) = if !is_same(topology, source.value, target.value.value) {
         ("values", source.value, &target.value)

@@ -33,7 +33,7 @@ macro_rules! clicks {
 const NO_KEY: Rule = Rule {
     code: "flow::no-key",
     severity: Severity::Error,
-    summary: "An `aggregate`, a `dedupe`, a `suppress` or a `process` over records without a key.",
+    summary: "An `aggregate`, a `dedupe`, a `suppress`, a `process` or a `to_table` over records without a key.",
     why: "They keep something for each key.",
     example: clicks!("none", "      counts: { from: clicks, aggregate: count(), into: long }\n", ""),
     fix: clicks!(
@@ -147,7 +147,8 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
         for stage in &processor.flow {
             if matches!(
                 stage.operation,
-                Operation::Aggregate(_)
+                Operation::Table { .. }
+                    | Operation::Aggregate(_)
                     | Operation::Dedupe { .. }
                     | Operation::Suppress { .. }
                     | Operation::Process { .. }

@@ -9,7 +9,7 @@ use super::declared::Declared;
 use super::fields::{Field, Fields, Shape, name};
 use super::setting::settings;
 use super::topic::no_duration;
-use super::unit;
+use super::{time, unit};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::ir::{Consumer, Guarantee, OnError, Producer, Reading, Service, ServiceKind, Start, Then, TopicId};
@@ -31,6 +31,7 @@ const CONSUMER: Shape = Shape {
         "produces",
         "group",
         "start",
+        "downtime",
         "instances",
         "concurrency",
         "batch",
@@ -200,7 +201,10 @@ pub(super) fn reading(
     let guarantee = fields.get("guarantee").and_then(|field| field.word(findings));
     let guarantee = guarantee.map_or(Guarantee::AtLeastOnce, |guarantee| guarantee.value);
     let on_error = on_error(fields, findings);
-    Some(Reading { group: group?, group_named: named.map(|field| field.location()), start, guarantee, on_error })
+    let downtime = fields.get("downtime");
+    let downtime = downtime.and_then(|field| Some(Spanned::new(time::duration(&field, findings)?, field.location())));
+    let group_named = named.map(|field| field.location());
+    Some(Reading { group: group?, group_named, start, downtime, guarantee, on_error })
 }
 
 /// What a service was called before.

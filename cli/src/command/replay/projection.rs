@@ -8,7 +8,7 @@ use std::thread;
 use serde_json::{Value, json};
 use tokio::sync::mpsc::unbounded_channel;
 use topology::Topology;
-use topology::ir::{Operation, Service, Start, TopicId};
+use topology::ir::{Operation, Service, Stage, Start, TopicId};
 
 use super::progress::Progress;
 use super::word::Word;
@@ -193,11 +193,9 @@ impl Made<'_> {
         if let Some(own) = self.topology.flow_topics(self.service).iter().find(|own| own.name.as_str() == topic) {
             return Some((processor.stage(own.role.stage()).name.as_str(), "keeps"));
         }
-        let is_it = |operation: &Operation| match operation {
-            Operation::Sink { topic: id } => self.topology[id.value].name.as_str() == topic,
-            _ => false,
-        };
-        let sink = processor.flow.iter().find(|stage| is_it(&stage.operation))?;
+        let writes =
+            |stage: &&Stage| stage.operation.sinks().iter().any(|id| self.topology[id.value].name.as_str() == topic);
+        let sink = processor.flow.iter().find(writes)?;
         Some((sink.name.as_str(), "writes"))
     }
 

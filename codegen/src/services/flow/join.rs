@@ -71,10 +71,8 @@ impl Flow<'_> {
         }
     }
 
-    pub(super) fn table(&self, index: usize, topic: TopicId, has_history: bool) -> TokenStream {
+    pub(super) fn table(&self, index: usize, has_history: bool) -> TokenStream {
         let stage = &self.processor.flow[index];
-        let doc =
-            format!(" Stage `{}`: keeps what `{}` has for each key.", stage.name, self.names.topology[topic].name);
         let store = self.stages.stage(index);
         let kept = self.held(stage.value, self.facts[index].tombstones);
         let is_followed = self.facts[index].readers.iter().any(|reader| self.follows_rows(reader.stage));
@@ -98,7 +96,14 @@ impl Flow<'_> {
                 #onward
             }
         };
-        self.source(&store, &doc, [index; 2], &self.counting(index, &body))
+        let doc = |read: &str| format!(" Stage `{}`: keeps what `{read}` has for each key.", stage.name);
+        match (stage.operation.source(), stage.inputs.first()) {
+            (Some(topic), _) => {
+                let doc = doc(self.names.topology[topic.value].name.as_str());
+                self.source(&store, &doc, [index; 2], &self.counting(index, &body))
+            }
+            (None, from) => self.stage_function(index, &doc(from.map_or("", |from| self.name(from.value.0))), &body),
+        }
     }
 
     pub(super) fn join(&self, index: usize, from: StageId, join: &Join) -> TokenStream {

@@ -2,9 +2,8 @@
 
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
-use topology::ir::{FieldMapping, Mapping, Operation, Payload, SchemaId, StageId, TopicId};
+use topology::ir::{FieldMapping, Mapping, Operation, Payload, SchemaId, StageId};
 
-use super::sink::Send;
 use super::{Facts, Flow};
 use crate::services::fields::{self, Field};
 use crate::services::made::Value;
@@ -23,10 +22,10 @@ impl Flow<'_> {
                 let onward = self.onward(index, &quote!(key), &quote!(event));
                 Some(self.source(&self.stages.stage(index), &doc, [index; 2], &self.counting(index, &onward)))
             }
-            (Operation::Table { topic, history }, _) => Some(self.table(index, topic.value, history.is_some())),
+            (Operation::Table { history, .. }, _) => Some(self.table(index, history.is_some())),
             (Operation::Global { .. }, _) | (_, None) => None,
             (Operation::Join(join), Some(from)) => Some(self.join(index, from, join)),
-            (Operation::Sink { topic }, Some(from)) => Some(self.sink(index, from, topic.value)),
+            (Operation::Sink(sink), Some(from)) => Some(self.sink(index, from, sink)),
             (Operation::Aggregate(aggregate), Some(from)) => Some(self.aggregate(index, from, aggregate)),
             (Operation::Process { step, keeps, .. }, Some(from)) => Some(self.process(index, from, step, keeps.value)),
             (Operation::Decide { .. }, Some(from)) => {
@@ -67,8 +66,10 @@ impl Flow<'_> {
                 };
                 Some(self.stage_function(index, &doc, &onward))
             }
-            (Operation::Merge, Some(_)) => {
-                let doc = format!(" Stage `{name}`: passes on the records of several stages.");
+            (Operation::Merge | Operation::ToStream, Some(_)) => {
+                let what =
+                    if stage.operation.is_merge() { "the records of several stages" } else { "each change of a row" };
+                let doc = format!(" Stage `{name}`: passes on {what}.");
                 let onward = self.onward(index, &quote!(key), &quote!(event));
                 Some(self.stage_function(index, &doc, &onward))
             }
@@ -273,42 +274,6 @@ impl Flow<'_> {
             let Some(event) = event else { return Ok(()) };
             #body
         }
-    }
-
-    fn sink(&self, index: usize, from: StageId, topic: TopicId) -> TokenStream {
-        let node = &self.names.topology[topic];
-        let doc = format!(" Stage `{}`: writes the topic `{}`.", self.processor.flow[index].name, node.name);
-        let is_update = self.processor.writes_updates(StageId(index));
-        let send = Send::new(self.names, topic, self.processor.stage(from), is_update);
-        let body = match (self.facts[index].tombstones, node.tombstones) {
-            (false, false) => send.plain(),
-            (false, true) => send.value(),
-            (true, false) => {
-                let plain = send.plain();
-                quote! {
-                    match event {
-                        Some(event) => #plain,
-                        None => Ok(()),
-                    }
-                }
-            }
-            (true, true) => send.value_or_tombstone(),
-        };
-        self.stage_function(index, &doc, &self.with_headers(index, from, body))
-    }
-
-    /// Adds the headers of a sink to what it has written. A tombstone gets none.
-    fn with_headers(&self, index: usize, from: StageId, written: TokenStream) -> TokenStream {
-        let (headers, arguments) = (&self.processor.flow[index].headers, self.arguments(from));
-        if headers.is_empty() {
-            return written;
-        }
-        let headers = headers.iter().enumerate().map(|(position, header)| {
-            let (name, function) = (header.field.value.as_str(), self.stages.field(index, position));
-            quote!(output.header(#name, expressions::#function(#arguments));)
-        });
-        let headers = self.with_value(from, &quote!(#(#headers)* Ok(())));
-        quote!(#written?; #headers)
     }
 
     pub(super) fn call_expression(&self, index: usize, from: StageId) -> TokenStream {

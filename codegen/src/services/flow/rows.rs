@@ -253,11 +253,15 @@ impl Flow<'_> {
         (0..wanted.len()).filter(|index| wanted[*index]).filter_map(|index| self.row_function(index)).collect()
     }
 
-    /// The stage whose rows a stage looks at: those that a filter leaves out are not among its own.
+    /// The stage whose rows a stage looks at: those that a filter leaves out are not among its own, and a table has its own.
     fn seen_rows(&self, index: usize) -> Option<StageId> {
         let Stage { operation, inputs, .. } = &self.processor.flow[index];
         let from = inputs.first()?.value;
-        if let Operation::Else = operation { self.seen_rows(from.0) } else { Some(from) }
+        match operation {
+            Operation::Else => self.seen_rows(from.0),
+            Operation::Table { .. } => None,
+            _ => Some(from),
+        }
     }
 
     fn row_function(&self, index: usize) -> Option<TokenStream> {

@@ -9,7 +9,7 @@
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
 use syn::Expr;
-use topology::ir::{Aggregate, FlowRole, Function, Gives, Operation, Outcome, Payload, StageId, Then};
+use topology::ir::{Aggregate, FlowRole, Function, Gives, Operation, Outcome, Payload, Sink, StageId, Then};
 
 use super::Flow;
 use super::form::number;
@@ -46,7 +46,8 @@ impl Flow<'_> {
             Function::Sum => !matches!(kept.as_str(), "f32" | "f64"),
             _ => false,
         };
-        aggregate.window.is_none() && functions.clone().next().is_some() && functions.all(is_exact)
+        let is_plain = aggregate.window.is_none() && !self.processor.flow[index].is_cogroup();
+        is_plain && functions.clone().next().is_some() && functions.all(is_exact)
     }
 
     /// The aggregate for which a stage writes subtotals instead of records.
@@ -57,7 +58,7 @@ impl Flow<'_> {
         // An instance of an earlier release refuses them, and must not go on without them.
         let stops = on_error.then == Then::Stop && on_error.retry_topics.is_empty();
         let part = self.parts.iter().find(|part| part.stages.contains(&StageId(stage)))?;
-        let is_sink = |stage: &StageId| matches!(self.processor.stage(*stage).operation, Operation::Sink { .. });
+        let is_sink = |stage: &StageId| matches!(self.processor.stage(*stage).operation, Operation::Sink(_));
         // What a topic refuses is given up with the record that it follows from, which nobody knows of a subtotal.
         let can_be_refused = facts.state.is_none() && part.stages.iter().any(is_sink);
         let is_sent = facts.apart.len() == 1 && !facts.tombstones && stops && !can_be_refused;
@@ -68,7 +69,8 @@ impl Flow<'_> {
     fn tells_the_last_value(&self, stage: usize) -> bool {
         let reads = |index: &usize| self.processor.flow[*index].inputs.iter().any(|input| input.value.0 == stage);
         (0..self.processor.flow.len()).filter(reads).all(|reader| match self.processor.flow[reader].operation {
-            Operation::Sink { .. } => self.processor.writes_updates(StageId(reader)),
+            // Which topic is chosen can depend on a value that is passed over.
+            Operation::Sink(Sink { choice: None, .. }) => self.processor.writes_updates(StageId(reader)),
             Operation::Map { .. } => self.tells_the_last_value(reader),
             _ => false,
         })

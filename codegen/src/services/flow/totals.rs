@@ -14,10 +14,19 @@ impl Flow<'_> {
         if self.follows_rows(index) {
             return self.aggregate_rows(index, from, aggregate);
         }
-        let store = self.stages.stage(index);
         let results = Result::all(self.names, aggregate, self.stages, index);
+        let positions = 0..self.processor.flow[index].inputs.len();
+        let functions = positions.map(|position| self.adding((index, position), aggregate, &results));
+        let made = self.made(index, from, aggregate, &results);
+        quote!(#(#functions)* #made)
+    }
+
+    /// The function for the records of one of the stages that an aggregate reads.
+    fn adding(&self, (index, position): (usize, usize), aggregate: &Aggregate, results: &[Result<'_>]) -> TokenStream {
+        let (store, from) = (self.stages.stage(index), self.processor.flow[index].inputs[position].value);
         let arguments = self.arguments(from);
-        let adds: Vec<TokenStream> = results.iter().filter_map(|result| result.add(&arguments)).collect();
+        let own = results.iter().filter(|result| result.outcome.input() == Some(position));
+        let adds: Vec<TokenStream> = own.filter_map(|result| result.add(&arguments)).collect();
         let change = quote!(|kept| { #(#adds)* });
         let pass_on = self.pass_on(index, aggregate);
         let windows = aggregate.window.as_ref().map(|window| match window.shape {
@@ -75,9 +84,7 @@ impl Flow<'_> {
             }
         };
         let doc = format!(" Stage `{}`: {what}.", self.processor.flow[index].name);
-        let function = self.stage_function(index, &doc, &self.with_value(from, &body));
-        let made = self.made(index, from, aggregate, &results);
-        quote!(#function #made)
+        self.reading(&self.stages.input(index, position), index, from, &doc, &self.with_value(from, &body))
     }
 
     /// What an aggregate does with a record that no window takes.
@@ -142,7 +149,8 @@ impl Flow<'_> {
         let (key, other) =
             (argument("key", from), if aggregate.window.is_some() { quote!(window) } else { quote!(&()) });
         let shared = quote!(#key, #other);
-        let values: Vec<Value<'_>> = results.iter().filter_map(|result| result.field_value(&shared)).collect();
+        let stage = &self.processor.flow[index];
+        let values: Vec<Value<'_>> = results.iter().filter_map(|result| result.field_value(stage, &shared)).collect();
         let value = match into {
             Payload::Schema(schema) if !values.is_empty() => self.names.made(schema, &values),
             _ => {

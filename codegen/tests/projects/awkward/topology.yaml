@@ -227,6 +227,43 @@ processors:
       kept: { from: call, process: "if event.is_none() { stage.send(key) }", keeps: message, into: string }
       stage: { from: kept, sink: texts }
       unread: { from: by-size, process: stage.sleep(), keeps: small, into: small }
+  # Streams become tables and tables streams, several are put together, and sinks say where records go.
+  shapes:
+    idle: 1m
+    on_error: { then: dead_letter }
+    flow:
+      smalls: { source: smalls }
+      texts: { source: texts }
+      by-name: { from: smalls, key_by: name }
+      last: { to_table: by-name }
+      lengths: { from: texts, into: int, map: "i32::try_from(event.len()).unwrap_or_default()" }
+      past: { to_table: lengths, history: 1h }
+      words: { to_table: texts }
+      both: { from: last, join: past, kind: left, into: string, map: "format!(\"{name}{other:?}\")" }
+      named: { from: words, join: last, on: event, into: small, map: other }
+      kept: { to_table: both }
+      changes: { to_stream: both }
+      counts: { from: changes, aggregate: count(), into: int }
+      known: { to_table: counts }
+      seen: { from: texts, join: known, into: int, map: other }
+      constant: { from: seen, aggregate: "1", into: int }
+      type: { to_stream: named }
+      all:
+        cogroup: [by-name, texts, type]
+        into: sums
+        aggregate: { names: texts.collect(event), out: by_name.sum(count), cursor: r#type.avg(count), kept: texts.last(event), time: key.to_uppercase() }
+      visits:
+        cogroup: [lengths, by-name]
+        window: { session: 1m, emit: final, late: dead_letter }
+        into: sums
+        aggregate: { out: lengths.count(), kept: "by_name.fold(name, merge = before + &other)", cursor: lengths.max(event), time: key }
+      sums: { merge: [all, visits] }
+      other: { from: sums, sink: sums, partition: time.len(), headers: { out: out } }
+      chosen: { from: type, sink: [smalls, a-b-small], choose: 'if count > 1 { "smalls" } else { name }', headers: { name: name } }
+      messages: { source: a.b }
+      copied: { from: messages, sink: [a-b, copies], choose: 'format!("{event}s")' }
+      numbers: { source: self }
+      partition: { from: numbers, sink: self, partition: -event }
   # Whatever waits: for other systems, and for time to pass.
   handler-error:
     idle: 1500ms

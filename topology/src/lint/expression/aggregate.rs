@@ -58,7 +58,24 @@ pub(super) fn check(call: &Call<'_>, stage: &Stage, into: Payload, types: &Types
     let wanted = wanted(call.field, into, types)?;
     let place = call.field.map(|field| field.location);
     let place = place.or(call.argument.map(|argument| argument.location)).unwrap_or(stage.declared);
-    unfit(call.function, &wanted, types, place).or_else(|| takes_other(call, &wanted, types))
+    let finding = unfit(call.function, &wanted, types, place).or_else(|| takes_other(call, &wanted, types));
+    finding.or_else(|| without_value(call, stage, into, types))
+}
+
+/// In a cogroup a key can have records of one stage only, and some functions make nothing of no records.
+fn without_value(call: &Call<'_>, stage: &Stage, into: Payload, types: &Types<'_>) -> Option<Diagnostic> {
+    let (Some(field), Payload::Schema(schema)) = (call.field, into) else { return None };
+    let (rust_type, declared) = target(field, schema, types)?;
+    let is_optional = matches!(rust_type, RustType::Option(..));
+    (stage.is_cogroup() && call.function.needs_a_record() && !is_optional).then(|| {
+        let name = call.function.name();
+        AGGREGATE_TYPE
+            .finding(format!("`{name}` of stage `{}` can have no value for field `{}`", stage.name, field.value))
+            .label(field.location, "there may be no record for this yet")
+            .label(declared.unwrap_or(stage.declared), "the field cannot be null")
+            .note("A cogroup has a result as soon as one of its stages has had a record of the key.")
+            .help("make the type of the field a union of `null` and what it is now")
+    })
 }
 
 /// The type of what a function makes its result for, without an `Option` around it; none if that is not known here.

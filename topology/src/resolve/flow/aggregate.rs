@@ -2,12 +2,14 @@
 
 use std::time::Duration;
 
+use syn::ext::IdentExt as _;
+use syn::punctuated::Punctuated;
 use syn::spanned::Spanned as _;
-use syn::{Expr, ExprCall, Ident};
+use syn::{Expr, Ident, Token};
 
 use super::super::contract::Contracts;
 use super::super::fields::{Field, Fields, Shape, either};
-use super::super::unit;
+use super::super::time::{self, duration};
 use super::mapping;
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
@@ -26,11 +28,21 @@ const ARGUMENTS: &str = "flow::function-arguments";
 /// The arguments of a `fold` that have names.
 const NAMED: [&str; 2] = ["merge", "remove"];
 const SHAPES: [&str; 4] = ["tumbling", "hopping", "sliding", "session"];
+/// What all records of an aggregate have in common.
+const SHARED: [&str; 2] = ["key", "window"];
 
-/// Reads `aggregate`, `into` and `window` of a stage.
+/// What is written as a function over records.
+struct Call<'e> {
+    /// The stage before its name.
+    stage: Option<&'e Ident>,
+    name: &'e Ident,
+    arguments: &'e Punctuated<Expr, Token![,]>,
+}
+
+/// Reads `aggregate`, `into` and `window` of a stage. `members` are the stages of its `cogroup`, if it has one.
 pub(super) fn resolve<'t>(
     fields: &Fields<'t>,
-    operation: &Field<'t>,
+    (operation, members): (&Field<'t>, &[Field<'t>]),
     contracts: &Contracts<'t>,
     findings: &mut Findings,
 ) -> Option<Aggregate> {
@@ -39,6 +51,8 @@ pub(super) fn resolve<'t>(
     // A broken window is no reason to be silent about the rest.
     let window = window.map(|field| self::window(&field, findings));
     let into = mapping::into(fields, contracts, findings);
+    let members: Vec<String> = members.iter().map(|member| member.value.text().replace('-', "_")).collect();
+    let outcome = |field: &Field<'t>, findings: &mut Findings| outcome(field, &members, findings);
     let results = match operation.value.kind() {
         Kind::Scalar(_) => Results::Value(outcome(operation, findings)?),
         Kind::Mapping(_) => {
@@ -55,26 +69,64 @@ pub(super) fn resolve<'t>(
 
 /// A function over all records, or an expression over what they have in common. Whether that is Rust is the business of
 /// `lint`.
-fn outcome(field: &Field<'_>, findings: &mut Findings) -> Option<Outcome> {
+fn outcome(field: &Field<'_>, members: &[String], findings: &mut Findings) -> Option<Outcome> {
     let expression = mapping::expression(field, findings)?;
-    let Ok(Expr::Call(call)) = expression.parse() else { return Some(Outcome::Shared(expression)) };
-    let Expr::Path(path) = &*call.func else { return Some(Outcome::Shared(expression)) };
-    let Some(name) = path.path.get_ident().map(ToString::to_string) else { return Some(Outcome::Shared(expression)) };
-    if let Some((_, function)) = Function::ALL.iter().find(|(known, _)| *known == name) {
-        return called(*function, &call, &expression, findings);
-    }
-    // `Some(key)` makes a value; it is no function over records.
-    if name.starts_with(char::is_uppercase) {
-        return Some(Outcome::Shared(expression));
-    }
-    let nearest = findings.nearest(&name, Function::ALL.iter().map(|(known, _)| *known));
-    findings.push(unknown_function(&name, &expression, path.span().byte_range(), nearest));
-    None
+    let Ok(syntax) = expression.parse() else { return Some(Outcome::Shared(expression)) };
+    let Some(call) = Call::of(&syntax, members) else { return Some(Outcome::Shared(expression)) };
+    let name = call.name.to_string();
+    let Some((_, function)) = Function::ALL.iter().find(|(known, _)| *known == name) else {
+        let nearest = findings.nearest(&name, Function::ALL.iter().map(|(known, _)| *known));
+        findings.push(unknown_function(&name, &expression, call.name.span().byte_range(), nearest));
+        return None;
+    };
+    let input = match call.stage {
+        None if members.is_empty() => Some(0),
+        None => None,
+        Some(stage) => members.iter().position(|member| stage.unraw() == member),
+    };
+    let Some(input) = input else {
+        findings.push(no_member(&call, &expression, members));
+        return None;
+    };
+    called((*function, input), &call, &expression, findings)
 }
 
-fn called(function: Function, call: &ExprCall, expression: &Expression, findings: &mut Findings) -> Option<Outcome> {
+impl<'e> Call<'e> {
+    /// `sum(amount)`, or in a cogroup `orders.sum(amount)`. None for what makes a value, as `Some(key)` and `key.len()` do.
+    fn of(syntax: &'e Expr, members: &[String]) -> Option<Self> {
+        let name = |path: &'e Expr| if let Expr::Path(path) = path { path.path.get_ident() } else { None };
+        match syntax {
+            Expr::Call(call) => {
+                let name = name(&call.func).filter(|name| !name.to_string().starts_with(char::is_uppercase))?;
+                Some(Self { stage: None, name, arguments: &call.args })
+            }
+            Expr::MethodCall(call) if !members.is_empty() => {
+                let stage = name(&call.receiver).filter(|stage| !SHARED.iter().any(|shared| *stage == shared))?;
+                Some(Self { stage: Some(stage), name: &call.method, arguments: &call.args })
+            }
+            _ => None,
+        }
+    }
+}
+
+fn no_member(call: &Call<'_>, expression: &Expression, members: &[String]) -> Diagnostic {
+    let (name, place) = (call.name, expression.locate(call.stage.unwrap_or(call.name).span().byte_range()));
+    let calls: Vec<String> = members.iter().map(|member| format!("{member}.{name}(..)")).collect();
+    let calls: Vec<&str> = calls.iter().map(String::as_str).collect();
+    Diagnostic::error("flow::function-without-stage", format!("`{name}` names no stage of its `cogroup`"))
+        .label(place, "over whose records?")
+        .note("Each function of a cogroup goes over the records of one of its stages.")
+        .help(format!("write {}", either(&calls)))
+}
+
+fn called(
+    (function, input): (Function, usize),
+    call: &Call<'_>,
+    expression: &Expression,
+    findings: &mut Findings,
+) -> Option<Outcome> {
     let has_name = |argument: &&Expr| function == Function::Fold && named(argument).is_some();
-    let (with_name, others): (Vec<&Expr>, Vec<&Expr>) = call.args.iter().partition(has_name);
+    let (with_name, others): (Vec<&Expr>, Vec<&Expr>) = call.arguments.iter().partition(has_name);
     if others.len() != usize::from(function != Function::Count) {
         findings.push(wrong_count(function, others.len()).label(expression.location, "this call"));
         return None;
@@ -95,7 +147,8 @@ fn called(function: Function, call: &ExprCall, expression: &Expression, findings
         }
     }
     let [merge, remove] = beside;
-    Some(Outcome::Function { function, argument: others.first().map(|argument| part(argument)), merge, remove })
+    let argument = others.first().map(|argument| part(argument));
+    Some(Outcome::Function { function, input, argument, merge, remove })
 }
 
 /// An argument with a name, which Rust's syntax has as an assignment.
@@ -178,7 +231,7 @@ fn window(field: &Field<'_>, findings: &mut Findings) -> Option<Window> {
         }
         _ => length.map(|size| WindowShape::Regular { size, every: size }),
     };
-    let grace = fields.get("grace").map_or(Some(Duration::ZERO), |field| self::length(&field, findings));
+    let grace = fields.get("grace").map_or(Some(Duration::ZERO), |field| time::length(&field, findings));
     let emit = fields.get("emit").and_then(|field| field.word(findings));
     let emit = emit.map_or(Emit::Eager, |emit| emit.value);
     let declared = field.key.location();
@@ -190,22 +243,4 @@ fn window(field: &Field<'_>, findings: &mut Findings) -> Option<Window> {
         emit,
         late: late.unwrap_or(Spanned::new(Lateness::Drop, declared)),
     })
-}
-
-/// A duration above 0.
-pub(super) fn duration(field: &Field<'_>, findings: &mut Findings) -> Option<Duration> {
-    let length = length(field, findings)?;
-    if length.is_zero() {
-        let message = format!("`{}` of {} is 0", field.key_name(), field.subject);
-        findings.push(
-            field.point(Diagnostic::error("manifest::empty-range", message), "no time").help("write such as `1m`"),
-        );
-        return None;
-    }
-    Some(length)
-}
-
-pub(super) fn length(field: &Field<'_>, findings: &mut Findings) -> Option<Duration> {
-    let text = field.text("a duration such as `1m`", findings)?.value;
-    unit::duration(text).map_err(|error| findings.push(super::super::topic::no_duration(field, text, &error))).ok()
 }

@@ -10,7 +10,7 @@ use super::super::service::{ServiceNames, instances, principal, reading, was};
 use super::super::setting::settings;
 use super::{Project, Scope, functions, mapping, standby, test};
 use crate::findings::Findings;
-use crate::ir::{Operation, Processor, Service, ServiceKind, Stage, StageId, Topic, TopicId, Upcast};
+use crate::ir::{Operation, Processor, Service, ServiceKind, Sink, Stage, StageId, Topic, TopicId, Upcast};
 use crate::source::{Location, Spanned};
 
 const AGGREGATE: Shape = Shape {
@@ -105,10 +105,11 @@ fn flow<'t>(fields: &Fields<'t>, scope: &Scope<'_, 't>, findings: &mut Findings)
         key: read.key.value,
         value: value.value.value,
     };
+    let sink = Sink { topics: vec![events], choice: None, partition: None };
     Some(vec![
         stage("commands", commands_place, &[], Operation::Source { topic: commands }, read),
         stage("state", state_field.key.location(), &[0], Operation::Decide { state, upcasts: upcasts? }, written),
-        stage("history", events_place, &[1], Operation::Sink { topic: events }, written),
+        stage("history", events_place, &[1], Operation::Sink(sink), written),
     ])
 }
 

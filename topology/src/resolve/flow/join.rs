@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use super::super::contract::Contracts;
 use super::super::fields::{Field, Fields, Shape};
-use super::{aggregate, mapping};
+use super::super::time;
+use super::mapping;
 use crate::findings::Findings;
 use crate::ir::{Join, JoinKind, Within};
 use crate::source::Spanned;
@@ -35,12 +36,11 @@ pub(super) fn resolve<'t>(fields: &Fields<'t>, contracts: &Contracts<'t>, findin
 /// One duration for both directions, or each by itself.
 fn within(field: &Field<'_>, findings: &mut Findings) -> Option<Within> {
     if let Kind::Scalar(_) = field.value.kind() {
-        let both = aggregate::duration(field, findings)?;
+        let both = time::duration(field, findings)?;
         return Some(Within { before: both, after: both, grace: Duration::ZERO });
     }
     let fields = Fields::read(&WITHIN, field.subject.name, field.key, field.value, findings)?;
-    let mut time =
-        |key: &str| fields.get(key).map_or(Some(Duration::ZERO), |field| aggregate::length(&field, findings));
+    let mut time = |key: &str| fields.get(key).map_or(Some(Duration::ZERO), |field| time::length(&field, findings));
     let (before, after, grace) = (time("before"), time("after"), time("grace"));
     Some(Within { before: before?, after: after?, grace: grace? })
 }

@@ -4,7 +4,8 @@ use indexmap::IndexMap;
 
 use super::super::declared::is_spelling;
 use super::super::fields::{Field, list};
-use super::{Draft, Scope};
+use super::Scope;
+use super::stage::Draft;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::ir::{Operation, Stage, StageId, Topic};
@@ -115,7 +116,10 @@ impl<'s, 't> Order<'s, 't> {
             self.check_alike(draft, &inputs)?;
         }
         let (key, value) = match (&draft.operation, passed) {
-            (Operation::Source { topic } | Operation::Table { topic, .. } | Operation::Global { topic }, _) => {
+            (
+                Operation::Source { topic } | Operation::Table { topic: Some(topic), .. } | Operation::Global { topic },
+                _,
+            ) => {
                 let Topic { key, value, .. } = &self.scope.topics[topic.value.index()];
                 (key.value, value.value)
             }
@@ -133,14 +137,16 @@ impl<'s, 't> Order<'s, 't> {
             }
             (Operation::KeyBy { into, .. }, Some((_, value))) => (into.value, value),
             (
-                Operation::Filter { .. }
+                Operation::Table { topic: None, .. }
+                | Operation::ToStream
+                | Operation::Filter { .. }
                 | Operation::Else
                 | Operation::Peek { .. }
                 | Operation::Merge
                 | Operation::Dedupe { .. }
                 | Operation::Suppress { .. }
                 | Operation::Decide { .. }
-                | Operation::Sink { .. },
+                | Operation::Sink(_),
                 Some(passed),
             ) => passed,
             (_, None) => return None,
@@ -180,7 +186,7 @@ impl<'s, 't> Order<'s, 't> {
             return None;
         };
         let stage = &self.stages[id.0];
-        if let Operation::Sink { .. } = stage.operation {
+        if let Operation::Sink(_) = stage.operation {
             let message = format!("stage `{}` reads `{}`, which is a sink", draft.name, stage.name);
             let finding = input.point(Diagnostic::error("flow::reads-sink", message), "nothing comes out of a sink");
             let finding = finding.label(stage.declared, "the sink");

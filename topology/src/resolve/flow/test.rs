@@ -5,9 +5,9 @@
 use std::time::Duration;
 
 use super::super::fields::{Field, Fields, Shape, list};
-use super::super::unit;
 use super::super::word::Word;
-use super::{Scope, aggregate};
+use super::super::{time, unit};
+use super::Scope;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::ir::{
@@ -101,7 +101,7 @@ impl<'t> Subject<'_, 't> {
             }
             Kind::Mapping(entries) if entries.iter().any(|(key, _)| key.text() == "wait") => {
                 let fields = Fields::read(&WAIT, list.subject.name, first, item, findings)?;
-                let time = aggregate::length(&fields.get("wait")?, findings)?;
+                let time = time::length(&fields.get("wait")?, findings)?;
                 *clock = clock.saturating_add(millis(time));
                 Step::Wait(time)
             }
@@ -176,10 +176,7 @@ impl<'t> Subject<'_, 't> {
 
     /// The topics that the processor writes.
     fn written(&self) -> impl Iterator<Item = TopicId> {
-        self.flow.iter().filter_map(|stage| match &stage.operation {
-            Operation::Sink { topic } => Some(topic.value),
-            _ => None,
-        })
+        self.flow.iter().flat_map(|stage| stage.operation.sinks()).map(|topic| topic.value)
     }
 
     fn expected_record(&self, fields: &Fields<'t>, topic: TopicId, findings: &mut Findings) -> Option<ExpectedRecord> {

@@ -59,6 +59,57 @@ pub trait Accounts: Send + Sync + 'static {
         message: Message<String, i64>,
         context: &Context,
     ) -> impl Future<Output = Result<(), HandlerError>> + Send;
+
+    /// Handles a record of `moves`.
+    ///
+    /// By article.
+    ///
+    /// A value of `None` is a tombstone: the key is gone.
+    fn moves(
+        &self,
+        message: Message<String, Option<events::Moves>>,
+        context: &Context,
+    ) -> impl Future<Output = Result<(), HandlerError>> + Send;
+
+    /// Handles a record of `owed`.
+    ///
+    /// In cents, what was sold and has not left, by article.
+    ///
+    /// A value of `None` is a tombstone: the key is gone.
+    fn owed(
+        &self,
+        message: Message<String, Option<i64>>,
+        context: &Context,
+    ) -> impl Future<Output = Result<(), HandlerError>> + Send;
+
+    /// Handles a record of `repricings`.
+    ///
+    /// How many prices an article has had.
+    ///
+    /// A value of `None` is a tombstone: the key is gone.
+    fn repricings(
+        &self,
+        message: Message<String, Option<i64>>,
+        context: &Context,
+    ) -> impl Future<Output = Result<(), HandlerError>> + Send;
+
+    /// Handles a record of `vans`.
+    ///
+    /// Small deliveries, in a partition for each ramp.
+    fn vans(
+        &self,
+        message: Message<String, events::Delivery>,
+        context: &Context,
+    ) -> impl Future<Output = Result<(), HandlerError>> + Send;
+
+    /// Handles a record of `trucks`.
+    ///
+    /// Large ones, likewise.
+    fn trucks(
+        &self,
+        message: Message<String, events::Delivery>,
+        context: &Context,
+    ) -> impl Future<Output = Result<(), HandlerError>> + Send;
 }
 
 /// Runs the service until the process is asked to end, or until a record that fails stops it.
@@ -80,4 +131,9 @@ pub fn consumer(handler: impl Accounts) -> Consumer {
         .handler(topics::POSTAGE, routes::PostageRoute(Arc::clone(&handler)))
         .handler(topics::LOADS, routes::LoadsRoute(Arc::clone(&handler)))
         .handler(topics::DAYS, routes::DaysRoute(Arc::clone(&handler)))
+        .handler(topics::MOVES, routes::MovesRoute(Arc::clone(&handler)))
+        .handler(topics::OWED, routes::OwedRoute(Arc::clone(&handler)))
+        .handler(topics::REPRICINGS, routes::RepricingsRoute(Arc::clone(&handler)))
+        .handler(topics::VANS, routes::VansRoute(Arc::clone(&handler)))
+        .handler(topics::TRUCKS, routes::TrucksRoute(Arc::clone(&handler)))
 }

@@ -4,6 +4,7 @@
 
 use std::sync::Arc;
 
+use crate::events;
 use topology_runtime::format;
 
 /// The records of `postage`.
@@ -48,5 +49,90 @@ for DaysRoute<H> {
         _: &mut topology_runtime::Output,
     ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
         self.0.days(message, context)
+    }
+}
+
+/// The records of `moves`.
+pub(crate) struct MovesRoute<H>(pub(crate) Arc<H>);
+
+impl<
+    H: crate::Accounts,
+> topology_runtime::Handler<format::Utf8, format::Nullable<format::Avro<events::Moves>>>
+for MovesRoute<H> {
+    fn handle(
+        &self,
+        message: topology_runtime::Message<String, Option<events::Moves>>,
+        context: &topology_runtime::Context,
+        _: &mut topology_runtime::Output,
+    ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
+        self.0.moves(message, context)
+    }
+}
+
+/// The records of `owed`.
+pub(crate) struct OwedRoute<H>(pub(crate) Arc<H>);
+
+impl<
+    H: crate::Accounts,
+> topology_runtime::Handler<format::Utf8, format::Nullable<format::Long>>
+for OwedRoute<H> {
+    fn handle(
+        &self,
+        message: topology_runtime::Message<String, Option<i64>>,
+        context: &topology_runtime::Context,
+        _: &mut topology_runtime::Output,
+    ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
+        self.0.owed(message, context)
+    }
+}
+
+/// The records of `repricings`.
+pub(crate) struct RepricingsRoute<H>(pub(crate) Arc<H>);
+
+impl<
+    H: crate::Accounts,
+> topology_runtime::Handler<format::Utf8, format::Nullable<format::Long>>
+for RepricingsRoute<H> {
+    fn handle(
+        &self,
+        message: topology_runtime::Message<String, Option<i64>>,
+        context: &topology_runtime::Context,
+        _: &mut topology_runtime::Output,
+    ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
+        self.0.repricings(message, context)
+    }
+}
+
+/// The records of `vans`.
+pub(crate) struct VansRoute<H>(pub(crate) Arc<H>);
+
+impl<
+    H: crate::Accounts,
+> topology_runtime::Handler<format::Utf8, format::Avro<events::Delivery>>
+for VansRoute<H> {
+    fn handle(
+        &self,
+        message: topology_runtime::Message<String, events::Delivery>,
+        context: &topology_runtime::Context,
+        _: &mut topology_runtime::Output,
+    ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
+        self.0.vans(message, context)
+    }
+}
+
+/// The records of `trucks`.
+pub(crate) struct TrucksRoute<H>(pub(crate) Arc<H>);
+
+impl<
+    H: crate::Accounts,
+> topology_runtime::Handler<format::Utf8, format::Avro<events::Delivery>>
+for TrucksRoute<H> {
+    fn handle(
+        &self,
+        message: topology_runtime::Message<String, events::Delivery>,
+        context: &topology_runtime::Context,
+        _: &mut topology_runtime::Output,
+    ) -> impl Future<Output = Result<(), topology_runtime::HandlerError>> + Send {
+        self.0.trucks(message, context)
     }
 }

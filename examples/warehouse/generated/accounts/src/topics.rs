@@ -2,6 +2,7 @@
 
 //! The topics of `accounts`, with the formats of their keys and values.
 
+use crate::events;
 use topology_runtime::{Topic, format};
 
 /// In cents, by article.
@@ -12,3 +13,24 @@ pub const LOADS: Topic<format::Utf8, format::Long> = Topic::new("loads");
 
 /// Pieces that have left on a day so far, by town.
 pub const DAYS: Topic<format::Utf8, format::Long> = Topic::new("days");
+
+/// By article.
+pub const MOVES: Topic<format::Utf8, format::Nullable<format::Avro<events::Moves>>> = Topic::new(
+    "moves",
+);
+
+/// In cents, what was sold and has not left, by article.
+pub const OWED: Topic<format::Utf8, format::Nullable<format::Long>> = Topic::new("owed");
+
+/// How many prices an article has had.
+pub const REPRICINGS: Topic<format::Utf8, format::Nullable<format::Long>> = Topic::new(
+    "repricings",
+);
+
+/// Small deliveries, in a partition for each ramp.
+pub const VANS: Topic<format::Utf8, format::Avro<events::Delivery>> = Topic::new("vans");
+
+/// Large ones, likewise.
+pub const TRUCKS: Topic<format::Utf8, format::Avro<events::Delivery>> = Topic::new(
+    "trucks",
+);

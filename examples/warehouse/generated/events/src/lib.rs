@@ -24,8 +24,8 @@
 pub mod com;
 
 pub use crate::com::example::warehouse::{
-    Article, ArticleView, Delivery, DeliveryView, Offer, OfferView, Shelf, ShelfView,
-    Stock, Supplier, SupplierView,
+    Article, ArticleView, Delivery, DeliveryView, Moves, MovesView, Offer, OfferView,
+    Shelf, ShelfView, Stock, Supplier, SupplierView,
 };
 pub use ::topology_codec::{
     Date, Decimal, Duration, LocalTimestampMicros, LocalTimestampMillis,

@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 
-use warehouse_accounts::{Accounts, Context, HandlerError, Message};
+use warehouse_accounts::{Accounts, Context, HandlerError, Message, events};
 
 fn main() -> ExitCode {
     warehouse_accounts::run(Handlers)
@@ -33,6 +33,51 @@ impl Accounts for Handlers {
     async fn days(
         &self,
         message: Message<String, i64>,
+        _: &Context,
+    ) -> Result<(), HandlerError> {
+        tracing::info!(offset = message.offset, "{:?}", message.value);
+        Ok(())
+    }
+
+    async fn moves(
+        &self,
+        message: Message<String, Option<events::Moves>>,
+        _: &Context,
+    ) -> Result<(), HandlerError> {
+        tracing::info!(offset = message.offset, "{:?}", message.value);
+        Ok(())
+    }
+
+    async fn owed(
+        &self,
+        message: Message<String, Option<i64>>,
+        _: &Context,
+    ) -> Result<(), HandlerError> {
+        tracing::info!(offset = message.offset, "{:?}", message.value);
+        Ok(())
+    }
+
+    async fn repricings(
+        &self,
+        message: Message<String, Option<i64>>,
+        _: &Context,
+    ) -> Result<(), HandlerError> {
+        tracing::info!(offset = message.offset, "{:?}", message.value);
+        Ok(())
+    }
+
+    async fn vans(
+        &self,
+        message: Message<String, events::Delivery>,
+        _: &Context,
+    ) -> Result<(), HandlerError> {
+        tracing::info!(offset = message.offset, "{:?}", message.value);
+        Ok(())
+    }
+
+    async fn trucks(
+        &self,
+        message: Message<String, events::Delivery>,
         _: &Context,
     ) -> Result<(), HandlerError> {
         tracing::info!(offset = message.offset, "{:?}", message.value);

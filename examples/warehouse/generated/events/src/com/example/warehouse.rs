@@ -235,6 +235,124 @@ impl ::std::convert::From<DeliveryView<'_>> for Delivery {
     }
 }
 
+/// How many pieces of an article were sold, and how many have left.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[cfg_attr(
+    feature = "serde",
+    derive(::topology_codec::serde::Serialize, ::topology_codec::serde::Deserialize),
+    serde(crate = "::topology_codec::serde")
+)]
+pub struct Moves {
+    /// The field `sold`.
+    pub sold: i64,
+    /// The field `left`.
+    pub left: i64,
+    /// Where the last ones went, if any have left.
+    #[cfg_attr(feature = "serde", serde(default))]
+    pub town: ::std::option::Option<::std::string::String>,
+}
+
+impl Moves {
+    /// A record of these fields. The others have the schema's defaults, or are `None`.
+    pub fn new(sold: i64, left: i64) -> Self {
+        Self { sold, left, town: None }
+    }
+}
+
+impl ::topology_codec::Encode for Moves {
+    fn encode(&self, out: &mut ::std::vec::Vec<u8>) {
+        ::topology_codec::encode::long(self.sold, out);
+        ::topology_codec::encode::long(self.left, out);
+        ::topology_codec::encode::option(
+            self.town.as_ref(),
+            out,
+            |value, out| ::topology_codec::encode::string(value, out),
+        );
+    }
+}
+
+impl ::topology_codec::Decode for Moves {
+    fn decode(
+        cursor: &mut ::topology_codec::Cursor<'_>,
+    ) -> ::std::result::Result<Self, ::topology_codec::DecodeError> {
+        Ok(Self {
+            sold: cursor.long()?,
+            left: cursor.long()?,
+            town: cursor
+                .option(
+                    "com.example.warehouse.Moves.town",
+                    ::topology_codec::Cursor::string,
+                )?,
+        })
+    }
+}
+
+impl ::topology_codec::Record for Moves {
+    const NAME: &'static str = "com.example.warehouse.Moves";
+
+    const SCHEMA: &'static str = r#"{"type":"record","name":"Moves","namespace":"com.example.warehouse","doc":"How many pieces of an article were sold, and how many have left.","fields":[{"name":"sold","type":"long"},{"name":"left","type":"long"},{"name":"town","type":["null","string"],"doc":"Where the last ones went, if any have left.","default":null}]}"#;
+
+    const FINGERPRINT: u64 = 0xf20b_16a7_697d_3e17;
+}
+
+impl ::topology_codec::Viewable for Moves {
+    type View<'a> = MovesView<'a>;
+
+    fn view(
+        _: usize,
+        bytes: &[u8],
+    ) -> ::std::result::Result<MovesView<'_>, ::topology_codec::ReadError> {
+        MovesView::from_bytes(bytes)
+    }
+}
+
+/// [`Moves`] as a view of its bytes.
+#[derive(Clone, Copy, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct MovesView<'a> {
+    /// The field `sold`.
+    pub sold: i64,
+    /// The field `left`.
+    pub left: i64,
+    /// Where the last ones went, if any have left.
+    pub town: ::std::option::Option<&'a str>,
+}
+
+impl<'a> MovesView<'a> {
+    /// The view of the record that the bytes are the encoding of. Bytes after it are an error.
+    pub fn from_bytes(
+        bytes: &'a [u8],
+    ) -> ::std::result::Result<Self, ::topology_codec::ReadError> {
+        ::topology_codec::view::whole(bytes, Self::decode)
+    }
+
+    /// Reads a view and leaves the cursor behind it.
+    #[inline]
+    pub fn decode(
+        cursor: &mut ::topology_codec::Cursor<'a>,
+    ) -> ::std::result::Result<Self, ::topology_codec::DecodeError> {
+        Ok(Self {
+            sold: cursor.long()?,
+            left: cursor.long()?,
+            town: cursor
+                .option(
+                    "com.example.warehouse.Moves.town",
+                    ::topology_codec::Cursor::view_str,
+                )?,
+        })
+    }
+}
+
+impl ::std::convert::From<MovesView<'_>> for Moves {
+    fn from(view: MovesView<'_>) -> Self {
+        Self {
+            sold: view.sold,
+            left: view.left,
+            town: view.town.map(::std::string::String::from),
+        }
+    }
+}
+
 /// What customers see of an article.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[cfg_attr(

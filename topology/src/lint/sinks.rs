@@ -1,0 +1,156 @@
+//! Sinks that say where each record goes: whether that is a place where its readers look.
+
+use std::collections::BTreeSet;
+
+use syn::{Expr, Lit, LitStr, Stmt};
+
+use crate::diagnostic::{Diagnostic, Severity};
+use crate::explain::Rule;
+use crate::expression::Expression;
+use crate::ir::{Operation, Processor, Sink, Stage, Topic, TopicId, Topology};
+
+/// A manifest that sorts amounts: what its sink says, what the topic `large` has besides, and who reads that.
+macro_rules! amounts {
+    ($sink:literal, $large:literal, $more:literal) => {
+        concat!(
+            "topics:\n",
+            "  amounts: { key: string, value: long }\n",
+            "  small: { key: string, value: long }\n",
+            "  large: { key: string, value: long",
+            $large,
+            " }\n",
+            "producers: { till: { topics: [amounts] } }\n",
+            "consumers: { log: { topics: [small, large] } }\n",
+            "processors:\n  sort:\n    flow:\n      amounts: { source: amounts }\n",
+            "      out:\n        from: amounts\n        sink: [small, large]\n",
+            "        choose: if event < 100 { \"small\" } else { \"",
+            $sink,
+            "\n",
+            $more,
+        )
+    };
+}
+
+const UNLISTED: Rule = Rule {
+    code: "flow::unlisted-topic",
+    severity: Severity::Error,
+    summary: "A `choose` that names a topic which its sink does not list.",
+    why: "Types, rights and the graph follow from the list. A record for any other topic fails.",
+    example: amounts!("big\" }", "", ""),
+    fix: amounts!("large\" }", "", ""),
+};
+
+const COMPACTED: Rule = Rule {
+    code: "flow::partition-of-rows",
+    severity: Severity::Error,
+    summary: "A sink with `partition` that writes a compacted topic.",
+    why: "A value takes the place of another only in the same partition, and a deletion has no value to say where that is. Old rows \
+          would stay for ever.",
+    example: amounts!("large\" }\n        partition: event", ", cleanup: compact", ""),
+    fix: amounts!("large\" }", ", cleanup: compact", ""),
+};
+
+const APART: Rule = Rule {
+    code: "flow::partitioners-differ",
+    severity: Severity::Warning,
+    summary: "A stage that needs the records of a key together, over a topic that a sink with `partition` writes.",
+    why: "Joins, aggregates and queries look for a key in the partition that its bytes lead to. Records that were put elsewhere do not \
+          meet those of other topics, and one key can be counted in several places.",
+    example: amounts!(
+        "large\" }\n        partition: event",
+        "",
+        "  count:\n    flow:\n      large: { source: large }\n      counts: { from: large, aggregate: count(), into: long }\n"
+    ),
+    fix: amounts!(
+        "large\" }\n        partition: event",
+        "",
+        "  count:\n    flow:\n      large: { source: large }\n      keyed: { from: large, key_by: key }\n      counts: { from: keyed, aggregate: count(), into: long }\n"
+    ),
+};
+
+pub(super) const RULES: &[Rule] = &[UNLISTED, COMPACTED, APART];
+
+pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
+    for stage in topology.processors().flat_map(|(_, processor)| &processor.flow) {
+        let Operation::Sink(sink) = &stage.operation else { continue };
+        findings.extend(unlisted(topology, stage, sink));
+        let Some(partition) = &sink.partition else { continue };
+        for topic in &sink.topics {
+            let finding = compacted(stage, partition, &topology[topic.value]);
+            findings.extend(finding.or_else(|| apart(topology, partition, topic.value)));
+        }
+    }
+}
+
+fn unlisted(topology: &Topology, stage: &Stage, sink: &Sink) -> Option<Diagnostic> {
+    let choice = sink.choice.as_ref()?;
+    let syntax = choice.parse().ok()?;
+    let is_listed = |name: &str| sink.topics.iter().any(|topic| topology[topic.value].name.as_str() == name);
+    let name = texts(&syntax).into_iter().find(|text| !is_listed(&text.value()))?;
+    Some(
+        UNLISTED
+            .finding(format!("stage `{}` chooses `{}`, which is none of its topics", stage.name, name.value()))
+            .label(choice.locate(name.span().byte_range()), "this name")
+            .label(sink.topics[0].location, "the topics")
+            .note("A record for which it is chosen would fail.")
+            .help("correct the name, or add the topic to the list"),
+    )
+}
+
+/// The texts that an expression can end with, as far as they are written out.
+fn texts(expression: &Expr) -> Vec<&LitStr> {
+    fn of_block(block: &syn::Block) -> Vec<&LitStr> {
+        if let Some(Stmt::Expr(last, None)) = block.stmts.last() { texts(last) } else { Vec::new() }
+    }
+    match expression {
+        Expr::Lit(syn::ExprLit { lit: Lit::Str(text), .. }) => vec![text],
+        Expr::Block(block) => of_block(&block.block),
+        Expr::Match(cases) => cases.arms.iter().flat_map(|arm| texts(&arm.body)).collect(),
+        Expr::If(branch) => {
+            let otherwise = branch.else_branch.iter().flat_map(|(_, otherwise)| texts(otherwise));
+            of_block(&branch.then_branch).into_iter().chain(otherwise).collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+fn compacted(stage: &Stage, partition: &Expression, topic: &Topic) -> Option<Diagnostic> {
+    topic.tombstones.then(|| {
+        COMPACTED
+            .finding(format!("stage `{}` chooses partitions of the compacted topic `{}`", stage.name, topic.name))
+            .label(partition.location, "a key can go to several partitions")
+            .label(topic.declared, "it keeps the last value of each key, in each partition")
+            .note("Old rows would stay for ever, also those that were deleted.")
+            .help("remove `partition`")
+    })
+}
+
+fn apart(topology: &Topology, partition: &Expression, topic: TopicId) -> Option<Diagnostic> {
+    let stage = topology.processors().find_map(|(_, processor)| needs_keys_of(processor, topic))?;
+    Some(
+        APART
+            .finding(format!(
+                "stage `{}` looks for keys of `{}` where they are not written",
+                stage.name, topology[topic].name
+            ))
+            .label(stage.declared, "this stage needs each key in its own partition")
+            .label(partition.location, "records are put here")
+            .note("Records that belong together would not meet.")
+            .help("read the topic with `source` and a `key_by: key` behind it, or remove `partition`"),
+    )
+}
+
+/// The first stage that needs the keys of a topic where they are, with no `key_by` between.
+fn needs_keys_of(processor: &Processor, topic: TopicId) -> Option<&Stage> {
+    let mut in_place: BTreeSet<usize> = BTreeSet::new();
+    for (index, stage) in processor.flow.iter().enumerate() {
+        let reads = stage.operation.source().is_some_and(|source| source.value == topic)
+            || stage.inputs.iter().any(|input| in_place.contains(&input.value.0));
+        match &stage.operation {
+            Operation::KeyBy { .. } | Operation::Global { .. } => {}
+            operation if reads && (operation.needs_keys() || operation.has_state()) => return Some(stage),
+            _ => in_place.extend(reads.then_some(index)),
+        }
+    }
+    None
+}

@@ -1,0 +1,267 @@
+//! One stage as it is written: which keys it has, which operation they mean, and which stages it names.
+
+use super::super::fields::{Field, Fields, Shape, either, list, name};
+use super::super::time;
+use super::{Scope, aggregate, enrich, join, mapping, sink};
+use crate::diagnostic::Diagnostic;
+use crate::expression::Expression;
+use crate::findings::Findings;
+use crate::ir::{FieldMapping, Operation};
+use crate::name::StageName;
+use crate::source::{Location, Spanned};
+
+const STAGE: Shape = Shape {
+    noun: "stage",
+    keys: &[
+        "source",
+        "table",
+        "global",
+        "to_table",
+        "to_stream",
+        "history",
+        "time",
+        "from",
+        "filter",
+        "else",
+        "peek",
+        "map",
+        "flat_map",
+        "enrich",
+        "key_by",
+        "merge",
+        "dedupe",
+        "suppress",
+        "aggregate",
+        "cogroup",
+        "window",
+        "late",
+        "join",
+        "kind",
+        "on",
+        "within",
+        "process",
+        "keeps",
+        "into",
+        "sink",
+        "choose",
+        "partition",
+        "headers",
+        "was",
+        "allow",
+    ],
+    later: &["doc"],
+};
+const OPERATIONS: [&str; 20] = [
+    "source",
+    "table",
+    "global",
+    "to_table",
+    "to_stream",
+    "filter",
+    "else",
+    "peek",
+    "map",
+    "flat_map",
+    "enrich",
+    "key_by",
+    "merge",
+    "dedupe",
+    "suppress",
+    "aggregate",
+    "late",
+    "join",
+    "process",
+    "sink",
+];
+/// Keys that go with some operations only.
+const COMPANIONS: [(&str, &[&str]); 12] = [
+    ("history", &["table", "to_table"]),
+    ("time", &["source", "table"]),
+    ("choose", &["sink"]),
+    ("partition", &["sink"]),
+    ("headers", &["sink"]),
+    ("into", &["map", "flat_map", "enrich", "key_by", "aggregate", "join", "process"]),
+    ("keeps", &["process"]),
+    ("cogroup", &["aggregate"]),
+    ("window", &["aggregate"]),
+    ("kind", &["join"]),
+    ("on", &["join"]),
+    ("within", &["join"]),
+];
+/// Operations that read a topic.
+const SOURCES: [&str; 3] = ["source", "table", "global"];
+/// Keys that name the stages to read, in the place of `from`.
+const NAMING: [&str; 6] = ["to_table", "to_stream", "else", "merge", "late", "cogroup"];
+
+/// A stage whose inputs have not been followed.
+pub(super) struct Draft<'t> {
+    pub(super) name: StageName,
+    pub(super) declared: Location,
+    pub(super) was: Option<Spanned<StageName>>,
+    /// The fields that name the stages that it reads.
+    pub(super) inputs: Vec<Field<'t>>,
+    pub(super) operation: Operation,
+    pub(super) time: Option<Expression>,
+    pub(super) headers: Vec<FieldMapping>,
+}
+
+pub(super) fn draft<'t>(entry: &Field<'t>, scope: &Scope<'_, 't>, findings: &mut Findings) -> Option<Draft<'t>> {
+    let declared = entry.key.location();
+    let name = name("stage", entry.key.text(), declared, findings);
+    let fields = Fields::of_named(&STAGE, entry.key, entry.value, findings)?;
+    let mut operations: Vec<_> = OPERATIONS.iter().filter_map(|key| fields.get(key)).collect();
+    // The `map` of a join says what it makes of both records.
+    if fields.get("join").is_some() {
+        operations.retain(|operation| operation.key_name() != "map");
+    }
+    let [operation] = operations[..] else {
+        report_operations(&fields, &operations, findings);
+        return None;
+    };
+    let word = operation.key_name();
+    let reader = fields.get("cogroup").filter(|_| word == "aggregate").unwrap_or(operation);
+    if let Some(from) = fields.get("from").filter(|_| SOURCES.contains(&word) || NAMING.contains(&reader.key_name())) {
+        findings.push(misplaced(&from, &reader));
+    }
+    let companions = COMPANIONS.iter().filter(|(_, operations)| !operations.contains(&word));
+    for field in companions.filter_map(|(key, _)| fields.get(key)) {
+        findings.push(misplaced(&field, &operation));
+    }
+    let inputs = inputs(&fields, reader, findings);
+    let was = fields.get("was").and_then(|field| field.name("stage", findings));
+    let time = fields.get("time").filter(|_| matches!(word, "source" | "table"));
+    let time = time.and_then(|field| mapping::expression(&field, findings));
+    let headers = fields.get("headers").filter(|_| word == "sink");
+    let headers = headers.map(|field| mapping::headers(&field, findings)).unwrap_or_default();
+    // The functions of a cogroup name its stages.
+    let members = if reader.key_name() == "cogroup" { inputs.as_deref()? } else { &[] };
+    let operation = self::operation(&fields, (&operation, members), scope, findings)?;
+    Some(Draft { name: name?, declared, was, inputs: inputs?, operation, time, headers })
+}
+
+/// The fields that name the stages to read. `reader` is the operation, or `cogroup`.
+fn inputs<'t>(fields: &Fields<'t>, reader: Field<'t>, findings: &mut Findings) -> Option<Vec<Field<'t>>> {
+    match reader.key_name() {
+        word if SOURCES.contains(&word) => Some(Vec::new()),
+        "merge" | "cogroup" => several(&reader, findings),
+        word if NAMING.contains(&word) => Some(vec![reader]),
+        "join" => fields.require("from", "STAGE", findings).map(|from| vec![from, reader]),
+        _ => fields.require("from", "STAGE", findings).map(|from| vec![from]),
+    }
+}
+
+/// What a stage does. `members` are the stages of a `cogroup`.
+fn operation<'t>(
+    fields: &Fields<'t>,
+    (operation, members): (&Field<'t>, &[Field<'t>]),
+    scope: &Scope<'_, 't>,
+    findings: &mut Findings,
+) -> Option<Operation> {
+    Some(match operation.key_name() {
+        "source" => Operation::Source { topic: scope.declared.find(operation, findings)? },
+        "global" => Operation::Global { topic: scope.declared.find(operation, findings)? },
+        word @ ("table" | "to_table") => {
+            let topic = if word == "table" { scope.declared.find(operation, findings).map(Some) } else { Some(None) };
+            let history = fields.get("history").map(|field| time::duration(&field, findings));
+            Operation::Table { topic: topic?, history: history.map_or(Some(None), |history| history.map(Some))? }
+        }
+        "to_stream" => Operation::ToStream,
+        "join" => Operation::Join(join::resolve(fields, scope.contracts, findings)?),
+        "filter" => Operation::Filter { predicate: mapping::expression(operation, findings)? },
+        "else" => Operation::Else,
+        "peek" => Operation::Peek { effect: mapping::expression(operation, findings)? },
+        "sink" => Operation::Sink(sink::resolve(fields, operation, scope.declared, findings)?),
+        "merge" => Operation::Merge,
+        "late" => Operation::Late,
+        "dedupe" => Operation::Dedupe { within: time::duration(operation, findings)? },
+        "suppress" => Operation::Suppress { wait: time::duration(operation, findings)? },
+        "key_by" => {
+            let (key, into) = mapping::key(fields, operation, scope.contracts, findings)?;
+            Operation::KeyBy { key, into }
+        }
+        "flat_map" => {
+            let into = mapping::into(fields, scope.contracts, findings);
+            Operation::FlatMap { values: mapping::expression(operation, findings)?, into: into? }
+        }
+        "enrich" => Operation::Enrich(enrich::resolve(fields, operation, scope.contracts, findings)?),
+        "process" => {
+            let keeps = mapping::keeps(fields, scope.contracts, findings);
+            let into = mapping::into(fields, scope.contracts, findings);
+            Operation::Process { step: mapping::expression(operation, findings)?, keeps: keeps?, into: into? }
+        }
+        "aggregate" => {
+            Operation::Aggregate(aggregate::resolve(fields, (operation, members), scope.contracts, findings)?)
+        }
+        _ => {
+            let (mapping, into) = mapping::resolve(fields, operation, scope.contracts, findings)?;
+            Operation::Map { mapping, into }
+        }
+    })
+}
+
+/// The fields that name the stages of a list.
+fn several<'t>(operation: &Field<'t>, findings: &mut Findings) -> Option<Vec<Field<'t>>> {
+    const EXPECTED: &str = "a list of two stages or more";
+    let items = operation.items(EXPECTED, findings)?;
+    let inputs: Vec<Field<'t>> = items.iter().map(|value| Field { value, ..*operation }).collect();
+    if inputs.len() < 2 {
+        return operation.mismatch(EXPECTED, findings);
+    }
+    Some(inputs)
+}
+
+fn report_operations(fields: &Fields<'_>, operations: &[Field<'_>], findings: &mut Findings) {
+    const NOTE: &str = "A stage is a `source`, or reads others (`from`, or `merge` for several) and does one thing with their records.";
+    if operations.is_empty() {
+        // A key that is reported as unknown may be the operation, misspelt.
+        let mut may_be_one = |key: &str| {
+            let nearest = findings.nearest(key, STAGE.keys.iter().copied());
+            nearest.is_none_or(|nearest| OPERATIONS.contains(&nearest))
+        };
+        if fields.has_later_key(&STAGE) || fields.unknown_keys(&STAGE).any(&mut may_be_one) {
+            return;
+        }
+        findings.push_absence(
+            Diagnostic::error("flow::no-operation", format!("{} does nothing", fields.subject))
+                .label(fields.place, "no operation here")
+                .note(NOTE)
+                .help(format!("add {}", either(&OPERATIONS))),
+        );
+        return;
+    }
+    let names: Vec<_> = operations.iter().map(Field::key_name).collect();
+    let message = format!("{} has {} operations: {}", fields.subject, names.len(), list(&names));
+    let finding = Diagnostic::error("flow::two-operations", message).note(NOTE);
+    let place = |finding: Diagnostic, field: &Field<'_>| finding.label(field.key.location(), "an operation");
+    let finding = operations.iter().fold(finding, place);
+    findings.push(finding.help("make a stage of each and join them with `from`"));
+}
+
+fn misplaced(field: &Field<'_>, operation: &Field<'_>) -> Diagnostic {
+    let (key, operation_key) = (field.key_name(), operation.key_name());
+    let finding = Diagnostic::error(
+        "flow::misplaced-key",
+        format!("`{key}` of {} does not go with `{operation_key}`", field.subject),
+    )
+    .label(field.key.location(), "this key")
+    .label(operation.key.location(), "the operation of the stage");
+    match key {
+        "from" if NAMING.contains(&operation_key) => {
+            finding.note(format!("`{operation_key}` itself names what it reads.")).help("remove `from`")
+        }
+        "from" => finding.note("A source reads a topic and no stage.").help("remove `from`"),
+        "history" => finding.note("It says for how long a table knows its old values.").help("remove `history`"),
+        "time" => finding.note("A record has its time from where it is read.").help("move `time` to the `source`"),
+        "headers" => finding.note("They are added where a record is written.").help("move `headers` to the `sink`"),
+        "choose" | "partition" => {
+            finding.note("It says where a record is written.").help(format!("move `{key}` to the `sink`"))
+        }
+        "cogroup" => {
+            finding.note("It names the stages of an `aggregate`.").help("write `from`, or `merge` the stages before")
+        }
+        "window" => finding.note("A window says over which time an `aggregate` goes.").help("remove `window`"),
+        "keeps" => finding.note("It says what a `process` remembers for each key.").help("remove `keeps`"),
+        "kind" | "on" | "within" => finding.note("It says how a `join` finds records.").help(format!("remove `{key}`")),
+        _ => finding.note("`into` says what a stage makes that changes its records.").help("remove `into`"),
+    }
+}

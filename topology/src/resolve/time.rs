@@ -1,0 +1,28 @@
+//! Lengths of time, as the values of keys.
+
+use std::time::Duration;
+
+use super::fields::Field;
+use super::topic::no_duration;
+use super::unit;
+use crate::diagnostic::Diagnostic;
+use crate::findings::Findings;
+
+/// A duration above 0.
+pub(super) fn duration(field: &Field<'_>, findings: &mut Findings) -> Option<Duration> {
+    let length = length(field, findings)?;
+    if length.is_zero() {
+        let message = format!("`{}` of {} is 0", field.key_name(), field.subject);
+        findings.push(
+            field.point(Diagnostic::error("manifest::empty-range", message), "no time").help("write such as `1m`"),
+        );
+        return None;
+    }
+    Some(length)
+}
+
+/// A duration that may be 0.
+pub(super) fn length(field: &Field<'_>, findings: &mut Findings) -> Option<Duration> {
+    let text = field.text("a duration such as `1m`", findings)?.value;
+    unit::duration(text).map_err(|error| findings.push(no_duration(field, text, &error))).ok()
+}
