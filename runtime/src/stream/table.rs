@@ -168,10 +168,12 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Table<K, V> {
     fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), Foreign> {
         let read = value.map(|value| self.form.read(value)).transpose()?;
         match (&mut self.disk, value) {
-            (None, _) => self.slots.restore(key, read, time),
+            (None, _) => {}
             (Some(disk), Some(value)) => disk.put(Record { key, value, time }),
             (Some(disk), None) => disk.remove(key),
         }
+        // A copy that an instance has left still has values in memory, which would be found before those on disk.
+        self.slots.restore(key, read.filter(|_| self.disk.is_none()), time);
         Ok(())
     }
 
@@ -255,6 +257,23 @@ impl<K, V> fmt::Debug for Table<K, V> {
 mod tests {
     use super::*;
     use crate::format::Utf8;
+
+    #[test]
+    fn what_the_changelog_says_takes_the_place_of_what_was_used_before() {
+        let [mut left, mut next] = [Table::<Utf8, i64>::new(1).on_disk(), Table::new(1)];
+        assert!(left.settle(&mut || Some(std::env::temp_dir().join("copy"))));
+        for table in [&mut left, &mut next] {
+            table.change("tea", 0, Some(1));
+            table.change("rice", 0, Some(1));
+            table.keep();
+            table.changes(&mut |_, _, _| {});
+        }
+        next.change("tea", 1, Some(3));
+        next.change("rice", 1, None);
+        next.keep();
+        next.changes(&mut |key, value, time| left.restore(key, value, time).expect("it is of the same form"));
+        assert_eq!((left.get("tea").copied(), left.get("rice").copied()), (Some(3), None));
+    }
 
     #[test]
     fn what_is_on_disk_is_what_would_be_in_memory() {
