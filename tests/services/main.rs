@@ -74,6 +74,10 @@ const CLAIMS: &[Claim] = &[
         "a_copier_that_has_lost_its_partitions_goes_on_at_once",
         once::a_copier_that_has_lost_its_partitions_goes_on_at_once,
     ),
+    (
+        "copiers_that_wait_for_an_open_transaction_do_not_begin_anew",
+        once::copiers_that_wait_for_an_open_transaction_do_not_begin_anew,
+    ),
     ("of_two_copiers_with_one_identity_the_later_stays", once::of_two_copiers_with_one_identity_the_later_stays),
     ("a_copier_whose_transaction_timed_out_goes_on", once::a_copier_whose_transaction_timed_out_goes_on),
     (

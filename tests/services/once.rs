@@ -4,6 +4,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use broker::{Action, Fault, Mishap, RequestFault};
+use rdkafka::consumer::{BaseConsumer, Consumer as _};
+use rdkafka::producer::{BaseProducer, Producer as _};
+use rdkafka::{ClientConfig, Offset, TopicPartitionList};
 use rustix::process::Signal;
 use topology_tests::poll;
 
@@ -143,6 +146,57 @@ pub(crate) fn a_copier_that_has_lost_its_partitions_goes_on_at_once() {
     let aborted = said.matches("a transaction was aborted").count();
     assert!(aborted <= 2, "{aborted} transactions were aborted: {said}");
     each_is_there_once(&cluster, "copies", &written);
+}
+
+/// A process has died in the middle of a commit, and the group rebalances before its transaction is over.
+pub(crate) fn copiers_that_wait_for_an_open_transaction_do_not_begin_anew() {
+    let cluster = admin::cluster_with(&[("transaction.abort.timed.out.transaction.cleanup.interval.ms", "200")]);
+    admin::create(&cluster, "orders", 4, &[]);
+    admin::create(&cluster, "copies", 4, &[]);
+    let mut written = Vec::new();
+    let mut copy_more = |word: &str| {
+        for partition in 0..4 {
+            written.push(format!("{word}-{partition}"));
+            admin::write(&cluster, "orders", partition, &[&format!("{word}-{partition}")]);
+        }
+        admin::wait_done(&cluster, "copiers", "orders");
+    };
+    let start = |instance| {
+        let environment = [("TOPOLOGY_KAFKA_HEARTBEAT_INTERVAL_MS", "200"), ("TOPOLOGY_INSTANCE", instance)];
+        Service::start("copier once", &cluster, &environment)
+    };
+    let copier = start("0");
+    copy_more("early");
+    copier.end_well();
+
+    let _dead = leave_positions_open(&cluster, Duration::from_secs(6));
+    let first = start("0");
+    poll::until("it has joined", 30, || {
+        let said = first.said();
+        if said.contains("owns orders") || said.contains("still open") { Ok(()) } else { Err(said) }
+    });
+    let copiers = [first, start("1")];
+    copy_more("late");
+    for copier in copiers {
+        copier.end_well();
+    }
+    each_is_there_once(&cluster, "copies", &written);
+}
+
+/// Adds the positions that the copiers have to a transaction, which brokers end after a while.
+fn leave_positions_open(cluster: &dyn Servers, lasts: Duration) -> BaseProducer {
+    let mut config = ClientConfig::new();
+    config.set("bootstrap.servers", cluster.servers());
+    let outsider: BaseConsumer = config.clone().set("group.id", "copiers").create().expect("a client can be made");
+    config.set("transactional.id", "dead").set("transaction.timeout.ms", lasts.as_millis().to_string());
+    let producer: BaseProducer = config.create().expect("a client can be made");
+    let mut positions = TopicPartitionList::new();
+    positions.add_partition_range("orders", 0, 3);
+    positions.set_all_offsets(Offset::Offset(1)).expect("it is an offset");
+    let group = outsider.group_metadata().expect("it has a group");
+    producer.init_transactions(lasts).and_then(|()| producer.begin_transaction()).expect("a transaction begins");
+    producer.send_offsets_to_transaction(&positions, &group, lasts).expect("the group has no members");
+    producer
 }
 
 pub(crate) fn of_two_copiers_with_one_identity_the_later_stays() {

@@ -19,7 +19,8 @@ pub(crate) struct Owned {
     pub(crate) task: JoinHandle<()>,
     /// What was handed to the client for committing.
     pub(crate) stored: Option<i64>,
-    /// What is committed, and the first record that the partition still has, as the client knows them.
+    /// What is committed, and the first record that the partition still has, as the client knows them. Of transactions it knows
+    /// nothing: there it is what was committed when the partition came.
     pub(crate) committed: Option<i64>,
     pub(crate) first: i64,
     /// Where the partition ended when the client last fetched from it, and whether it fetches no more for now because

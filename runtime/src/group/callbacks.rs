@@ -10,6 +10,7 @@ use rdkafka::topic_partition_list::TopicPartitionList;
 use rdkafka::types::RDKafkaRespErr;
 
 use crate::group::member::{Client, Member};
+use crate::group::positions;
 use crate::kafka;
 use crate::readiness::Need;
 
@@ -27,7 +28,9 @@ impl ClientContext for Member {
         for (topic, partition, owned) in self.assignment().iter_mut() {
             let told = statistics.topics.get(topic).and_then(|topic| topic.partitions.get(&partition));
             let Some(told) = told else { continue };
-            owned.committed = (told.committed_offset >= 0).then_some(told.committed_offset);
+            if self.transactions.is_none() {
+                owned.committed = (told.committed_offset >= 0).then_some(told.committed_offset);
+            }
             owned.first = told.lo_offset.max(0);
             // The client learns a partition's end when it fetches from it, and does not while enough records wait.
             owned.is_full = told.fetchq_cnt > 0 && told.hi_offset == owned.end;
@@ -52,6 +55,9 @@ impl ConsumerContext for Member {
         self.beside.add_to(partitions);
         let is_cooperative = matches!(client.rebalance_protocol(), RebalanceProtocol::Cooperative);
         if code == RDKafkaRespErr::RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS {
+            if self.transactions.is_some() {
+                positions::fill(client, partitions, &self.ending);
+            }
             let rebalance = Rebalance::Assign(partitions);
             self.pre_rebalance(client, &rebalance);
             let outcome =

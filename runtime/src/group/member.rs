@@ -18,6 +18,7 @@ use crate::aside::Aside;
 use crate::group::Route;
 use crate::group::assignment::{self, Assignment, Owned};
 use crate::group::beside::Beside;
+use crate::group::committed::Committed;
 use crate::group::lane::Lane;
 use crate::group::remade::Remade;
 use crate::group::start;
@@ -25,9 +26,9 @@ use crate::group::supply::Supply;
 use crate::group::worker::Tools;
 use crate::kafka;
 use crate::metrics::Metrics;
-use crate::native::{DeleteRecords, GroupMetadata, PartitionQueue};
+use crate::native::{DeleteRecords, PartitionQueue};
 use crate::policy::{OnError, Start};
-use crate::producer::{Group, Handled, Transactions};
+use crate::producer::{Handled, Transactions};
 use crate::readiness::{Need, Readiness, Stuck};
 use crate::service::{Ending, Service, ServiceError, ShutdownDeadline};
 
@@ -45,10 +46,7 @@ const ENDS_INTERVAL: Duration = Duration::from_secs(2);
 /// How long a client may take to close.
 const CLOSING: Duration = Duration::from_secs(10);
 /// How long one answer may keep this thread.
-const PATIENCE: Duration = Duration::from_secs(1);
-/// How long one answer may keep whoever asks what a processor keeps.
-#[cfg(feature = "streams")]
-const ANSWER: Duration = Duration::from_secs(5);
+pub(super) const PATIENCE: Duration = Duration::from_secs(1);
 
 /// Which group, where it begins, and what happens to failing records.
 #[derive(Clone, Debug)]
@@ -68,44 +66,6 @@ pub(crate) struct Membership {
 
 /// The client as this module uses it.
 pub(crate) type Client = BaseConsumer<Member>;
-
-/// The member as whoever commits transactions sees it.
-struct Committed(Weak<Client>);
-
-impl Group for Committed {
-    fn metadata(&self) -> Option<GroupMetadata> {
-        GroupMetadata::of(&*self.0.upgrade()?)
-    }
-
-    fn committed(&self, partitions: &[(&'static str, i32)]) -> Option<Vec<Option<i64>>> {
-        let client = self.0.upgrade()?;
-        let mut asked = TopicPartitionList::new();
-        for (topic, partition) in partitions {
-            asked.add_partition(topic, *partition);
-        }
-        let told = client.committed_offsets(asked, PATIENCE).ok()?;
-        let offset = |(topic, partition): &(&str, i32)| match told.find_partition(topic, *partition)?.offset() {
-            Offset::Offset(offset) => Some(offset),
-            _ => None,
-        };
-        Some(partitions.iter().map(offset).collect())
-    }
-}
-
-#[cfg(feature = "streams")]
-impl crate::stream::queries::Members for Committed {
-    fn partitions(&self, topic: &str) -> Result<i32, KafkaError> {
-        let client = self.0.upgrade().ok_or(KafkaError::Canceled)?;
-        let metadata = client.fetch_metadata(Some(topic), ANSWER)?;
-        let count = metadata.topics().first().map_or(0, |topic| topic.partitions().len());
-        Ok(i32::try_from(count).unwrap_or(i32::MAX))
-    }
-
-    fn notes(&self, partitions: &[(&'static str, i32)]) -> Result<Vec<Option<String>>, KafkaError> {
-        let client = self.0.upgrade().ok_or(KafkaError::Canceled)?;
-        crate::native::places::notes(&client, partitions, ANSWER)
-    }
-}
 
 /// Joins the group and handles records until the service ends.
 pub(crate) async fn run(
@@ -243,7 +203,8 @@ pub(crate) struct Member {
     pub(super) group: &'static str,
     /// The client that calls back; it owns this.
     client: OnceLock<Weak<Client>>,
-    transactions: Option<Arc<Transactions>>,
+    pub(super) transactions: Option<Arc<Transactions>>,
+    pub(super) ending: Ending,
     assignment: Mutex<Assignment>,
     pub(super) beside: Beside,
     own_topics: Vec<&'static str>,
@@ -284,6 +245,7 @@ impl Member {
             group: membership.group,
             client: OnceLock::new(),
             transactions,
+            ending: service.ending().clone(),
             assignment: Mutex::default(),
             beside: Beside::default(),
             own_topics: membership.own_topics,
@@ -315,7 +277,11 @@ impl Member {
             let lane = Arc::new(Lane::new(element.partition()));
             let supply = Supply::fetched(queue);
             let task = Arc::clone(route).spawn(Arc::clone(&lane), supply, Arc::clone(tools), &self.handlers);
-            assignment.insert(topic, element.partition(), Owned::new(lane, task));
+            let mut owned = Owned::new(lane, task);
+            if let Offset::Offset(position) = element.offset() {
+                owned.committed = Some(position);
+            }
+            assignment.insert(topic, element.partition(), owned);
         }
     }
 

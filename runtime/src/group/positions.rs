@@ -1,0 +1,51 @@
+//! Where partitions go on whose positions are committed in transactions.
+//!
+//! The client would ask for them itself. But a position that a transaction may still move is answered with "not yet", and when the
+//! group rebalances meanwhile, librdkafka (2.16, `rd_kafka_assignment_apply_offsets`) takes that for "none" and reads the partition
+//! from its beginning. So the member asks, and gives the client offsets. It takes part in no rebalance until it has them, which
+//! is at most as long as brokers leave the transaction of a dead process open.
+
+use std::thread;
+use std::time::Duration;
+
+use rdkafka::consumer::Consumer as _;
+use rdkafka::error::{KafkaResult, RDKafkaErrorCode};
+use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
+
+use crate::group::member::Client;
+use crate::readiness::Need;
+use crate::service::Ending;
+
+/// How long one question may take, and the pause before the next.
+const PATIENCE: Duration = Duration::from_secs(3);
+const PAUSE: Duration = Duration::from_millis(50);
+
+/// Gives each partition its committed position, or its beginning. Blocks, unless they are about to be given up again.
+pub(super) fn fill(client: &Client, partitions: &mut TopicPartitionList, ending: &Ending) {
+    let member = client.context();
+    while partitions.count() > 0 && !ending.is_set() && !client.assignment_lost() {
+        let Err(error) = try_to_fill(client, partitions) else { return };
+        tracing::debug!(group = member.group, "positions are not known yet: {error}");
+        let reason = "waiting for positions: a transaction with them is still open, or the group's coordinator is away";
+        if member.readiness.waits(Need::Group, reason) {
+            tracing::info!(group = member.group, "{reason}");
+        }
+        thread::sleep(PAUSE);
+    }
+}
+
+/// Where a position is refused for good, the client asks again and says why.
+fn try_to_fill(client: &Client, partitions: &mut TopicPartitionList) -> KafkaResult<()> {
+    for told in client.committed_offsets(partitions.clone(), PATIENCE)?.elements() {
+        let offset = match (told.error(), told.offset()) {
+            (Err(error), _) if error.rdkafka_error_code() == Some(RDKafkaErrorCode::UnstableOffsetCommit) => {
+                return Err(error);
+            }
+            (Err(_), _) => Offset::Stored,
+            (Ok(()), offset @ Offset::Offset(_)) => offset,
+            (Ok(()), _) => Offset::Beginning,
+        };
+        partitions.set_partition_offset(told.topic(), told.partition(), offset)?;
+    }
+    Ok(())
+}
