@@ -92,6 +92,15 @@ impl Disk {
         }
     }
 
+    /// Puts what a changelog says. A copy follows that for weeks without a commit, so each full file is an occasion to settle.
+    pub(super) fn restore(&mut self, record: Record<'_>) {
+        let files = self.files.len();
+        self.put(record);
+        if self.files.len() > files {
+            self.settle();
+        }
+    }
+
     /// Removes the record of a key.
     pub(super) fn remove(&mut self, key: &[u8]) {
         let before = self.find(key);

@@ -169,7 +169,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Table<K, V> {
         let read = value.map(|value| self.form.read(value)).transpose()?;
         match (&mut self.disk, value) {
             (None, _) => {}
-            (Some(disk), Some(value)) => disk.put(Record { key, value, time }),
+            (Some(disk), Some(value)) => disk.restore(Record { key, value, time }),
             (Some(disk), None) => disk.remove(key),
         }
         // A copy that an instance has left still has values in memory, which would be found before those on disk.

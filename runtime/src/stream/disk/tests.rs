@@ -56,6 +56,16 @@ fn has_what_a_map_has() {
     }
 }
 
+#[test]
+fn a_copy_that_only_follows_does_not_grow() {
+    let mut disk = disk("copy");
+    for time in 0..5000 {
+        disk.restore(Record { key: &(time % 10).to_string().into_bytes(), value: &[b'v'; 100], time });
+    }
+    assert!(disk.files.len() <= 3, "{} files", disk.files.len());
+    assert_eq!(disk.get(b"9").map(|record| record.time), Some(4999));
+}
+
 #[cfg(target_os = "linux")]
 #[test]
 fn tells_of_a_full_disk_and_keeps_what_it_has() {

@@ -432,18 +432,31 @@ fn stages_do_what_they_are_said_to_do() {
     });
 }
 
+fn drawn() -> Processor {
+    processor(Part::<Stages>::new().input(SALES, event)).sink(PASSED)
+}
+
+/// Claims that the flow of a seed comes to the same in a world as in plain words.
+fn check(seed: u64, world: World, service: fn() -> Processor) {
+    let dice = World::new(seed);
+    let (flow, input) = (Arc::new(Flow::draw(&dice)), input(&dice));
+    DRAWN.set(Arc::clone(&flow));
+    let simulation = Simulation { input: input.clone(), ..Simulation::of(Arc::new(world), service, &[SALES.name()]) };
+    let mut found = Passed::new();
+    for record in outputs(simulation.run(&[PASSED.name()])).take(&PASSED) {
+        found.entry(record.key).or_default().push((record.timestamp.unwrap_or_default(), record.value));
+    }
+    agree(&flow, &found, &passed(&flow, &input, Plain::new));
+}
+
 #[test]
 fn any_flow_comes_to_what_a_sequential_reading_gives() {
-    with_seeds(FLOWS, |seed| {
-        let dice = World::new(seed);
-        let (flow, input) = (Arc::new(Flow::draw(&dice)), input(&dice));
-        DRAWN.set(Arc::clone(&flow));
-        let service = || processor(Part::<Stages>::new().input(SALES, event)).sink(PASSED);
-        let simulation = Simulation { input: input.clone(), ..Simulation::new(seed, service, &[SALES.name()]) };
-        let mut found = Passed::new();
-        for record in outputs(simulation.run(&[PASSED.name()])).take(&PASSED) {
-            found.entry(record.key).or_default().push((record.timestamp.unwrap_or_default(), record.value));
-        }
-        agree(&flow, &found, &passed(&flow, &input, Plain::new));
-    });
+    with_seeds(FLOWS, |seed| check(seed, World::new(seed), drawn));
+}
+
+/// Changelogs are read into stores that have been at work.
+#[test]
+fn any_flow_goes_on_from_the_copy_that_an_instance_has_left() {
+    let faults = &[Fault::Revocation, Fault::Compaction];
+    with_seeds(FLOWS, |seed| check(seed, World::new(seed).with_only(faults), || drawn().standby()));
 }
