@@ -11,7 +11,7 @@ use syn::visit::{self, Visit};
 use syn::{Expr, ItemFn, Stmt, parse_quote};
 use topology::Topology;
 use topology::expression::Expression;
-use topology::ir::{Join, JoinKind, Mapping, Operation, Outcome, Payload, Processor, Service};
+use topology::ir::{Aggregate, Join, JoinKind, Mapping, Operation, Outcome, Payload, Processor, Service, Stage};
 
 use super::aggregate::{Result, Target};
 use super::fields::{self, Bound, Field};
@@ -170,33 +170,44 @@ pub(crate) fn sites<'a>(names: &Names<'_>, processor: &'a Processor, stages: &St
                 }
             }
             Operation::Aggregate(aggregate) => {
-                let window = aggregate.window.as_ref().map(|_| quote!(window: ::topology_runtime::stream::Window));
-                for result in Result::all(names, aggregate, stages, index) {
-                    let title = match &result.target {
-                        Target::Field(field) => format!("the field `{}` of stage `{}`", field.name, stage.name),
-                        Target::Whole(_) => format!("the aggregate of stage `{}`", stage.name),
-                    };
-                    match result.outcome {
-                        Outcome::Function { input, .. } => {
-                            let event = processor.stage(stage.inputs[*input].value).value;
-                            let site =
-                                |name, expression, makes, title| Site { event, ..site(name, expression, makes, title) };
-                            sites.extend(of_function(&result, &title, site));
-                        }
-                        Outcome::Shared(expression) => {
-                            let makes = match result.target {
-                                Target::Field(field) => Makes::Field(field),
-                                Target::Whole(payload) => Makes::Value(payload),
-                            };
-                            let site = site(result.functions.own, expression, makes, title);
-                            sites.push(Site { event: Payload::Nothing, instead: window.clone(), ..site });
-                        }
-                    }
-                }
+                let results = Result::all(names, aggregate, stages, index);
+                sites.extend(
+                    results.into_iter().flat_map(|result| of_result(processor, (stage, aggregate), result, site)),
+                );
             }
         }
     }
     sites
+}
+
+/// The expressions of one value of an aggregate.
+fn of_result<'a>(
+    processor: &Processor,
+    (stage, aggregate): (&Stage, &Aggregate),
+    result: Result<'a>,
+    site: impl Fn(Ident, &'a Expression, Makes, String) -> Site<'a>,
+) -> Vec<Site<'a>> {
+    let title = match &result.target {
+        Target::Field(field) => format!("the field `{}` of stage `{}`", field.name, stage.name),
+        Target::Whole(_) => format!("the aggregate of stage `{}`", stage.name),
+    };
+    match result.outcome {
+        Outcome::Function { input, .. } => {
+            let event = processor.stage(stage.inputs[*input].value).value;
+            of_function(&result, &title, |name, expression, makes, title| Site {
+                event,
+                ..site(name, expression, makes, title)
+            })
+        }
+        Outcome::Shared(expression) => {
+            let makes = match result.target {
+                Target::Field(field) => Makes::Field(field),
+                Target::Whole(payload) => Makes::Value(payload),
+            };
+            let instead = aggregate.window.as_ref().map(|_| quote!(window: ::topology_runtime::stream::Window));
+            vec![Site { event: Payload::Nothing, instead, ..site(result.functions.own, expression, makes, title) }]
+        }
+    }
 }
 
 /// The expressions of a function over records: what it takes of each, and what a fold says beside.

@@ -9,7 +9,7 @@ use std::time::Duration;
 use rdkafka::config::{ClientConfig, FromClientConfigAndContext as _};
 use rdkafka::consumer::Consumer as _;
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
-use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
+use rdkafka::topic_partition_list::{Offset, TopicPartitionList, TopicPartitionListElem};
 use tokio::time::timeout;
 
 use crate::group::Raw;
@@ -87,6 +87,8 @@ impl Reel {
             asked.add_partition(strip.topic, strip.partition);
         }
         let told = self.client.committed_offsets(asked, PATIENCE)?;
+        // A position that could not be told must not pass for one that was never committed.
+        told.elements().iter().try_for_each(TopicPartitionListElem::error)?;
         let position = |topic, partition| match told.find_partition(topic, partition)?.offset() {
             Offset::Offset(offset) => Some(offset),
             _ => None,
