@@ -20,21 +20,27 @@ use crate::service::Ending;
 const PATIENCE: Duration = Duration::from_secs(3);
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// Gives each partition its committed position, or its beginning. Blocks, unless they are about to be given up again.
+/// Gives each partition its committed position, or its beginning. Blocks until it has them, or the service ends.
 pub(super) fn fill(client: &Client, partitions: &mut TopicPartitionList, ending: &Ending) {
     let member = client.context();
-    while partitions.count() > 0 && !ending.is_set() && !client.assignment_lost() {
+    while partitions.count() > 0 && !ending.is_set() {
         let Err(error) = try_to_fill(client, partitions) else { return };
-        tracing::debug!(group = member.group, "positions are not known yet: {error}");
-        let reason = "waiting for positions: a transaction with them is still open, or the group's coordinator is away";
-        if member.readiness.waits(Need::Group, reason) {
-            tracing::info!(group = member.group, "{reason}");
+        let cause = match error.rdkafka_error_code() {
+            // The client asks again by itself until its time is up.
+            Some(RDKafkaErrorCode::UnstableOffsetCommit | RDKafkaErrorCode::OperationTimedOut) => {
+                "a transaction with them is still open, or the group's coordinator is away".to_owned()
+            }
+            _ => error.to_string(),
+        };
+        let reason = format!("waiting for the positions of partitions: {cause}");
+        if member.readiness.waits(Need::Group, &reason) {
+            tracing::warn!(group = member.group, "{reason}");
         }
         thread::sleep(PAUSE);
     }
 }
 
-/// Where a position is refused for good, the client asks again and says why.
+/// Where the position of a single partition is refused for good, the client asks again and says why.
 fn try_to_fill(client: &Client, partitions: &mut TopicPartitionList) -> KafkaResult<()> {
     for told in client.committed_offsets(partitions.clone(), PATIENCE)?.elements() {
         let offset = match (told.error(), told.offset()) {
