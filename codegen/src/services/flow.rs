@@ -10,6 +10,7 @@
 //! * `operation`: the function of each operation.
 //! * `totals`: those of stages `aggregate` and `late`; `held`: that of `suppress`.
 //! * `join`: those of tables and joins.
+//! * `order`: which of the stages that read a record gets it first.
 //! * `rows`: those of stages that follow how the rows of a table change.
 //! * `process`: what a person has written, with a value and a timer for each key.
 //! * `enrich`: what other systems say about records.
@@ -28,6 +29,7 @@ mod held;
 mod idle;
 mod join;
 mod operation;
+mod order;
 mod process;
 mod references;
 mod rows;
@@ -142,6 +144,12 @@ fn facts(names: &Names<'_>, processor: &Processor, gives: &[Gives], parts: &[Par
             let readers = repartitions.get(&input.value).filter(|readers| readers.contains(&StageId(index)));
             let input = &mut facts[input.value.0];
             if readers.is_some() { &mut input.apart } else { &mut input.readers }.insert(0, reader);
+        }
+    }
+    let lookups = order::lookups(processor, gives);
+    for Facts { readers, apart, left_out, .. } in &mut facts {
+        for readers in [readers, apart, left_out] {
+            order::tables_first(readers, &lookups);
         }
     }
     for (part, state) in parts.iter().zip(&state.parts) {

@@ -69,6 +69,14 @@ fn the_examples_are_what_the_generator_makes() {
 }
 
 #[test]
+fn a_table_gets_a_record_before_the_join_that_looks_for_it() {
+    let files = awkward();
+    let flow = files.iter().find(|file| file.path.ends_with("shapes/src/flow.rs")).expect("it is generated");
+    let call = |stage: &str| flow.text.find(&format!("    {stage}(key, event, state, output)")).expect("it is called");
+    assert!(call("words") < call("short"), "{}", flow.text);
+}
+
+#[test]
 fn the_same_manifest_gives_the_same_bytes() {
     assert_eq!(awkward(), awkward());
 }

@@ -3,6 +3,7 @@
 //! What a processor cannot read at all, it refuses when it starts. Here is what it could not tell, and all of it before anything runs.
 
 use std::collections::BTreeMap;
+use std::mem::discriminant;
 use std::num::NonZeroU32;
 
 use schema::avro::Type;
@@ -12,7 +13,7 @@ use crate::expression::Expression;
 use crate::ir::{
     FlowRole, Function, Join, Operation, Outcome, Payload, Processor, Service, Stage, Topology, WindowShape,
 };
-use crate::name::TopicName;
+use crate::name::{StageName, TopicName};
 
 /// The code of a stage that keeps something else than before.
 pub const STATE_CHANGED: &str = "flow::state-changed";
@@ -102,7 +103,9 @@ impl Keeper<'_> {
     /// What is different, and what follows from that.
     fn difference(&self, earlier: &Self) -> Option<(&'static str, &'static str)> {
         const STOPS: &str = "The service does not start with that.";
-        if self.stage.operation.word() != earlier.stage.operation.word() || self.windows() != earlier.windows() {
+        if discriminant(&self.stage.operation) != discriminant(&earlier.stage.operation)
+            || self.windows() != earlier.windows()
+        {
             return Some(("another operation or other windows", STOPS));
         }
         if self.values() != earlier.values() {
@@ -150,11 +153,13 @@ impl Keeper<'_> {
     }
 
     /// The functions of an aggregate with their stages and arguments, however these are laid out.
-    fn functions(&self) -> Vec<(Function, usize, Option<String>)> {
+    fn functions(&self) -> Vec<(Function, Option<&StageName>, Option<String>)> {
         let Operation::Aggregate(aggregate) = &self.stage.operation else { return Vec::new() };
+        let member =
+            |input| self.processor.inputs(self.stage).nth(input).filter(|_| self.stage.is_cogroup()).map(Stage::origin);
         let function = |(_, outcome): (_, &Outcome)| match outcome {
             Outcome::Function { function, input, argument, .. } => {
-                Some((*function, *input, argument.as_ref().map(Expression::words)))
+                Some((*function, member(*input), argument.as_ref().map(Expression::words)))
             }
             Outcome::Shared(_) => None,
         };

@@ -263,18 +263,24 @@ impl Processor {
 
     /// The topics whose records reach a stage.
     pub fn sources(&self, stage: StageId) -> BTreeSet<TopicId> {
-        let mut found = BTreeSet::new();
-        let mut seen = BTreeSet::new();
-        let mut open = vec![stage];
+        let sources = self.leading_to(stage).into_iter().filter_map(|id| self.stage(id).operation.source());
+        sources.map(|topic| topic.value).collect()
+    }
+
+    /// A stage, and all whose records reach it.
+    pub fn leading_to(&self, stage: StageId) -> BTreeSet<StageId> {
+        self.walk_back(stage, |_| true)
+    }
+
+    /// A stage, and those that are reached from it by what it reads. The way ends at a stage that `goes_on` does not hold for.
+    pub(crate) fn walk_back(&self, stage: StageId, goes_on: impl Fn(&Stage) -> bool) -> BTreeSet<StageId> {
+        let (mut seen, mut open) = (BTreeSet::new(), vec![stage]);
         while let Some(id) = open.pop() {
-            if !seen.insert(id) {
-                continue;
+            if seen.insert(id) && goes_on(self.stage(id)) {
+                open.extend(self.stage(id).inputs.iter().map(|input| input.value));
             }
-            let stage = self.stage(id);
-            found.extend(stage.operation.source().map(|topic| topic.value));
-            open.extend(stage.inputs.iter().map(|input| input.value));
         }
-        found
+        seen
     }
 
     /// Which old events of an aggregate read as others.

@@ -1,8 +1,10 @@
-//! Aggregates over the rows of a table: a row that changes has to be taken out of what it was counted in.
+//! Stages over the rows of tables: a row that changes has to be taken out of what it was counted in, so they must know what it was.
+
+use std::collections::BTreeSet;
 
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;
-use crate::ir::{Aggregate, Function, Gives, Operation, Outcome, Stage, Topology};
+use crate::ir::{Aggregate, Emit, Function, Gives, Join, Operation, Outcome, Processor, Stage, StageId, Topology};
 
 /// A manifest that puts together what is in the stores of a country.
 macro_rules! stores {
@@ -47,21 +49,114 @@ const WINDOW: Rule = Rule {
     fix: stores!("source", "window: { tumbling: 1h }, aggregate: sum(event)"),
 };
 
-pub(super) const RULES: &[Rule] = &[FUNCTION, WINDOW];
+/// A manifest whose processor has these stages behind a table of prices.
+macro_rules! prices {
+    ($($stage:literal),*) => {
+        concat!(
+            "topics: { prices: { key: string, value: long, cleanup: compact } }\n",
+            "producers: { office: { topics: [prices] } }\n",
+            "processors:\n  compare:\n    flow:\n      prices: { table: prices }\n",
+            $("      ", $stage, "\n",)*
+        )
+    };
+}
+
+const ITSELF: Rule = Rule {
+    code: "flow::join-with-itself",
+    severity: Severity::Warning,
+    summary: "A join of two tables that one record changes at once, because they are made of the same one.",
+    why: "A join is told of each side by itself, and finds the other side changed already, so it does not know what its row was. A row \
+          that is deleted on both sides stays, and an aggregate behind the join counts a change twice. Two tables that keep their own \
+          rows change one after the other.",
+    example: prices!(
+        "high: { from: prices, filter: event > 9 }",
+        "both: { from: prices, join: high, map: event + other, into: long }",
+        "count: { from: both, aggregate: count(), into: long }"
+    ),
+    fix: prices!(
+        "high: { from: prices, filter: event > 9 }",
+        "left: { to_table: prices }",
+        "right: { to_table: high }",
+        "both: { from: left, join: right, map: event + other, into: long }",
+        "count: { from: both, aggregate: count(), into: long }"
+    ),
+};
+
+const SEVERAL: Rule = Rule {
+    code: "flow::table-of-several",
+    severity: Severity::Warning,
+    summary: "A `to_table` of rows that have got new keys, or of windows that are still open.",
+    why: "A key can have several of these at a time, and a table has one row for it: whichever has changed last. A row that goes to \
+          another key, or is deleted, leaves its last value behind.",
+    example: prices!("by-price: { from: prices, key_by: event }", "last: { to_table: by-price }"),
+    fix: prices!(
+        "by-price: { from: prices, key_by: event }",
+        "all: { from: by-price, aggregate: count(), into: long }",
+        "last: { to_table: all }"
+    ),
+};
+
+pub(super) const RULES: &[Rule] = &[FUNCTION, WINDOW, ITSELF, SEVERAL];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     for (_, processor) in topology.processors() {
         let gives = processor.gives();
-        for stage in &processor.flow {
-            let (Operation::Aggregate(aggregate), Some(from)) = (&stage.operation, stage.inputs.first()) else {
-                continue;
-            };
-            if gives[from.value.0] != Gives::Records && !stage.is_cogroup() {
-                let from = processor.stage(from.value);
-                findings.extend(window(stage, aggregate, from).or_else(|| function(stage, aggregate, from)));
-            }
+        for (stage, own) in processor.flow.iter().zip(&gives) {
+            let Some(input) = stage.inputs.first() else { continue };
+            let (from, read) = (processor.stage(input.value), gives[input.value.0]);
+            findings.extend(match &stage.operation {
+                Operation::Aggregate(aggregate) if read != Gives::Records && !stage.is_cogroup() => {
+                    window(stage, aggregate, from).or_else(|| function(stage, aggregate, from))
+                }
+                Operation::Join(Join { on: None, .. }) if *own == Gives::Rows => itself(processor, stage),
+                Operation::Table { .. } if read == Gives::Groups => Some(of_groups(stage, from)),
+                Operation::Table { .. } => of_windows(processor, stage),
+                _ => None,
+            });
         }
     }
+}
+
+/// A join that is told of one side when a record has changed the other one too.
+fn itself(processor: &Processor, stage: &Stage) -> Option<Diagnostic> {
+    let [left, right] = &stage.inputs[..] else { return None };
+    // The stages that have the rows of a side, and all that lead to it within its partition.
+    let keepers = |side: StageId| -> BTreeSet<StageId> {
+        let found = processor.walk_back(side, |stage| !stage.operation.has_state());
+        found.into_iter().filter(|id| processor.stage(*id).operation.has_state()).collect()
+    };
+    let before = |side| processor.walk_back(side, |stage| !matches!(stage.operation, Operation::KeyBy { .. }));
+    let shared = |[one, other]: [StageId; 2]| keepers(one).intersection(&before(other)).next().copied();
+    let table = processor.stage(shared([left.value, right.value]).or_else(|| shared([right.value, left.value]))?);
+    Some(
+        ITSELF
+            .finding(format!("both sides of the join of stage `{}` change with `{}`", stage.name, table.name))
+            .label(stage.declared, "this stage is told of one side after the other")
+            .label(table.declared, "a change here is in both at once")
+            .note("A deleted row can stay in the result, and an aggregate behind it counts a change twice.")
+            .help("give each side a `to_table` of its own, or make the row with a `map`"),
+    )
+}
+
+fn of_groups(stage: &Stage, from: &Stage) -> Diagnostic {
+    SEVERAL
+        .finding(format!("stage `{}` keeps one of the rows that a key has in `{}`", stage.name, from.name))
+        .label(stage.declared, "one row for each key")
+        .label(from.declared, "several rows can have the same key here")
+        .note("A row that goes to another key, or is deleted, leaves its last value behind.")
+        .help("put the rows of a key together with an `aggregate` first")
+}
+
+fn of_windows(processor: &Processor, stage: &Stage) -> Option<Diagnostic> {
+    let (_, window) = processor.windows_before(stage).filter(|(_, window)| window.emit == Emit::Eager)?;
+    Some(
+        SEVERAL
+            .finding(format!("stage `{}` keeps whichever window of a key has changed last", stage.name))
+            .label(stage.declared, "one row for each key")
+            .label(window.declared, "but a key has a value in each window")
+            .note("A record for an earlier window takes the place of what a later one has come to.")
+            .help("write `emit: final` to keep the last window that is over, or put the window into the key with a `key_by`"),
+    )
 }
 
 fn window(stage: &Stage, aggregate: &Aggregate, from: &Stage) -> Option<Diagnostic> {

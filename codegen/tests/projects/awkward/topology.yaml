@@ -234,6 +234,10 @@ processors:
     flow:
       smalls: { source: smalls }
       texts: { source: texts }
+      # It is listed before the table that it looks into, and called after it.
+      short: { from: texts, filter: event.len() < 9 }
+      echo: { from: short, join: words, into: string, map: other }
+      echo-out: { from: echo, sink: texts }
       by-name: { from: smalls, key_by: name }
       last: { to_table: by-name }
       lengths: { from: texts, into: int, map: "i32::try_from(event.len()).unwrap_or_default()" }
