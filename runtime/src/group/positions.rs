@@ -2,8 +2,8 @@
 //!
 //! The client would ask for them itself. But a position that a transaction may still move is answered with "not yet", and when the
 //! group rebalances meanwhile, librdkafka (2.16, `rd_kafka_assignment_apply_offsets`) takes that for "none" and reads the partition
-//! from its beginning. So the member asks, and gives the client offsets. It takes part in no rebalance until it has them, which
-//! is at most as long as brokers leave the transaction of a dead process open.
+//! from its beginning. So the member asks, and gives the client offsets. It takes part in no rebalance until it has them: for as
+//! long as brokers leave the transaction of a dead process open, or the group's coordinator is away.
 
 use std::thread;
 use std::time::Duration;

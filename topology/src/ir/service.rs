@@ -267,22 +267,6 @@ impl Processor {
         sources.map(|topic| topic.value).collect()
     }
 
-    /// A stage, and all whose records reach it.
-    pub fn leading_to(&self, stage: StageId) -> BTreeSet<StageId> {
-        self.walk_back(stage, |_| true)
-    }
-
-    /// A stage, and those that are reached from it by what it reads. The way ends at a stage that `goes_on` does not hold for.
-    pub(crate) fn walk_back(&self, stage: StageId, goes_on: impl Fn(&Stage) -> bool) -> BTreeSet<StageId> {
-        let (mut seen, mut open) = (BTreeSet::new(), vec![stage]);
-        while let Some(id) = open.pop() {
-            if seen.insert(id) && goes_on(self.stage(id)) {
-                open.extend(self.stage(id).inputs.iter().map(|input| input.value));
-            }
-        }
-        seen
-    }
-
     /// Which old events of an aggregate read as others.
     pub fn upcasts(&self) -> &[Upcast] {
         let upcasts = self.flow.iter().find_map(|stage| match &stage.operation {

@@ -1,5 +1,6 @@
-//! What follows for a stage from those before it: whether its records are still those that were read, and how long they were held back.
+//! What follows for a stage from those before it: which these are, whether its records are still those that were read, and how long they were held back.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::{
@@ -43,6 +44,22 @@ impl Processor {
     pub fn upstream<'p>(&'p self, stage: &'p Stage) -> impl Iterator<Item = (StageId, &'p Stage)> {
         let from = |stage: &Stage| stage.inputs.first().map(|input| (input.value, self.stage(input.value)));
         std::iter::successors(from(stage), move |(_, stage)| from(stage))
+    }
+
+    /// A stage, and all whose records reach it.
+    pub fn leading_to(&self, stage: StageId) -> BTreeSet<StageId> {
+        self.walk_back(stage, |_| true)
+    }
+
+    /// A stage, and those that are reached from it by what it reads. The way ends at a stage that `goes_on` does not hold for.
+    pub(crate) fn walk_back(&self, stage: StageId, goes_on: impl Fn(&Stage) -> bool) -> BTreeSet<StageId> {
+        let (mut seen, mut open) = (BTreeSet::new(), vec![stage]);
+        while let Some(id) = open.pop() {
+            if seen.insert(id) && goes_on(self.stage(id)) {
+                open.extend(self.stage(id).inputs.iter().map(|input| input.value));
+            }
+        }
+        seen
     }
 
     /// The nearest stage before one that does more than filter or map.

@@ -1,6 +1,5 @@
 //! Stages that go by time: whether their windows are what somebody means, and whether time passes for them as it should.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::diagnostic::{Diagnostic, Severity};
@@ -144,14 +143,14 @@ pub(super) const RULES: &[Rule] = &[UNEVEN, LONG_GRACE, NO_LETTERS, WAITS, NEEDL
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     for (service, processor) in topology.processors() {
         findings.extend(idleness(service, processor));
-        for stage in &processor.flow {
+        for (index, stage) in processor.flow.iter().enumerate() {
             if let Operation::Aggregate(Aggregate { window: Some(window), .. }) = &stage.operation {
                 findings.extend(uneven(stage, window));
                 findings.extend(long_grace(stage, window));
                 findings.extend(no_letters(processor, stage, window));
             }
             let Some(span) = span(stage) else { continue };
-            for source in sources(processor, stage) {
+            for source in sources(processor, StageId(index)) {
                 findings.extend(append_time(topology, stage, source));
                 findings.extend(forgotten(topology, (stage, span), source));
             }
@@ -195,15 +194,9 @@ fn span(stage: &Stage) -> Option<Duration> {
 }
 
 /// The sources whose records come to a stage.
-fn sources<'p>(processor: &'p Processor, stage: &Stage) -> impl Iterator<Item = &'p Stage> {
-    let mut found: BTreeSet<StageId> = stage.inputs.iter().map(|input| input.value).collect();
-    // Every stage comes after those that it reads.
-    for (index, stage) in processor.flow.iter().enumerate().rev() {
-        if found.contains(&StageId(index)) {
-            found.extend(stage.inputs.iter().map(|input| input.value));
-        }
-    }
-    found.into_iter().map(|id| processor.stage(id)).filter(|stage| matches!(stage.operation, Operation::Source { .. }))
+fn sources(processor: &Processor, stage: StageId) -> impl Iterator<Item = &Stage> {
+    let before = processor.leading_to(stage).into_iter().map(|id| processor.stage(id));
+    before.filter(|stage| matches!(stage.operation, Operation::Source { .. }))
 }
 
 fn uneven(stage: &Stage, window: &Window) -> Option<Diagnostic> {

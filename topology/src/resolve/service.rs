@@ -235,7 +235,7 @@ fn topics_of<'t>(
 }
 
 /// A list of topics, each once; broken ones are left out.
-fn list<'t>(
+pub(super) fn list<'t>(
     field: &Field<'t>,
     topics: &Declared<'t, TopicId>,
     findings: &mut Findings,
