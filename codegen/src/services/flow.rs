@@ -9,7 +9,8 @@
 //!
 //! * `operation`: the function of each operation.
 //! * `totals`: those of stages `aggregate` and `late`; `held`: that of `suppress`.
-//! * `join`: those of tables and joins.
+//! * `join`: those of tables and joins with them; `stream_join`: those of stream-stream joins.
+//! * `keys`: keys that expressions compute.
 //! * `order`: which of the stages that read a record gets it first.
 //! * `rows`: those of stages that follow how the rows of a table change.
 //! * `process`: what a person has written, with a value and a timer for each key.
@@ -21,6 +22,7 @@
 //! * `subtotals`: records that are added up before they are handed on.
 //! * `state`: what the flow keeps, and the topics of its own.
 //! * `form`: the number by which kept bytes are known for what they mean.
+//! * `wiring`: which function reads which topic.
 
 mod decide;
 mod enrich;
@@ -28,6 +30,7 @@ mod form;
 mod held;
 mod idle;
 mod join;
+mod keys;
 mod operation;
 mod order;
 mod process;
@@ -35,15 +38,15 @@ mod references;
 mod rows;
 mod sink;
 pub(super) mod state;
+mod stream_join;
 mod subtotals;
 mod totals;
-
-use std::collections::BTreeMap;
+mod wiring;
 
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
 use syn::parse_quote;
-use topology::ir::{FlowRole, Gives, Input, Operation, Part, Payload, Processor, Service, Stage, StageId, TopicId};
+use topology::ir::{FlowRole, Gives, Input, Operation, Part, Payload, Processor, Service, Stage, StageId};
 
 use super::fields;
 use super::names::{Names, StageNames, ident};
@@ -216,71 +219,6 @@ impl Flow<'_> {
     /// The constant of a topic through which the flow hands something on to itself.
     pub(super) fn constant(&self, role: FlowRole) -> Ident {
         self.stages.constant(role)
-    }
-
-    /// What tells the runtime which functions read which topics.
-    pub(super) fn inputs(&self) -> Vec<TokenStream> {
-        let mut flows: BTreeMap<TopicId, TokenStream> = BTreeMap::new();
-        let mut parts = Vec::new();
-        for (part, state) in self.parts.iter().zip(&self.state.parts) {
-            let Some(state) = state else {
-                for input in &part.inputs {
-                    if let Input::Topic(topic, stages) = input {
-                        let (constant, read) = (self.names.constant(*topic), self.reader(stages, None));
-                        flows.insert(*topic, quote!(.flow(topics::#constant, #read)));
-                    }
-                }
-                continue;
-            };
-            let inputs = part.inputs.iter().map(|input| match input {
-                Input::Topic(topic, stages) => {
-                    let (constant, read) = (self.names.constant(*topic), self.reader(stages, Some(state)));
-                    quote!(.input(topics::#constant, #read))
-                }
-                Input::Own(role) => {
-                    let read = self.stages.reader(*role);
-                    let topic = if let FlowRole::Repartition(stage) = role {
-                        self.handed_on(stage.0)
-                    } else {
-                        let constant = self.stages.constant(*role);
-                        quote!(state::#constant)
-                    };
-                    quote!(.input(#topic, flow::#read))
-                }
-            });
-            let past = part.stages.iter().filter_map(|stage| self.past(*stage));
-            let idle = self.idle(part);
-            parts.push(
-                quote!(.part(topology_runtime::stream::Part::<state::#state>::new() #(#inputs)* #(#past)* #idle)),
-            );
-        }
-        flows.into_values().chain(parts).collect()
-    }
-
-    /// The history of a stage that decides: the topic of its events, and what they do.
-    fn past(&self, stage: StageId) -> Option<TokenStream> {
-        matches!(self.processor.stage(stage).operation, Operation::Decide { .. }).then_some(())?;
-        let events = self.service.writes().next()?;
-        let (constant, again) = (self.names.constant(events.value), self.stages.again(stage.0));
-        Some(match super::rules::event(self.service) {
-            None => quote!(.past(topics::#constant, flow::#again)),
-            Some(today) => quote!(.past_as(topics::#constant, flow::#again, |event| crate::#today::from(event).into())),
-        })
-    }
-
-    /// The function that reads a topic, whatever number of stages does.
-    fn reader(&self, stages: &[StageId], state: Option<&Ident>) -> TokenStream {
-        let functions: Vec<_> = stages.iter().map(|stage| self.stages.stage(stage.0)).collect();
-        let state = state.map(|_| quote!(state,));
-        match functions.as_slice() {
-            [function] => quote!(flow::#function),
-            functions => quote! {
-                |key, event, #state output| {
-                    #(flow::#functions(key, event, #state output)?;)*
-                    Ok(())
-                }
-            },
-        }
     }
 
     /// Whether anything comes to a stage that has a function for it.

@@ -3,10 +3,9 @@
 use proc_macro2::TokenStream;
 use quote::quote;
 use schema::Format;
-use topology::ir::{Gives, Join, JoinKind, Operation, Payload, StageId, TopicId};
+use topology::ir::{Gives, Join, JoinKind, Operation, Payload, StageId};
 
 use super::Flow;
-use super::operation::argument;
 use crate::services::names::Names;
 
 /// Whether state has its values as they are, because their types say nothing of how they are kept.
@@ -30,7 +29,7 @@ impl Flow<'_> {
     }
 
     /// A borrowed value as a store takes it.
-    fn keep(&self, payload: Payload, value: &TokenStream) -> TokenStream {
+    pub(super) fn keep(&self, payload: Payload, value: &TokenStream) -> TokenStream {
         match payload {
             Payload::String | Payload::Bytes => quote!(#value.to_owned()),
             Payload::Int | Payload::Long => quote!(*#value),
@@ -123,35 +122,6 @@ impl Flow<'_> {
         }
     }
 
-    /// Puts each record beside a row of a global table.
-    fn look_up_global(
-        &self,
-        index: usize,
-        from: StageId,
-        (with, topic): (StageId, TopicId),
-        join: &Join,
-    ) -> TokenStream {
-        let table = self.processor.stage(with);
-        let (constant, on) = (self.names.constant(topic), self.stages.on(index));
-        let key = if join.on.is_some() {
-            let arguments = self.arguments(from);
-            let key = self.as_key(table.key, &quote!(expressions::#on(#arguments)));
-            quote!(&#key)
-        } else {
-            quote!(key)
-        };
-        let found = quote!(row.as_deref());
-        let found = if self.facts[with.0].tombstones { quote!(#found.and_then(Option::as_ref)) } else { found };
-        let other = match table.value {
-            Payload::Int | Payload::Long => quote!(#found.copied()),
-            Payload::String => quote!(#found.map(String::as_str)),
-            Payload::Bytes => quote!(#found.map(Vec::as_slice)),
-            _ => found,
-        };
-        let row = quote!(let row = output.look_up(&topics::#constant, #key););
-        self.joined(index, from, with, join, (&row, &other))
-    }
-
     /// Puts each record beside what a table has for its key.
     fn look_up(&self, index: usize, from: StageId, with: StageId, join: &Join) -> TokenStream {
         let table = self.processor.stage(with);
@@ -169,7 +139,7 @@ impl Flow<'_> {
     }
 
     /// The function that puts each record beside `other`, an `Option` of a row that `row` looks up.
-    fn joined(
+    pub(super) fn joined(
         &self,
         index: usize,
         from: StageId,
@@ -194,67 +164,5 @@ impl Flow<'_> {
             #onward
         };
         self.stage_function(index, &doc, &self.with_value(from, &body))
-    }
-
-    /// Puts records of two streams beside each other: a function for each side, and one for both.
-    fn pairs(&self, index: usize, sides: [StageId; 2], join: &Join) -> TokenStream {
-        let stage = &self.processor.flow[index];
-        let (store, pair) = (self.stages.stage(index), self.stages.pair(index));
-        let names = [self.stages.stage(index), self.stages.other(index)];
-        let methods = [quote!(left), quote!(right)];
-        let functions = sides.iter().zip(names).zip(methods).map(|((side, name), method)| {
-            let from = self.processor.stage(*side);
-            let doc = format!(" Stage `{}`: puts each record of `{}` beside others of its key.", stage.name, from.name);
-            let kept = self.keep(from.value, &quote!(event));
-            let body = quote! {
-                for pair in state.#store.#method(key, output.time(), #kept) {
-                    #pair(&pair, state, output)?;
-                }
-                Ok(())
-            };
-            self.reading(&name, index, *side, &doc, &self.with_value(*side, &body))
-        });
-        let both = self.pair(index, sides, join);
-        quote!(#(#functions)* #both)
-    }
-
-    /// The function for two records that belong together, or one that has no other.
-    fn pair(&self, index: usize, [left, right]: [StageId; 2], join: &Join) -> TokenStream {
-        let (left, right) = (self.processor.stage(left), self.processor.stage(right));
-        let lend = |payload, kept: TokenStream| match payload {
-            Payload::Int | Payload::Long => kept,
-            _ => self.lend_on(payload, &kept),
-        };
-        let (event, other) = (lend(left.value, quote!(pair.left)), lend(right.value, quote!(pair.right)));
-        let seen = match join.kind.value {
-            JoinKind::Inner => quote!(let (Some(event), Some(other)) = (#event, #other) else { return Ok(()) };),
-            JoinKind::Left => quote! {
-                let Some(event) = #event else { return Ok(()) };
-                let other = #other;
-            },
-            JoinKind::Outer => quote!(let (event, other) = (#event, #other);),
-        };
-        let key = match left.key {
-            Payload::String => quote!(pair.key.as_str()),
-            Payload::Bytes => quote!(pair.key.as_slice()),
-            _ => quote!(&pair.key),
-        };
-        let shared_key = argument("key", left.key);
-        let made = self.mapped(index, &join.mapping, join.into.value, &quote!(#shared_key, event, other));
-        let onward = self.onward(index, &quote!(key), &quote!(&event));
-        let name = self.stages.pair(index);
-        let doc = format!(" Stage `{}`: passes on what becomes of two records.", self.processor.flow[index].name);
-        let types = [self.names.owned(left.key), self.kept_type(left.value), self.kept_type(right.value)];
-        let types = types.map(|kept| quote!(#kept));
-        let state = self.facts[index].state.as_ref().map(|state| quote!(state: &mut state::#state,));
-        quote! {
-            #[doc = #doc]
-            fn #name(pair: &stream::Pair<#(#types),*>, #state output: &mut Output) -> Result<(), HandlerError> {
-                let key = #key;
-                #seen
-                let event = #made;
-                output.at(pair.time, |output| { #onward })
-            }
-        }
     }
 }

@@ -221,41 +221,6 @@ impl Flow<'_> {
         self.stage_function(index, doc, &self.with_value(from, &body))
     }
 
-    /// The new key of a record.
-    pub(super) fn new_key(&self, index: usize, from: StageId) -> TokenStream {
-        let stage = &self.processor.flow[index];
-        match (&stage.operation, stage.key) {
-            (Operation::KeyBy { key, .. }, Payload::Schema(_)) => {
-                self.mapped(index, key, stage.key, &self.arguments(from))
-            }
-            _ => self.as_key(stage.key, &self.call_expression(index, from)),
-        }
-    }
-
-    /// What an expression makes as a key of its own.
-    pub(super) fn as_key(&self, key: Payload, call: &TokenStream) -> TokenStream {
-        match key {
-            Payload::String => quote!(#call.to_string()),
-            payload => {
-                let owned = self.names.owned(payload);
-                quote!(Into::<#owned>::into(#call))
-            }
-        }
-    }
-
-    fn key_by(&self, index: usize, from: StageId, doc: &str) -> TokenStream {
-        if self.follows_rows(index) {
-            return self.regrouped(index, from, doc);
-        }
-        let key = self.new_key(index, from);
-        let onward = self.onward(index, &quote!(&key), &quote!(event));
-        let body = quote! {
-            let key = #key;
-            #onward
-        };
-        self.stage_function(index, doc, &self.with_value(from, &body))
-    }
-
     /// A key that a store has given, as stages take it.
     pub(super) fn borrow_key(&self, from: StageId, key: &TokenStream) -> TokenStream {
         match self.processor.stage(from).key {

@@ -137,16 +137,6 @@ impl Flow<'_> {
         self.stage_function(index, doc, &body)
     }
 
-    /// The function of a new key for rows: a row leaves the group that it was in.
-    pub(super) fn regrouped(&self, index: usize, from: StageId, doc: &str) -> TokenStream {
-        let (lent, new_key) = (self.lent(self.processor.stage(from).value), self.new_key(index, from));
-        let onward = self.onward_change(index, &quote!(&group));
-        let body = quote! {
-            change.clone().by(|event| { #lent #new_key }).try_for_each(|(group, change)| { #onward })
-        };
-        self.stage_function(index, doc, &body)
-    }
-
     /// The function of an aggregate over rows: it is rid of the old one before it gets the new one.
     pub(super) fn aggregate_rows(&self, index: usize, from: StageId, aggregate: &Aggregate) -> TokenStream {
         let store = self.stages.stage(index);

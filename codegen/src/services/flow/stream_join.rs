@@ -1,0 +1,72 @@
+//! Stream-stream joins: records of two streams with the same key and event times within the join window.
+
+use proc_macro2::TokenStream;
+use quote::quote;
+use topology::ir::{Join, JoinKind, Payload, StageId};
+
+use super::Flow;
+use super::operation::argument;
+
+impl Flow<'_> {
+    /// Puts records of two streams beside each other: a function for each side, and one for both.
+    pub(super) fn pairs(&self, index: usize, sides: [StageId; 2], join: &Join) -> TokenStream {
+        let stage = &self.processor.flow[index];
+        let (store, pair) = (self.stages.stage(index), self.stages.pair(index));
+        let names = [self.stages.stage(index), self.stages.other(index)];
+        let methods = [quote!(left), quote!(right)];
+        let functions = sides.iter().zip(names).zip(methods).map(|((side, name), method)| {
+            let from = self.processor.stage(*side);
+            let doc = format!(" Stage `{}`: puts each record of `{}` beside others of its key.", stage.name, from.name);
+            let kept = self.keep(from.value, &quote!(event));
+            let body = quote! {
+                for pair in state.#store.#method(key, output.time(), #kept) {
+                    #pair(&pair, state, output)?;
+                }
+                Ok(())
+            };
+            self.reading(&name, index, *side, &doc, &self.with_value(*side, &body))
+        });
+        let both = self.pair(index, sides, join);
+        quote!(#(#functions)* #both)
+    }
+
+    /// The function for two records that belong together, or one that has no other.
+    fn pair(&self, index: usize, [left, right]: [StageId; 2], join: &Join) -> TokenStream {
+        let (left, right) = (self.processor.stage(left), self.processor.stage(right));
+        let lend = |payload, kept: TokenStream| match payload {
+            Payload::Int | Payload::Long => kept,
+            _ => self.lend_on(payload, &kept),
+        };
+        let (event, other) = (lend(left.value, quote!(pair.left)), lend(right.value, quote!(pair.right)));
+        let seen = match join.kind.value {
+            JoinKind::Inner => quote!(let (Some(event), Some(other)) = (#event, #other) else { return Ok(()) };),
+            JoinKind::Left => quote! {
+                let Some(event) = #event else { return Ok(()) };
+                let other = #other;
+            },
+            JoinKind::Outer => quote!(let (event, other) = (#event, #other);),
+        };
+        let key = match left.key {
+            Payload::String => quote!(pair.key.as_str()),
+            Payload::Bytes => quote!(pair.key.as_slice()),
+            _ => quote!(&pair.key),
+        };
+        let shared_key = argument("key", left.key);
+        let made = self.mapped(index, &join.mapping, join.into.value, &quote!(#shared_key, event, other));
+        let onward = self.onward(index, &quote!(key), &quote!(&event));
+        let name = self.stages.pair(index);
+        let doc = format!(" Stage `{}`: passes on what becomes of two records.", self.processor.flow[index].name);
+        let types = [self.names.owned(left.key), self.kept_type(left.value), self.kept_type(right.value)];
+        let types = types.map(|kept| quote!(#kept));
+        let state = self.facts[index].state.as_ref().map(|state| quote!(state: &mut state::#state,));
+        quote! {
+            #[doc = #doc]
+            fn #name(pair: &stream::Pair<#(#types),*>, #state output: &mut Output) -> Result<(), HandlerError> {
+                let key = #key;
+                #seen
+                let event = #made;
+                output.at(pair.time, |output| { #onward })
+            }
+        }
+    }
+}

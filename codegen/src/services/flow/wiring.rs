@@ -1,0 +1,76 @@
+//! The builder calls that tell the runtime which function reads which topic.
+
+use std::collections::BTreeMap;
+
+use proc_macro2::{Ident, TokenStream};
+use quote::quote;
+use topology::ir::{FlowRole, Input, Operation, StageId, TopicId};
+
+use super::Flow;
+
+impl Flow<'_> {
+    /// What tells the runtime which functions read which topics.
+    pub(in crate::services) fn inputs(&self) -> Vec<TokenStream> {
+        let mut flows: BTreeMap<TopicId, TokenStream> = BTreeMap::new();
+        let mut parts = Vec::new();
+        for (part, state) in self.parts.iter().zip(&self.state.parts) {
+            let Some(state) = state else {
+                for input in &part.inputs {
+                    if let Input::Topic(topic, stages) = input {
+                        let (constant, read) = (self.names.constant(*topic), self.reader(stages, None));
+                        flows.insert(*topic, quote!(.flow(topics::#constant, #read)));
+                    }
+                }
+                continue;
+            };
+            let inputs = part.inputs.iter().map(|input| match input {
+                Input::Topic(topic, stages) => {
+                    let (constant, read) = (self.names.constant(*topic), self.reader(stages, Some(state)));
+                    quote!(.input(topics::#constant, #read))
+                }
+                Input::Own(role) => {
+                    let read = self.stages.reader(*role);
+                    let topic = if let FlowRole::Repartition(stage) = role {
+                        self.handed_on(stage.0)
+                    } else {
+                        let constant = self.stages.constant(*role);
+                        quote!(state::#constant)
+                    };
+                    quote!(.input(#topic, flow::#read))
+                }
+            });
+            let past = part.stages.iter().filter_map(|stage| self.past(*stage));
+            let idle = self.idle(part);
+            parts.push(
+                quote!(.part(topology_runtime::stream::Part::<state::#state>::new() #(#inputs)* #(#past)* #idle)),
+            );
+        }
+        flows.into_values().chain(parts).collect()
+    }
+
+    /// The history of a stage that decides: the topic of its events, and what they do.
+    fn past(&self, stage: StageId) -> Option<TokenStream> {
+        matches!(self.processor.stage(stage).operation, Operation::Decide { .. }).then_some(())?;
+        let events = self.service.writes().next()?;
+        let (constant, again) = (self.names.constant(events.value), self.stages.again(stage.0));
+        Some(match crate::services::rules::event(self.service) {
+            None => quote!(.past(topics::#constant, flow::#again)),
+            Some(today) => quote!(.past_as(topics::#constant, flow::#again, |event| crate::#today::from(event).into())),
+        })
+    }
+
+    /// The function that reads a topic, whatever number of stages does.
+    fn reader(&self, stages: &[StageId], state: Option<&Ident>) -> TokenStream {
+        let functions: Vec<_> = stages.iter().map(|stage| self.stages.stage(stage.0)).collect();
+        let state = state.map(|_| quote!(state,));
+        match functions.as_slice() {
+            [function] => quote!(flow::#function),
+            functions => quote! {
+                |key, event, #state output| {
+                    #(flow::#functions(key, event, #state output)?;)*
+                    Ok(())
+                }
+            },
+        }
+    }
+}
