@@ -106,14 +106,23 @@ impl Flow<'_> {
     /// What is done with what comes from such a topic: its type, and code for the variable `event`. `onward` is what follows for a
     /// record. None where only records come.
     pub(super) fn subtotals(&self, stage: usize, onward: &TokenStream) -> Option<(TokenStream, TokenStream)> {
+        let value = self.names.owned(self.processor.flow[stage].value);
+        let value = if self.facts[stage].tombstones { quote!(Option<#value>) } else { value };
+        let lent = self.lent_value(stage);
+        self.or_subtotals(stage, (value, quote!(#lent #onward)))
+    }
+
+    /// Extends the type of a repartition topic's values, and the code that handles one, by the subtotals that the topic may hold.
+    pub(super) fn or_subtotals(
+        &self,
+        stage: usize,
+        single: (TokenStream, TokenStream),
+    ) -> Option<(TokenStream, TokenStream)> {
         let aggregates = self.added_up(stage);
         if aggregates.is_empty() {
             return None;
         }
-        let value = self.names.owned(self.processor.flow[stage].value);
-        let value = if self.facts[stage].tombstones { quote!(Option<#value>) } else { value };
-        let lent = self.lent_value(stage);
-        Some(aggregates.into_iter().fold((value, quote!(#lent #onward)), |(value, onward), (index, aggregate)| {
+        Some(aggregates.into_iter().fold(single, |(value, onward), (index, aggregate)| {
             let (kept, store, pass_on) =
                 (self.state.kept(index), self.stages.stage(index), self.pass_on(index, aggregate));
             let body = quote! {
