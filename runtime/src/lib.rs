@@ -13,6 +13,7 @@
 //! * `native`: librdkafka's C interface, where its Rust client is too slow or keeps silent.
 //! * `schemas`, `registry`, `resolution`: schema ids, and reading what was written with another schema.
 //! * [`producer`], `output`, `group`, `aside`, `reader`, [`consumer`], [`processor`]: the data plane.
+//! * [`nullable`]: values of expressions that may be null.
 //! * `stream`: what flows with state are made of.
 //! * [`testing`]: services in tests, without a cluster.
 //! * `service`, `readiness`, `metrics`, `stages`, `http`: the process around it.
@@ -50,6 +51,7 @@ mod logging;
 pub mod message;
 mod metrics;
 mod native;
+pub mod nullable;
 mod panics;
 mod protobuf;
 mod output;

@@ -1,11 +1,21 @@
 //! What many records come to: one type for each function that `aggregate` of a flow knows.
 //!
 //! Each takes the records of a key one by one, and says at any time what they have come to.
+//!
+//! * `sum`: the accumulator of sums, and its encoding.
+//! * `number`: the numeric types of results.
+
+mod number;
+mod sum;
 
 use std::collections::BTreeSet;
 use std::hash::{Hash, Hasher};
 
-use topology_codec::{Cursor, Decimal, Decode, DecodeError, Encode};
+use topology_codec::{Cursor, Decode, DecodeError, Encode};
+
+use crate::nullable::Nullable;
+pub use number::{Number, OutOfRange};
+pub use sum::Sum;
 
 /// Encodes a type as the fields that it has.
 macro_rules! encoded {
@@ -48,37 +58,23 @@ impl Count {
         self.0 = self.0.saturating_add(other.0);
     }
 
+    /// Checks that the count fits a type. `what` names the count in the error.
+    ///
+    /// # Errors
+    ///
+    /// While the count is out of range.
+    pub fn check<T: Number>(&self, what: &'static str) -> Result<(), OutOfRange> {
+        if T::holds_count(self.0) { Ok(()) } else { Err(OutOfRange { what }) }
+    }
+
     /// How many.
+    ///
+    /// # Panics
+    ///
+    /// While the count is out of range; see [`check`](Self::check).
     pub fn value<T: Number>(&self) -> T {
+        assert!(T::holds_count(self.0), "{}", OutOfRange { what: "a count" });
         T::of_count(self.0)
-    }
-}
-
-/// `sum(...)`: all added up. Whole numbers stay at their largest value when they reach it.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Sum<T>(T);
-
-encoded!(Sum<T> { 0 });
-
-impl<T: Number> Sum<T> {
-    /// Adds one.
-    pub fn add(&mut self, value: impl Into<T>) {
-        self.0 = self.0.plus(value.into());
-    }
-
-    /// Takes one off that was added.
-    pub fn remove(&mut self, value: impl Into<T>) {
-        self.0 = self.0.minus(value.into());
-    }
-
-    /// Adds what another one has come to.
-    pub fn merge(&mut self, other: Self) {
-        self.add(other.0);
-    }
-
-    /// The sum.
-    pub fn value(&self) -> T {
-        self.0
     }
 }
 
@@ -286,9 +282,19 @@ impl Decode for CountDistinct {
 impl CountDistinct {
     /// Looks at one.
     pub fn add(&mut self, value: impl Hash) {
-        let mut hasher = Fnv::default();
-        value.hash(&mut hasher);
-        self.0.insert(hasher.finish());
+        self.0.insert(hash(value));
+    }
+
+    /// Adds a value unless it is null.
+    pub fn add_nullable(&mut self, value: Nullable<impl Hash>) {
+        match value {
+            Nullable::Required(value) => self.add(value),
+            // Earlier releases hashed the whole `Option`, so their state has these hashes, and may have that of null.
+            Nullable::Optional(value) => {
+                self.0.remove(&hash(None::<()>));
+                self.0.extend(value.is_some().then(|| hash(value)));
+            }
+        }
     }
 
     /// Looks at those of another one.
@@ -300,6 +306,12 @@ impl CountDistinct {
     pub fn value<T: Number>(&self) -> T {
         T::of_count(i64::try_from(self.0.len()).unwrap_or(i64::MAX))
     }
+}
+
+fn hash(value: impl Hash) -> u64 {
+    let mut hasher = Fnv::default();
+    value.hash(&mut hasher);
+    hasher.finish()
 }
 
 /// `fold(...)`: what an expression has made of each record and of what it had made before.
@@ -366,116 +378,6 @@ impl Hasher for Fnv {
 
     fn write(&mut self, bytes: &[u8]) {
         self.0 = bytes.iter().fold(self.0, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3));
-    }
-}
-
-/// A number that can be added up.
-pub trait Number: Copy + Default {
-    /// Itself and another.
-    #[must_use]
-    fn plus(self, other: Self) -> Self;
-
-    /// Itself without another.
-    #[must_use]
-    fn minus(self, other: Self) -> Self;
-
-    /// The nearest floating-point number.
-    fn as_f64(self) -> f64;
-
-    /// This many.
-    fn of_count(count: i64) -> Self;
-}
-
-#[expect(clippy::cast_precision_loss, reason = "an average is as exact as a floating-point number is")]
-impl Number for i64 {
-    fn plus(self, other: Self) -> Self {
-        self.saturating_add(other)
-    }
-
-    fn minus(self, other: Self) -> Self {
-        self.saturating_sub(other)
-    }
-
-    fn as_f64(self) -> f64 {
-        self as f64
-    }
-
-    fn of_count(count: i64) -> Self {
-        count
-    }
-}
-
-impl Number for i32 {
-    fn plus(self, other: Self) -> Self {
-        self.saturating_add(other)
-    }
-
-    fn minus(self, other: Self) -> Self {
-        self.saturating_sub(other)
-    }
-
-    fn as_f64(self) -> f64 {
-        self.into()
-    }
-
-    fn of_count(count: i64) -> Self {
-        Self::try_from(count).unwrap_or(Self::MAX)
-    }
-}
-
-impl Number for f64 {
-    fn plus(self, other: Self) -> Self {
-        self + other
-    }
-
-    fn minus(self, other: Self) -> Self {
-        self - other
-    }
-
-    fn as_f64(self) -> f64 {
-        self
-    }
-
-    fn of_count(count: i64) -> Self {
-        count.as_f64()
-    }
-}
-
-#[expect(clippy::cast_possible_truncation, reason = "a `float` has the digits that it has")]
-impl Number for f32 {
-    fn plus(self, other: Self) -> Self {
-        self + other
-    }
-
-    fn minus(self, other: Self) -> Self {
-        self - other
-    }
-
-    fn as_f64(self) -> f64 {
-        self.into()
-    }
-
-    fn of_count(count: i64) -> Self {
-        count.as_f64() as Self
-    }
-}
-
-#[expect(clippy::cast_precision_loss, reason = "an average is as exact as a floating-point number is")]
-impl<const SCALE: u32> Number for Decimal<SCALE> {
-    fn plus(self, other: Self) -> Self {
-        Self::from_unscaled(self.unscaled().saturating_add(other.unscaled()))
-    }
-
-    fn minus(self, other: Self) -> Self {
-        Self::from_unscaled(self.unscaled().saturating_sub(other.unscaled()))
-    }
-
-    fn as_f64(self) -> f64 {
-        self.unscaled() as f64 / 10_f64.powi(i32::try_from(SCALE).unwrap_or(i32::MAX))
-    }
-
-    fn of_count(count: i64) -> Self {
-        Self::from_unscaled(i128::from(count).saturating_mul(10_i128.saturating_pow(SCALE)))
     }
 }
 

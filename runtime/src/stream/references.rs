@@ -124,6 +124,13 @@ fn version(row: &impl Encode) -> u64 {
     hasher.finish()
 }
 
+impl Question {
+    /// Whether the row on the left refers to the row that it asks, and does not just end its subscription.
+    pub fn subscribes(&self) -> bool {
+        self.version.is_some()
+    }
+}
+
 impl<V> Answer<V> {
     /// Whether it is the answer to this version of the row on the left.
     pub fn is_for(&self, row: &impl Encode) -> bool {

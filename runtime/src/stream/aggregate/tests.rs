@@ -1,15 +1,93 @@
 //! Claims about what many records come to.
 
+use topology_codec::Decimal;
+
 use super::*;
 
+fn bytes(value: &impl Encode) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    value.encode(&mut bytes);
+    bytes
+}
+
+fn restored<T: Encode + Decode>(value: &T) -> T {
+    let bytes = bytes(value);
+    let mut cursor = Cursor::new(&bytes);
+    let value = T::decode(&mut cursor).unwrap();
+    cursor.finish().unwrap();
+    value
+}
+
+#[track_caller]
+fn leaves_its_range_and_returns<T: Number + Encode + Decode + PartialEq + std::fmt::Debug>(large: T) {
+    let mut sum = Sum::<T>::default();
+    (0..3).for_each(|_| sum.add(large));
+    sum.merge(sum.clone());
+    for _ in 0..5 {
+        assert!(sum.check("it").is_err(), "{sum:?}");
+        sum = restored(&sum);
+        sum.remove(large);
+    }
+    assert_eq!((sum.check("it"), sum.value()), (Ok(()), large));
+    assert_eq!(bytes(&sum), bytes(&large));
+}
+
 #[test]
-fn sums_stay_at_the_largest_number() {
+fn a_sum_is_exact_after_it_was_out_of_range() {
+    [i32::MAX, i32::MIN, 2_000_000_000].into_iter().for_each(leaves_its_range_and_returns);
+    [i64::MAX, i64::MIN].into_iter().for_each(leaves_its_range_and_returns);
+    [f32::MAX, f32::MIN].into_iter().for_each(leaves_its_range_and_returns);
+    leaves_its_range_and_returns(Decimal::<2>::from_unscaled(i128::MIN));
+}
+
+#[test]
+fn a_result_that_is_out_of_range_is_never_clamped() {
+    let mut sum = Sum::<i32>::default();
+    [i32::MAX, 1].into_iter().for_each(|value| sum.add(value));
+    assert!(std::panic::catch_unwind(|| sum.value()).is_err());
+    assert!(i32::decode(&mut Cursor::new(&bytes(&sum))).is_err(), "an earlier release refuses the state");
+    let count = Count(i64::from(i32::MAX) + 1);
+    assert!(count.check::<i32>("it").is_err() && count.check::<i64>("it").is_ok());
+    assert!(std::panic::catch_unwind(|| count.value::<i32>()).is_err());
+}
+
+#[test]
+fn sums_of_earlier_releases_are_restored() {
+    fn sum<T: Number + Decode>(bytes: &[u8]) -> T {
+        Sum::<T>::decode(&mut Cursor::new(bytes)).unwrap().value()
+    }
+    assert_eq!(sum::<i32>(b"\xfe\xff\xff\xff\x0f"), i32::MAX);
+    assert_eq!(sum::<i64>(b"\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01\x01"), i64::MIN);
+    assert_eq!(sum::<Decimal<2>>(b"\x04\x04\xd2"), Decimal::from_unscaled(1234));
+    assert_eq!(sum::<f64>(&1.5_f64.to_le_bytes()).to_bits(), 1.5_f64.to_bits());
+}
+
+#[test]
+fn a_sum_is_null_while_all_of_its_values_are() {
+    let (mut partial, mut sum) = (Sum::<i64>::default(), Sum::<i64>::default());
+    partial.add_nullable(Nullable::Optional(None::<i32>));
+    sum.merge(restored(&partial));
+    assert!(sum.is_empty());
+    sum.add_nullable(Nullable::Optional(Some(0)));
+    assert!(!restored(&sum).is_empty());
+    sum.remove_nullable(Nullable::Optional(Some(0)));
+    assert!(sum.is_empty());
+}
+
+#[test]
+fn a_sum_survives_its_argument_becoming_nullable() {
     let mut sum = Sum::<i64>::default();
-    [i64::MAX, 5].into_iter().for_each(|value| sum.add(value));
-    assert_eq!(sum.value(), i64::MAX);
-    let mut sum = Sum::<f64>::default();
-    [1.5_f32, 2.0].into_iter().for_each(|value| sum.add(value));
-    assert!((sum.value() - 3.5).abs() < f64::EPSILON);
+    sum.add_nullable(Nullable::Required(5));
+    sum.add_nullable(Nullable::Optional(None::<i64>));
+    assert_eq!((sum.is_empty(), sum.value()), (false, 5));
+}
+
+#[test]
+fn distinct_values_of_earlier_releases_are_recognized_and_their_null_is_dropped() {
+    let mut distinct = CountDistinct::default();
+    [Some("a"), None].into_iter().for_each(|value| distinct.add(value));
+    [Some("a"), None, Some("b")].into_iter().for_each(|value| distinct.add_nullable(Nullable::Optional(value)));
+    assert_eq!(distinct.value::<i32>(), 2);
 }
 
 #[test]
