@@ -18,7 +18,7 @@
 //! * `flow`: a processor's stages as functions, and what they keep.
 //! * `aggregate`: what an aggregate keeps and makes.
 //! * `expressions`: the expressions of the manifest as functions.
-//! * `used`: which names an expression uses.
+//! * `syntax`: how an expression is adapted to its function.
 
 pub(crate) mod names;
 pub(crate) mod types;
@@ -37,7 +37,7 @@ mod rules;
 pub(crate) mod flow;
 pub(crate) mod aggregate;
 pub(crate) mod expressions;
-mod used;
+mod syntax;
 
 use quote::ToTokens as _;
 use topology::Topology;

@@ -4,11 +4,13 @@
 //! crate, whose compiler errors come back to the same place through [`Expression::locate`].
 
 mod depth;
+mod used;
 
 use std::ops::Range;
 
 use crate::source::Location;
 use crate::verbatim::Verbatim;
+pub use used::Used;
 
 /// A Rust expression and where it was written.
 #[derive(Clone, Debug)]

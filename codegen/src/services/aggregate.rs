@@ -22,8 +22,10 @@ pub(crate) struct Result<'a> {
     avro: Option<(RustType, Type)>,
     /// The type that is kept: that of the target, without an `Option` around it.
     pub(crate) kept: TokenStream,
-    /// The type of the items, if the target is a list.
-    item: Option<TokenStream>,
+    /// The same type, below an `events` in scope.
+    stored: TokenStream,
+    /// The type of the items, if the target is a list: as expressions name it, and below an `events` in scope.
+    item: Option<[TokenStream; 2]>,
 }
 
 /// The functions of the expressions that one value is made with.
@@ -68,32 +70,55 @@ impl<'a> Result<'a> {
 
     fn whole(names: &Names<'_>, into: Payload, outcome: &'a Outcome, functions: Functions) -> Self {
         let kept = names.in_glob(into).unwrap_or_else(|| names.owned(into));
-        Self { functions, outcome, target: Target::Whole(into), avro: None, kept, item: None }
+        Self {
+            functions,
+            outcome,
+            target: Target::Whole(into),
+            avro: None,
+            kept,
+            stored: names.owned(into),
+            item: None,
+        }
     }
 
     fn field(names: &Names<'_>, schema: SchemaId, field: Field, outcome: &'a Outcome, functions: Functions) -> Self {
         let avro = avro_type(names, schema, &field.name);
-        let kept = match avro.as_ref().map(|(rust_type, _)| rust_type) {
-            Some(RustType::Option(inner, _)) => Some(&**inner),
-            rust_type => rust_type,
-        };
-        let item = match kept {
-            Some(RustType::Vec(item)) => Some(names.rust_type(item)),
-            _ => None,
-        };
-        let kept = kept.map_or_else(|| field.rust_type.clone(), |kept| names.rust_type(kept));
-        Self { functions, outcome, target: Target::Field(field), avro, kept, item }
+        let kept = avro.as_ref().map(|(rust_type, _)| not_null(rust_type));
+        let written = |rust_type| [names.rust_type(rust_type), names.qualified(rust_type)];
+        let item = kept.and_then(item).map(written);
+        let [kept, stored] = kept.map_or_else(|| [field.rust_type.clone(), field.rust_type.clone()], written);
+        Self { functions, outcome, target: Target::Field(field), avro, kept, stored, item }
+    }
+
+    /// Whether its target can be null.
+    fn is_nullable(&self) -> bool {
+        matches!(self.avro, Some((RustType::Option(..), _)))
+    }
+
+    /// Whether its argument may be null, in which case the function ignores the record.
+    pub(crate) fn skips_nulls(&self) -> bool {
+        let Outcome::Function { function, .. } = self.outcome else { return false };
+        match function {
+            Function::Count | Function::CountDistinct | Function::Sum => true,
+            // These have no result while all values are null.
+            Function::Average | Function::Min | Function::Max | Function::First | Function::Last => self.is_nullable(),
+            Function::Collect => {
+                let item = self.avro.as_ref().and_then(|(rust_type, _)| item(not_null(rust_type)));
+                !matches!(item, Some(RustType::Option(..)))
+            }
+            Function::Fold => false,
+        }
     }
 
     /// What an expression gives that a function takes.
     pub(crate) fn argument(&self, function: Function) -> TokenStream {
         let kept = &self.kept;
         match function {
-            Function::Count => quote!(()),
+            Function::Count => quote!(impl ::core::marker::Sized),
             Function::Average => quote!(impl ::topology_runtime::stream::aggregate::Number),
             Function::CountDistinct => quote!(impl ::core::hash::Hash),
             Function::Collect => {
-                let item = self.item.clone().unwrap_or_else(|| kept.clone());
+                let item = self.item.as_ref().map_or(kept, |[item, _]| item);
                 quote!(impl Into<#item>)
             }
             Function::Sum | Function::Min | Function::Max | Function::First | Function::Last | Function::Fold => {
@@ -113,7 +138,7 @@ impl<'a> Result<'a> {
     /// The runtime's type that keeps it; none for what all records have in common.
     pub(crate) fn keeper(&self) -> Option<TokenStream> {
         let Outcome::Function { function, .. } = self.outcome else { return None };
-        let kept = &self.kept;
+        let kept = &self.stored;
         let of = |name: &str| {
             let name = ident(name);
             quote!(aggregate::#name<#kept>)
@@ -129,7 +154,7 @@ impl<'a> Result<'a> {
             Function::Last => of("Last"),
             Function::Fold => of("Fold"),
             Function::Collect => {
-                let item = self.item.clone().unwrap_or_else(|| kept.clone());
+                let item = self.item.as_ref().map_or(kept, |[_, item]| item);
                 quote!(aggregate::Collect<#item>)
             }
         })
@@ -145,28 +170,60 @@ impl<'a> Result<'a> {
         Some(format!("{} {meaning}", function.name()))
     }
 
-    /// The call that takes note of a record.
+    /// The statement that adds a record to the variable `kept`.
     pub(crate) fn add(&self, arguments: &TokenStream) -> Option<TokenStream> {
-        let Outcome::Function { function, .. } = self.outcome else { return None };
-        let (name, expression) = (self.name(), &self.functions.own);
+        let (name, own) = (self.name(), &self.functions.own);
+        if self.is_fold() {
+            return Some(quote!(kept.#name.add(|before| expressions::#own(#arguments, before));));
+        }
+        self.update("add", arguments)
+    }
+
+    /// The statement that retracts a record from the variable `kept`.
+    pub(crate) fn remove(&self, arguments: &TokenStream) -> Option<TokenStream> {
+        let (name, remove) = (self.name(), &self.functions.remove);
+        let statement = if self.is_fold() {
+            Some(quote!(kept.#name.remove(|before| expressions::#remove(#arguments, before));))
+        } else {
+            self.update("remove", arguments)
+        };
+        statement.filter(|_| self.outcome.can_forget())
+    }
+
+    /// The statement that calls a method of the accumulator with the argument of a function other than `fold`.
+    fn update(&self, method: &str, arguments: &TokenStream) -> Option<TokenStream> {
+        let Outcome::Function { function, argument, .. } = self.outcome else { return None };
+        let (name, own) = (self.name(), &self.functions.own);
+        let (method, nullable) = (ident(method), ident(&format!("{method}_nullable")));
+        let value = quote!(expressions::#own(#arguments));
+        let time = matches!(function, Function::First | Function::Last).then(|| quote!(time,));
         Some(match function {
-            Function::Count => quote!(kept.#name.add();),
-            Function::First | Function::Last => quote!(kept.#name.add(time, expressions::#expression(#arguments));),
-            Function::Fold => quote!(kept.#name.add(|before| expressions::#expression(#arguments, before));),
-            _ => quote!(kept.#name.add(expressions::#expression(#arguments));),
+            Function::Count if argument.is_none() => quote!(kept.#name.#method();),
+            Function::Count => quote!(if #value.into_option().is_some() { kept.#name.#method(); }),
+            Function::CountDistinct => quote!(kept.#name.#nullable(#value);),
+            Function::Sum if self.is_nullable() => quote!(kept.#name.#nullable(#value);),
+            _ if self.skips_nulls() => {
+                quote!(if let Some(value) = #value.into_option() { kept.#name.#method(#time value); })
+            }
+            _ => quote!(kept.#name.#method(#time #value);),
         })
     }
 
-    /// The call that takes a record out again.
-    pub(crate) fn remove(&self, arguments: &TokenStream) -> Option<TokenStream> {
+    /// A `Result` that says whether the value in the variable `kept` fits its type; none where it always does.
+    pub(crate) fn range_check(&self, stage: &Stage) -> Option<TokenStream> {
         let Outcome::Function { function, .. } = self.outcome else { return None };
-        let (name, Functions { own, remove, .. }) = (self.name(), &self.functions);
-        let taken = match function {
-            Function::Count => TokenStream::new(),
-            Function::Fold => quote!(|before| expressions::#remove(#arguments, before)),
-            _ => quote!(expressions::#own(#arguments)),
+        let (name, stored) = (self.name(), &self.stored);
+        let what = match &self.target {
+            Target::Field(field) => {
+                format!("the {} in field `{}` of stage `{}`", function.name(), field.name, stage.name)
+            }
+            Target::Whole(_) => format!("the {} of stage `{}`", function.name(), stage.name),
         };
-        self.outcome.can_forget().then(|| quote!(kept.#name.remove(#taken);))
+        match function {
+            Function::Sum => Some(quote!(kept.#name.check(#what))),
+            Function::Count if stored.to_string() != "i64" => Some(quote!(kept.#name.check::<#stored>(#what))),
+            _ => None,
+        }
     }
 
     /// The call that adds what another one is made of.
@@ -183,13 +240,15 @@ impl<'a> Result<'a> {
     }
 
     /// The value for its field; none if it is the whole value.
-    pub(crate) fn field_value(&self, stage: &Stage, shared: &TokenStream) -> Option<Value<'_>> {
+    pub(crate) fn field_value(&self, _: &Stage, shared: &TokenStream) -> Option<Value<'_>> {
         let Target::Field(field) = &self.target else { return None };
         let (name, expression) = (self.name(), &self.functions.own);
-        let is_optional = matches!(self.avro, Some((RustType::Option(..), _)));
+        let is_optional = self.is_nullable();
         Some(match self.outcome {
-            // Its stage may have had no record of the key.
-            Outcome::Function { function, .. } if stage.is_cogroup() && function.needs_a_record() => {
+            // All of its values may be null or retracted, and a stage of a cogroup may have had no record of the key.
+            Outcome::Function { function, .. }
+                if is_optional && (function.needs_a_record() || *function == Function::Sum) =>
+            {
                 Value { field, code: quote!((!kept.#name.is_empty()).then(|| kept.#name.value())), is_converted: false }
             }
             Outcome::Function { .. } if is_optional => {
@@ -213,6 +272,16 @@ impl<'a> Result<'a> {
             Outcome::Shared(_) => quote!(expressions::#expression(#shared)),
         }
     }
+}
+
+/// A type without the `Option` around it.
+fn not_null(rust_type: &RustType) -> &RustType {
+    if let RustType::Option(inner, _) = rust_type { inner } else { rust_type }
+}
+
+/// The type of the items of a list.
+fn item(rust_type: &RustType) -> Option<&RustType> {
+    if let RustType::Vec(item) = rust_type { Some(item) } else { None }
 }
 
 /// The type of a field of an Avro record, in Rust and in its schema.

@@ -10,16 +10,19 @@ use quote::quote;
 use syn::visit::{self, Visit};
 use syn::{Expr, ItemFn, Stmt, parse_quote};
 use topology::Topology;
-use topology::expression::Expression;
+use topology::expression::{Expression, Used};
 use topology::ir::{Aggregate, Join, JoinKind, Mapping, Operation, Outcome, Payload, Processor, Service, Stage};
 
 use super::aggregate::{Result, Target};
 use super::fields::{self, Bound, Field};
 use super::names::{Names, StageNames, ident};
-use super::used::Used;
+use super::syntax::{self, bare_name, is_field_path, is_inferred, qualify_calls};
 
 /// The path of the module in the service's crate.
 pub(crate) const PATH: &str = "src/expressions.rs";
+
+/// The runtime's function for the headers of a record.
+const HEADER: &str = "header";
 
 /// An expression of a flow: the function that it becomes, what it sees and what it makes.
 pub(crate) struct Site<'a> {
@@ -57,6 +60,12 @@ impl Site<'_> {
     pub(crate) fn seen(&self, names: &Names<'_>) -> Vec<Field> {
         if self.is_optional { Vec::new() } else { fields::seen(names, self.event) }
     }
+
+    /// Whether its function may have a parameter or a field binding of this name.
+    fn has_variable(&self, names: &Names<'_>, name: &str) -> bool {
+        ["key", "event", "other", "before", "window", "kept", "stage"].contains(&name)
+            || self.seen(names).iter().any(|field| field.ident == name)
+    }
 }
 
 /// What an expression makes.
@@ -66,9 +75,14 @@ enum Makes {
     Field(Field),
     /// Any number of values.
     Values(Payload),
+    /// A key, or null.
     Key(Payload),
+    /// Anything that can be written as a string.
+    Header,
     /// What a function takes of each record: anything of this type.
     Argument(TokenStream),
+    /// The same, or null.
+    NullableArgument(TokenStream),
     /// Nothing itself: it changes what is kept, and sends.
     Calls {
         keeps: Payload,
@@ -108,8 +122,7 @@ pub(crate) fn sites<'a>(names: &Names<'_>, processor: &'a Processor, stages: &St
         sites.extend(stage.time.iter().map(|time| of_stage(time, Makes::Time, "time")));
         sites.extend(stage.headers.iter().enumerate().map(|(position, header)| {
             let title = format!("the header `{}` of stage `{}`", header.field.value, stage.name);
-            // Anything that can be written as a text, as a key can.
-            site(stages.field(index, position), &header.expression, Makes::Key(Payload::String), title)
+            site(stages.field(index, position), &header.expression, Makes::Header, title)
         }));
         match &stage.operation {
             Operation::Source { .. }
@@ -131,8 +144,9 @@ pub(crate) fn sites<'a>(names: &Names<'_>, processor: &'a Processor, stages: &St
             Operation::Filter { predicate } => sites.push(of_stage(predicate, Makes::Condition, "filter")),
             Operation::Peek { effect } => sites.push(of_stage(effect, Makes::Effect, "peek")),
             Operation::FlatMap { values, into } => sites.push(of_stage(values, Makes::Values(into.value), "flat map")),
-            Operation::KeyBy { key: Mapping::Expression(key), into } if !matches!(into.value, Payload::Schema(_)) => {
-                sites.push(of_stage(key, Makes::Key(into.value), "key"));
+            Operation::KeyBy { key: Mapping::Expression(key), into } => {
+                let makes = if may_be_null(key, into.value) { Makes::Key } else { Makes::Value };
+                sites.push(of_stage(key, makes(into.value), "key"));
             }
             Operation::Process { step, keeps, into } => {
                 let makes = Makes::Calls { keeps: keeps.value, into: into.value };
@@ -180,6 +194,11 @@ pub(crate) fn sites<'a>(names: &Names<'_>, processor: &'a Processor, stages: &St
     sites
 }
 
+/// Whether the function of a `key_by` expression returns a `Nullable`, and not the record of the key schema itself.
+pub(super) fn may_be_null(key: &Expression, into: Payload) -> bool {
+    !matches!(into, Payload::Schema(_)) || !is_inferred(&parsed(key))
+}
+
 /// The expressions of one value of an aggregate.
 fn of_result<'a>(
     processor: &Processor,
@@ -220,7 +239,8 @@ fn of_function<'a>(
         return Vec::new();
     };
     let (functions, kept) = (&result.functions, &result.kept);
-    let makes = || Makes::Argument(result.argument(*function));
+    let makes = if result.skips_nulls() { Makes::NullableArgument } else { Makes::Argument };
+    let makes = || makes(result.argument(*function));
     let before = result.is_fold().then(|| quote!(Option<#kept>));
     let own = Site { before, ..site(functions.own.clone(), argument, makes(), title.to_owned()) };
     let merge = merge.as_ref().map(|merge| Site {
@@ -301,12 +321,18 @@ fn function(names: &Names<'_>, (site, processor): (&Site<'_>, &Processor), hidde
         _ => TokenStream::new(),
     };
     let doc = format!(" {}{}.", site.title[..1].to_uppercase(), &site.title[1..]);
-    let expression = syntax(site.expression);
+    let expression = with_qualified_calls(names, site, processor);
     let used = Used::of(&expression);
     let imports = hidden.iter().filter(|name| used.contains(name)).map(|name| ident(name));
-    let header = asks_for_header(names, site, processor).then(|| {
+    let header = (asks_for_header(names, site, processor) && !site.has_variable(names, HEADER)).then(|| {
         quote!(
             use ::topology_runtime::header;
+        )
+    });
+    let is_nullable = matches!(site.makes, Makes::Key(_) | Makes::NullableArgument(_));
+    let not_null = is_nullable.then(|| {
+        quote!(
+            use ::topology_runtime::nullable::NotNull as _;
         )
     });
     let bindings = bindings(site.seen(names), &used);
@@ -315,30 +341,51 @@ fn function(names: &Names<'_>, (site, processor): (&Site<'_>, &Processor), hidde
         pub(crate) fn #name(key: #key, #seen #other #before #process) #returns {
             #(use crate::functions::#imports;)*
             #header
+            #not_null
             #bindings
         }
     };
     // As a tree, not as tokens: `match a { .. } == b` would be something else at the end of a block.
     function.block.stmts.push(match site.makes {
         Makes::Effect => parse_quote!(let _ = #expression;),
-        _ => Stmt::Expr(yielding(names, site, expression), None),
+        _ if is_nullable => Stmt::Expr(syntax::nullable(&owned(names, site, expression)), None),
+        _ => Stmt::Expr(owned(names, site, expression), None),
     });
     function
 }
 
+/// The expression with a path before each function that a variable hides: in `total(total)`, the argument is the field.
+fn with_qualified_calls(names: &Names<'_>, site: &Site<'_>, processor: &Processor) -> Expr {
+    let expression = parsed(site.expression);
+    let used = Used::of(&expression);
+    let own = processor.functions.iter().flat_map(|functions| &functions.names);
+    let functions =
+        own.map(|name| (name.as_str(), quote!(crate::functions))).chain([(HEADER, quote!(::topology_runtime))]);
+    let hidden =
+        functions.filter(|(name, _)| used.contains(name) && !used.binds(name) && site.has_variable(names, name));
+    hidden
+        .fold(expression, |expression, (name, module)| qualify_calls(&expression, name, &module).unwrap_or(expression))
+}
+
 /// Whether an expression means the runtime's `header`, and no field or function of that name.
 pub(super) fn asks_for_header(names: &Names<'_>, site: &Site<'_>, processor: &Processor) -> bool {
-    const HEADER: &str = "header";
     let is_function = processor.functions.as_ref().is_some_and(|functions| functions.names.contains(HEADER));
-    let is_used = site.expression.text.contains(HEADER) && Used::of(&syntax(site.expression)).contains(HEADER);
-    is_used && !is_function && site.seen(names).iter().all(|field| field.ident != HEADER)
+    if is_function || !site.expression.text.contains(HEADER) {
+        return false;
+    }
+    let expression = parsed(site.expression);
+    if site.has_variable(names, HEADER) {
+        qualify_calls(&expression, HEADER, &quote!(::topology_runtime)).is_some()
+    } else {
+        Used::of(&expression).contains(HEADER)
+    }
 }
 
 /// The expression in a function of [`module`].
 pub(crate) fn body(function: &ItemFn) -> Option<&Expr> {
     match function.block.stmts.last()? {
         // An assignment is written with a semicolon.
-        Stmt::Expr(body, _) => Some(body),
+        Stmt::Expr(body, _) => Some(syntax::without_nullable(body)),
         Stmt::Local(effect) => effect.init.as_ref().map(|init| &*init.expr),
         _ => None,
     }
@@ -347,21 +394,24 @@ pub(crate) fn body(function: &ItemFn) -> Option<&Expr> {
 /// What the function of an expression returns, if anything.
 fn returned(names: &Names<'_>, makes: &Makes) -> Option<TokenStream> {
     let record = |payload| names.in_glob(payload).unwrap_or_default();
+    let nullable = |value: &TokenStream| quote!(::topology_runtime::nullable::Nullable<#value>);
     Some(match makes {
         Makes::Effect => return None,
         Makes::Condition => quote!(bool),
         Makes::Name => quote!(impl AsRef<str>),
-        Makes::Number => quote!(impl TryInto<i128>),
+        Makes::Number => quote!(impl ::core::convert::TryInto<i128>),
         Makes::Time => quote!(impl ::topology_runtime::Moment),
         Makes::Calls { .. } => quote!(impl ::topology_runtime::stream::Ending),
         Makes::Field(field) => field.made.clone(),
         Makes::Argument(returned) => returned.clone(),
         Makes::Value(Payload::String) => quote!(impl Into<String>),
-        Makes::Value(Payload::Bytes) | Makes::Key(Payload::Bytes) => quote!(impl Into<Vec<u8>>),
-        Makes::Key(Payload::String) => quote!(impl ::core::fmt::Display),
+        Makes::NullableArgument(returned) => nullable(returned),
+        Makes::Value(Payload::Bytes) => quote!(impl Into<Vec<u8>>),
+        Makes::Header => quote!(impl ::core::fmt::Display),
+        Makes::Key(Payload::String) => nullable(&quote!(impl ::core::fmt::Display)),
         Makes::Key(payload) => {
-            let number = names.owned(*payload);
-            quote!(impl Into<#number>)
+            let key = named(names, *payload);
+            nullable(&quote!(impl Into<#key>))
         }
         Makes::Value(payload @ (Payload::Int | Payload::Long)) => names.owned(*payload),
         Makes::Value(payload) => record(*payload),
@@ -388,7 +438,7 @@ fn passed(names: &Names<'_>, payload: Payload) -> TokenStream {
 
 /// The expression as syntax. One that does not parse is a finding of lint; whoever generates all the same gets an
 /// error of the compiler.
-fn syntax(expression: &Expression) -> Expr {
+fn parsed(expression: &Expression) -> Expr {
     let parsed = expression.parse().ok().filter(|parsed| {
         let mut printable = Printable(true);
         printable.visit_expr(parsed);
@@ -397,40 +447,41 @@ fn syntax(expression: &Expression) -> Expr {
     parsed.unwrap_or_else(|| parse_quote!(::core::compile_error!("this is not an expression of stable Rust")))
 }
 
-/// The expression where a bare field name stands for a copy of the field.
-fn yielding(names: &Names<'_>, site: &Site<'_>, expression: Expr) -> Expr {
-    let is_kept = match &site.makes {
-        Makes::Field(target) => !target.is_text(),
-        Makes::Argument(_) => true,
+/// The expression, where a variable or a field alone stands for a copy of what it borrows.
+fn owned(names: &Names<'_>, site: &Site<'_>, expression: Expr) -> Expr {
+    let takes_borrowed = match site.makes {
+        Makes::Condition | Makes::Calls { .. } | Makes::Effect | Makes::Number | Makes::Time => return expression,
+        Makes::Name | Makes::Header | Makes::Values(Payload::String | Payload::Bytes) => true,
         _ => false,
     };
-    let bound = if is_kept { bare_field(names, site, &expression).map(|field| field.bound) } else { None };
-    let is_copied = is_bare_record(names, site, &expression)
-        || match (&site.makes, bound) {
-            (Makes::Argument(_), bound) => bound == Some(Bound::Reference),
-            (_, bound) => bound.is_some_and(|bound| bound != Bound::Copy),
-        };
-    if is_copied { parse_quote!(#expression.clone()) } else { expression }
+    if is_field_path(&expression) {
+        return parse_quote!(#expression.clone());
+    }
+    let copy = bare_name(&expression).filter(|_| !takes_borrowed).and_then(|name| copy(names, site, &name));
+    match copy {
+        Some(copy) => parse_quote!(#expression.#copy),
+        None => expression,
+    }
 }
 
-/// `event` or `other` alone, where a record is passed on as it is.
-fn is_bare_record(names: &Names<'_>, site: &Site<'_>, expression: &Expr) -> bool {
-    let Expr::Path(path) = expression else { return false };
-    let payload = match path.path.get_ident().map(ToString::to_string).as_deref() {
-        Some("event") if !site.is_optional && bare_field(names, site, expression).is_none() => site.event,
-        Some("other") => match site.other {
-            Some((payload, false)) => payload,
-            _ => return false,
-        },
-        _ => return false,
+/// The method call that copies a variable; none where the function can return the variable itself.
+fn copy(names: &Names<'_>, site: &Site<'_>, name: &str) -> Option<TokenStream> {
+    if let Some(field) = site.seen(names).into_iter().find(|field| field.ident == name) {
+        return (field.bound == Bound::Reference).then(|| quote!(clone()));
+    }
+    let (payload, is_optional) = match name {
+        "key" => (site.key, false),
+        "event" if site.instead.is_none() => (site.event, site.is_optional),
+        "other" => site.other?,
+        _ => return None,
     };
-    !matches!(site.makes, Makes::Condition | Makes::Key(_) | Makes::Calls { .. }) && names.in_glob(payload).is_some()
-}
-
-fn bare_field(names: &Names<'_>, site: &Site<'_>, expression: &Expr) -> Option<Field> {
-    let Expr::Path(path) = expression else { return None };
-    let name = path.path.get_ident()?.to_string();
-    site.seen(names).into_iter().find(|field| field.ident == name)
+    match (payload, is_optional) {
+        (Payload::Int | Payload::Long, _) | (Payload::String, false) => None,
+        (Payload::Bytes, false) => site.field().map(|_| quote!(to_vec())),
+        (Payload::String | Payload::Bytes, true) => Some(quote!(map(::std::borrow::ToOwned::to_owned))),
+        (_, false) => Some(quote!(clone())),
+        (_, true) => Some(quote!(cloned())),
+    }
 }
 
 /// A variable for each field that is used. A field called `event` comes last: the others are taken from the event.

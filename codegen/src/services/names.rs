@@ -3,6 +3,9 @@
 //! Their names allow more than Rust does: dots, dashes, capitals, a digit first, keywords. Each becomes the nearest
 //! identifier, and where two become the same, one gets a number ([`rust_ident::allocate`]). Names are given once for the
 //! whole topology, so that a topic has one name in all services.
+//!
+//! Everything that is named after a stage begins with [`PREFIX`], and no other generated name does. A stage therefore cannot
+//! collide with a variable or a function that generated code has, now or later.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::slice;
@@ -75,6 +78,8 @@ impl<'a> Names<'a> {
 #[derive(Debug)]
 pub(crate) struct StageNames {
     stages: Vec<String>,
+    /// The name of each stage without the prefix.
+    methods: Vec<String>,
     /// What follows from these, by one of [`DERIVED`].
     derived: BTreeMap<&'static str, Vec<String>>,
     /// For each stage, the functions of its fields.
@@ -85,8 +90,11 @@ pub(crate) struct StageNames {
     beside: BTreeMap<&'static str, Vec<Vec<String>>>,
 }
 
-/// Variables of the generated functions; a function of the same name could not be called beside them.
-const VARIABLES: [&str; 20] = [
+/// The start of every function, state store and constant that is named after a stage.
+const PREFIX: &str = "stage";
+
+/// Stage names whose `enrich` method has a number at its end. The methods are public, so this list never changes.
+const NUMBERED_METHODS: [&str; 20] = [
     "answer",
     "change",
     "closed",
@@ -133,11 +141,12 @@ impl StageNames {
     /// Names the functions of a processor.
     pub(crate) fn new(processor: &Processor) -> Self {
         let names: Vec<&str> = processor.flow.iter().map(|stage| stage.name.as_str()).collect();
-        let mut taken: BTreeSet<String> = VARIABLES.map(str::to_owned).into();
-        let stages = rust_ident::allocate(&names, rust_ident::snake_case, &taken);
-        taken.extend(stages.iter().cloned());
+        let methods = rust_ident::allocate(&names, rust_ident::snake_case, &NUMBERED_METHODS.map(str::to_owned).into());
+        let prefixed = |name: &str| rust_ident::snake_case(&format!("{PREFIX}_{name}"));
+        let stages = rust_ident::allocate(&names, prefixed, &BTreeSet::new());
+        let mut taken: BTreeSet<String> = stages.iter().cloned().collect();
         let mut allocate = |what: &'static str| {
-            let wanted = |name: &str| format!("{}_{what}", unraw(&rust_ident::snake_case(name)));
+            let wanted = |name: &str| format!("{}_{what}", prefixed(name));
             let allocated = rust_ident::allocate(&names, wanted, &taken);
             taken.extend(allocated.iter().cloned());
             (what, allocated)
@@ -147,29 +156,34 @@ impl StageNames {
         for (stage, name) in processor.flow.iter().zip(&stages) {
             let headers = || stage.headers.iter().map(|header| header.field.value.as_str()).collect();
             let made = stage.operation.fields().map_or_else(headers, |(fields, _)| fields);
-            let wanted: Vec<String> = made.iter().map(|field| format!("{}_{field}", unraw(name))).collect();
+            let wanted: Vec<String> = made.iter().map(|field| format!("{name}_{field}")).collect();
             fields.push(claim(&wanted, &mut taken));
         }
         let beside = BESIDE.map(|what| {
             let names = stages.iter().zip(&fields).map(|(stage, fields)| {
                 let functions = if fields.is_empty() { slice::from_ref(stage) } else { fields };
-                let wanted: Vec<String> = functions.iter().map(|name| format!("{}_{what}", unraw(name))).collect();
+                let wanted: Vec<String> = functions.iter().map(|name| format!("{name}_{what}")).collect();
                 claim(&wanted, &mut taken)
             });
             (what, names.collect())
         });
         let members = processor.flow.iter().zip(&stages).map(|(stage, name)| {
             let members = processor.inputs(stage).filter(|_| stage.is_cogroup());
-            let wanted: Vec<String> = members.map(|member| format!("{}_of_{}", unraw(name), member.name)).collect();
+            let wanted: Vec<String> = members.map(|member| format!("{name}_of_{}", member.name)).collect();
             claim(&wanted, &mut taken)
         });
         let members = members.collect();
-        Self { stages, derived, fields, members, beside: beside.into() }
+        Self { stages, methods, derived, fields, members, beside: beside.into() }
     }
 
     /// The function of a stage, and of its expression.
     pub(crate) fn stage(&self, stage: usize) -> Ident {
         ident(&self.stages[stage])
+    }
+
+    /// The trait method of an `enrich` stage.
+    pub(crate) fn method(&self, stage: usize) -> Ident {
+        ident(&self.methods[stage])
     }
 
     /// The function for the records of a stage that this one reads, by its position: a join and a cogroup have one for each.
@@ -253,7 +267,7 @@ impl StageNames {
             FlowRole::Answers(_) => &self.derived["answers"],
             _ => &self.stages,
         };
-        ident(&unraw(&names[role.stage().0]).to_uppercase())
+        ident(&names[role.stage().0].to_uppercase())
     }
 
     /// The function of a field of a map or an aggregate, or of a header of a sink.
@@ -269,7 +283,7 @@ impl StageNames {
     /// A type of a stage: its name and what it is, with a number if one of these has that name.
     pub(crate) fn type_of(&self, stage: usize, what: &str, taken: &BTreeSet<String>) -> Ident {
         let wanted = |name: &str| format!("{}{what}", rust_ident::upper_camel_case(name));
-        let names: Vec<&str> = self.stages.iter().map(|name| unraw(name)).collect();
+        let names: Vec<&str> = self.methods.iter().map(|name| unraw(name)).collect();
         ident(&rust_ident::allocate(&names, wanted, taken)[stage])
     }
 }

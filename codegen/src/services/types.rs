@@ -10,6 +10,13 @@ use topology::rust::{RustType, TypePath};
 use super::names::{Names, ident};
 use crate::events::value::codec_name;
 
+/// How the types of the events crate are written.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Paths {
+    Glob,
+    Qualified,
+}
+
 impl Names<'_> {
     /// The runtime's marker of a payload's format, below a `format` in scope.
     pub(super) fn format(&self, payload: Payload) -> TokenStream {
@@ -104,8 +111,8 @@ impl Names<'_> {
         (!is_taken).then(|| ident(name))
     }
 
-    fn logical(&self, logical: Logical) -> TokenStream {
-        let path = self.passed_on(logical).map_or_else(
+    fn logical(&self, logical: Logical, paths: Paths) -> TokenStream {
+        let path = self.passed_on(logical).filter(|_| paths == Paths::Glob).map_or_else(
             || {
                 let name = ident(codec_name(logical));
                 quote!(::topology_runtime::codec::#name)
@@ -123,6 +130,16 @@ impl Names<'_> {
 
     /// The type of a field or of something in it, where the events crate is imported by a glob.
     pub(crate) fn rust_type(&self, rust_type: &RustType) -> TokenStream {
+        self.written(rust_type, Paths::Glob)
+    }
+
+    /// The type of a field or of something in it, below an `events` in scope. No import can hide it.
+    pub(super) fn qualified(&self, rust_type: &RustType) -> TokenStream {
+        self.written(rust_type, Paths::Qualified)
+    }
+
+    fn written(&self, rust_type: &RustType, paths: Paths) -> TokenStream {
+        let named = if paths == Paths::Glob { in_glob } else { path };
         match rust_type {
             RustType::Unit => quote!(()),
             RustType::Bool => quote!(bool),
@@ -132,27 +149,27 @@ impl Names<'_> {
             RustType::F64 => quote!(f64),
             RustType::Bytes => quote!(Vec<u8>),
             RustType::String => quote!(String),
-            RustType::Logical(logical) => self.logical(*logical),
+            RustType::Logical(logical) => self.logical(*logical, paths),
             RustType::Option(inner, _) => {
-                let inner = self.rust_type(inner);
+                let inner = self.written(inner, paths);
                 quote!(Option<#inner>)
             }
             RustType::Vec(inner) => {
-                let inner = self.rust_type(inner);
+                let inner = self.written(inner, paths);
                 quote!(Vec<#inner>)
             }
             RustType::Map(inner) => {
-                let inner = self.rust_type(inner);
+                let inner = self.written(inner, paths);
                 quote!(::std::collections::BTreeMap<String, #inner>)
             }
             RustType::Boxed(inner) => {
-                let inner = self.rust_type(inner);
+                let inner = self.written(inner, paths);
                 quote!(Box<#inner>)
             }
-            RustType::Named(id) => in_glob(self.types.path(*id)),
+            RustType::Named(id) => named(self.types.path(*id)),
             RustType::Union(id) => {
                 let union = self.types.union(*id);
-                let path = in_glob(&union.path);
+                let path = named(&union.path);
                 if union.null.is_some() { quote!(Option<#path>) } else { path }
             }
         }

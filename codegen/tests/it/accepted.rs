@@ -72,7 +72,8 @@ fn the_examples_are_what_the_generator_makes() {
 fn a_table_gets_a_record_before_the_join_that_looks_for_it() {
     let files = awkward();
     let flow = files.iter().find(|file| file.path.ends_with("shapes/src/flow.rs")).expect("it is generated");
-    let call = |stage: &str| flow.text.find(&format!("    {stage}(key, event, state, output)")).expect("it is called");
+    let call =
+        |stage: &str| flow.text.find(&format!("    stage_{stage}(key, event, state, output)")).expect("it is called");
     assert!(call("words") < call("short"), "{}", flow.text);
 }
 

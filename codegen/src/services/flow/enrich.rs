@@ -32,7 +32,7 @@ impl Method {
             );
             let (key, event, made) =
                 (names.borrowed(from.key), names.borrowed(from.value), names.owned(enrich.into.value));
-            Some(Self { name: stages.stage(id.0), key, event, made, doc })
+            Some(Self { name: stages.method(id.0), key, event, made, doc })
         };
         processor.enrichers().filter_map(method).collect()
     }
@@ -68,11 +68,14 @@ impl Flow<'_> {
 
     fn enrichment(&self, id: StageId, enrich: &Enrich) -> Option<TokenStream> {
         let topic = self.processor.chosen_from(self.processor.stage(id))?.operation.source()?.value;
-        let (constant, method) = (self.names.constant(topic), self.stages.stage(id.0));
+        let (constant, method) = (self.names.constant(topic), self.stages.method(id.0));
         let concurrency = at_most(enrich.concurrency);
         let deadline = enrich.deadline.map(head::duration).map_or(quote!(None), |deadline| quote!(Some(#deadline)));
         let value = self.names.topology[topic].tombstones.then(|| quote!(let event = event?;));
-        let (call, answer) = (self.stages.call(id.0), quote!(async move { handler.#method(&key, &event).await }));
+        // By its path, because `Arc` has methods of its own, such as `clone`.
+        let service = head::service_type(&self.service.name);
+        let (call, answer) =
+            (self.stages.call(id.0), quote!(async move { #service::#method(&*handler, &key, &event).await }));
         let answer = match self.conditions(id.0) {
             Some(_) if self.is_reached(id.0) => quote!(flow::#call(&key, &event).then_some(#answer)),
             _ => quote!(Some(#answer)),

@@ -1,31 +1,41 @@
 //! Keys that expressions compute: `key_by`, and lookups in global tables.
+//!
+//! Such a key may be null. `key_by` then drops the record, and a join finds no row for it.
 
 use proc_macro2::TokenStream;
 use quote::quote;
-use topology::ir::{Join, Operation, Payload, StageId, TopicId};
+use topology::ir::{Join, Mapping, Operation, Payload, StageId, TopicId};
 
 use super::Flow;
+use crate::services::expressions::may_be_null;
+
+/// The code for the new key of a record.
+enum NewKey {
+    Required(TokenStream),
+    /// An `Option` of the key.
+    Optional(TokenStream),
+}
 
 impl Flow<'_> {
-    /// The new key of a record.
-    pub(super) fn new_key(&self, index: usize, from: StageId) -> TokenStream {
-        let stage = &self.processor.flow[index];
-        match (&stage.operation, stage.key) {
-            (Operation::KeyBy { key, .. }, Payload::Schema(_)) => {
-                self.mapped(index, key, stage.key, &self.arguments(from))
+    /// An `Option` of the key that the function of an expression returns.
+    pub(super) fn nullable_key(&self, key: Payload, call: &TokenStream) -> TokenStream {
+        match key {
+            Payload::String => quote!(#call.into_option().map(|key| key.to_string())),
+            payload => {
+                let owned = self.names.owned(payload);
+                quote!(#call.into_option().map(Into::<#owned>::into))
             }
-            _ => self.as_key(stage.key, &self.call_expression(index, from)),
         }
     }
 
-    /// What an expression makes as a key of its own.
-    pub(super) fn as_key(&self, key: Payload, call: &TokenStream) -> TokenStream {
-        match key {
-            Payload::String => quote!(#call.to_string()),
-            payload => {
-                let owned = self.names.owned(payload);
-                quote!(Into::<#owned>::into(#call))
+    /// The new key of a record.
+    fn new_key(&self, index: usize, from: StageId) -> NewKey {
+        let stage = &self.processor.flow[index];
+        match &stage.operation {
+            Operation::KeyBy { key, .. } if !matches!(key, Mapping::Expression(key) if may_be_null(key, stage.key)) => {
+                NewKey::Required(self.mapped(index, key, stage.key, &self.arguments(from)))
             }
+            _ => NewKey::Optional(self.nullable_key(stage.key, &self.call_expression(index, from))),
         }
     }
 
@@ -33,23 +43,25 @@ impl Flow<'_> {
         if self.follows_rows(index) {
             return self.regrouped(index, from, doc);
         }
-        let key = self.new_key(index, from);
-        let onward = self.onward(index, &quote!(&key), &quote!(event));
-        let body = quote! {
-            let key = #key;
-            #onward
+        let key = match self.new_key(index, from) {
+            NewKey::Required(key) => quote!(let key = #key;),
+            NewKey::Optional(key) => quote!(let Some(key) = #key else { return Ok(()) };),
         };
-        self.stage_function(index, doc, &self.with_value(from, &body))
+        let onward = self.onward(index, &quote!(&key), &quote!(event));
+        self.stage_function(index, doc, &self.with_value(from, &quote!(#key #onward)))
     }
 
-    /// The function of a new key for rows: a row leaves the group that it was in.
+    /// The function of a new key for rows: a row leaves the group that it was in, and is in none while its key is null.
     fn regrouped(&self, index: usize, from: StageId, doc: &str) -> TokenStream {
-        let (lent, new_key) = (self.lent(self.processor.stage(from).value), self.new_key(index, from));
-        let onward = self.onward_change(index, &quote!(&group));
-        let body = quote! {
-            change.clone().by(|event| { #lent #new_key }).try_for_each(|(group, change)| { #onward })
+        let lent = self.lent(self.processor.stage(from).value);
+        let groups = match self.new_key(index, from) {
+            NewKey::Required(key) => quote!(by(|event| { #lent #key })),
+            NewKey::Optional(key) => {
+                quote!(by(|event| { #lent #key }).filter_map(|(group, change)| Some((group?, change))))
+            }
         };
-        self.stage_function(index, doc, &body)
+        let onward = self.onward_change(index, &quote!(&group));
+        self.stage_function(index, doc, &quote!(change.clone().#groups.try_for_each(|(group, change)| { #onward })))
     }
 
     /// Puts each record beside a row of a global table.
@@ -62,12 +74,12 @@ impl Flow<'_> {
     ) -> TokenStream {
         let table = self.processor.stage(with);
         let (constant, on) = (self.names.constant(topic), self.stages.on(index));
-        let key = if join.on.is_some() {
+        let row = if join.on.is_some() {
             let arguments = self.arguments(from);
-            let key = self.as_key(table.key, &quote!(expressions::#on(#arguments)));
-            quote!(&#key)
+            let key = self.nullable_key(table.key, &quote!(expressions::#on(#arguments)));
+            quote!(let row = #key.and_then(|key| output.look_up(&topics::#constant, &key));)
         } else {
-            quote!(key)
+            quote!(let row = output.look_up(&topics::#constant, key);)
         };
         let found = quote!(row.as_deref());
         let found = if self.facts[with.0].tombstones { quote!(#found.and_then(Option::as_ref)) } else { found };
@@ -77,7 +89,6 @@ impl Flow<'_> {
             Payload::Bytes => quote!(#found.map(Vec::as_slice)),
             _ => found,
         };
-        let row = quote!(let row = output.look_up(&topics::#constant, #key););
         self.joined(index, from, with, join, (&row, &other))
     }
 }

@@ -4,7 +4,7 @@
 
 use proc_macro2::TokenStream;
 use quote::quote;
-use topology::ir::{FlowRole, Join, JoinKind, Payload, StageId};
+use topology::ir::{FlowRole, Join, Payload, StageId};
 
 use super::Flow;
 
@@ -14,7 +14,7 @@ impl Flow<'_> {
     pub(super) fn refer(&self, index: usize, sides: [StageId; 2], join: &Join) -> TokenStream {
         let [from, with] = sides;
         let functions = [
-            self.asking(index, from, join),
+            self.asking(index, from),
             self.asked(index, with),
             self.answering(index, with),
             self.answered(index, sides),
@@ -23,28 +23,31 @@ impl Flow<'_> {
         quote!(#(#functions)*)
     }
 
-    fn asking(&self, index: usize, from: StageId, join: &Join) -> TokenStream {
+    fn asking(&self, index: usize, from: StageId) -> TokenStream {
         let [referred, by] = self.reference_keys(StageId(index));
         let (on, arguments, lent) =
             (self.stages.on(index), self.arguments(from), self.lent(self.processor.stage(from).value));
-        let key = self.as_key(referred, &quote!(expressions::#on(#arguments)));
+        let key = self.nullable_key(referred, &quote!(expressions::#on(#arguments)));
         let by = self.names.format(by);
-        let kind = if join.kind.value == JoinKind::Inner { quote!(Inner) } else { quote!(Left) };
+        let both = self.stages.pair(index);
         let questions = self.stages.constant(FlowRole::Questions(StageId(index)));
         let (store, onward) = (self.stages.stage(index), self.onward_change(index, &quote!(key)));
         let doc = format!(" Stage `{}`: asks for the row that another refers to.", self.name(index));
+        // Every question is answered, as for a left join. A row can leave a reference and return to it while an answer is in
+        // flight, and only a second answer corrects that one.
         let body = quote! {
-            let questions =
-                stream::references::ask::<#by, _, _>(key, change, stream::Join::#kind, |event| { #lent Some(#key) });
-            for (other, question) in questions {
+            let mut awaits_answer = false;
+            for (other, question) in stream::references::ask::<#by, _, _>(key, change, stream::Join::Left, |event| { #lent #key }) {
+                awaits_answer |= question.subscribes();
                 output.send(&state::#questions, &other, &question)?;
             }
-            if change.new.is_some() {
+            if awaits_answer {
                 return Ok(());
             }
-            // Nobody answers for a row that is gone.
-            let change = state.#store.change(key, output.time(), None);
-            if change.old.is_none() {
+            // The row is deleted, or its reference is null: it has no partner.
+            let row = change.new.as_ref().and_then(|event| #both(key, Some(event), None));
+            let change = state.#store.change(key, output.time(), row);
+            if change.old.is_none() && change.new.is_none() {
                 return Ok(());
             }
             #onward

@@ -8,23 +8,31 @@ use std::collections::BTreeSet;
 
 use proc_macro2::{TokenStream, TokenTree};
 use syn::visit::{self, Visit};
-use syn::{Expr, ExprPath, Macro};
+use syn::{Expr, ExprPath, Macro, PatIdent};
 
 /// The names that an expression uses as values.
 #[derive(Debug, Default)]
-pub(crate) struct Used(BTreeSet<String>);
+pub struct Used {
+    values: BTreeSet<String>,
+    bound: BTreeSet<String>,
+}
 
 impl Used {
     /// The names in an expression.
-    pub(crate) fn of(expression: &Expr) -> Self {
+    pub fn of(expression: &Expr) -> Self {
         let mut used = Self::default();
         used.visit_expr(expression);
         used
     }
 
     /// Whether a name, with its `r#` if it has one, is used.
-    pub(crate) fn contains(&self, name: &str) -> bool {
-        self.0.contains(name)
+    pub fn contains(&self, name: &str) -> bool {
+        self.values.contains(name)
+    }
+
+    /// Whether the expression itself introduces a name, by a `let`, a closure or a pattern.
+    pub fn binds(&self, name: &str) -> bool {
+        self.bound.contains(name)
     }
 
     /// Macros see tokens, not expressions; so every name counts that does not follow a dot.
@@ -34,7 +42,7 @@ impl Used {
             let is_dot = matches!(&token, TokenTree::Punct(punct) if punct.as_char() == '.' && !follows_dot);
             match token {
                 TokenTree::Ident(ident) if !follows_dot => {
-                    self.0.insert(ident.to_string());
+                    self.values.insert(ident.to_string());
                 }
                 TokenTree::Group(group) => self.tokens(group.stream()),
                 TokenTree::Literal(literal) => self.format_string(&literal.to_string()),
@@ -55,8 +63,8 @@ impl Used {
                 text.get(start..).unwrap_or_default().to_owned()
             };
             for name in counts.map(last_word).chain([argument.trim().to_owned()]) {
-                self.0.insert(format!("r#{name}"));
-                self.0.insert(name);
+                self.values.insert(format!("r#{name}"));
+                self.values.insert(name);
             }
         }
     }
@@ -65,9 +73,14 @@ impl Used {
 impl<'ast> Visit<'ast> for Used {
     fn visit_expr_path(&mut self, path: &'ast ExprPath) {
         if let Some(name) = path.path.get_ident() {
-            self.0.insert(name.to_string());
+            self.values.insert(name.to_string());
         }
         visit::visit_expr_path(self, path);
+    }
+
+    fn visit_pat_ident(&mut self, pattern: &'ast PatIdent) {
+        self.bound.insert(pattern.ident.to_string());
+        visit::visit_pat_ident(self, pattern);
     }
 
     fn visit_macro(&mut self, called: &'ast Macro) {
