@@ -41,6 +41,7 @@ fn schema_file(path: &str) -> io::Result<Vec<u8>> {
         }
         "shop/a/uses.proto" => "syntax = \"proto3\";\nimport \"money.proto\";\nmessage Uses { string id = 1; }\n",
         "shop/a/money.proto" => "syntax = \"proto3\";\nmessage Other { int64 cents = 1; }\n",
+        "setting.avsc" => r#"{"type": "record", "name": "Setting", "fields": [{"name": "key", "type": "string"}]}"#,
         "region.avsc" => r#"{"type": "enum", "name": "Area", "symbols": ["EU"]}"#,
         "text.avsc" => r#""string""#,
         "one.avsc" => r#"[{"type": "record", "name": "lab.Customer", "fields": [{"name": "id", "type": "string"}]}]"#,

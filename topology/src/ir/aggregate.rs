@@ -49,7 +49,7 @@ pub enum Outcome {
 /// A function over all records of a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Function {
-    /// How many there are.
+    /// How many there are; with an argument, how many for which it is not null.
     Count,
     /// All added up.
     Sum,

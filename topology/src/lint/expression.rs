@@ -10,15 +10,18 @@
 //! * [`infer`]: the type of an expression, where it is plain.
 //! * [`walk`]: the checks of everything inside of an expression.
 //! * [`mod@aggregate`]: what functions over records make.
+//! * [`keys`]: the types of keys, headers, times and partitions.
+//! * [`hidden`]: fields that hide a variable.
 
 mod aggregate;
+mod hidden;
+mod keys;
 mod rules;
 mod syntax;
 mod scope;
 mod infer;
 mod walk;
 
-use std::collections::BTreeSet;
 use std::iter;
 
 use schema::avro::NamedKind;
@@ -27,12 +30,13 @@ use crate::diagnostic::Diagnostic;
 use crate::explain::Rule;
 use crate::expression::Expression;
 use crate::ir::{
-    Aggregate, FieldMapping, Function, JoinKind, Mapping, Operation, Outcome, Payload, SchemaId, Stage, Topology,
+    Aggregate, Function, JoinKind, Mapping, Operation, Outcome, Payload, Processor, SchemaId, Stage, Topology,
 };
 use crate::rust::{RustType, RustTypes, record};
 use crate::source::{Location, Spanned};
 use aggregate::Call;
-use infer::{Infer, Made, fits};
+use infer::{Infer, Made, converts, fits};
+use keys::Purpose;
 use scope::{Scope, Types};
 
 pub(super) const RULES: &[Rule] = &rules::RULES;
@@ -50,9 +54,9 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
             let functions = processor.functions.as_ref().map(|functions| &functions.names);
             let over = |input| Scope { has_headers, functions, ..scope(&types, input) };
             let scope = over(input);
-            // Whether they make a time and texts, the compiler knows.
-            for expression in stage.time.iter().chain(stage.headers.iter().map(|header| &header.expression)) {
-                made(expression, &scope, findings);
+            for (expression, purpose) in addresses(processor, stage) {
+                let made = made(expression, &scope, findings);
+                findings.extend(made.and_then(|made| keys::check(stage, (expression, &made), purpose, &types)));
             }
             match &stage.operation {
                 Operation::Source { .. }
@@ -65,34 +69,24 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
                 | Operation::Else
                 | Operation::Decide { .. }
                 | Operation::Dedupe { .. }
-                | Operation::Suppress { .. } => {}
-                // Whether they make a name and a number, the compiler knows.
-                Operation::Sink(sink) => {
-                    for expression in sink.choice.iter().chain(&sink.partition) {
-                        made(expression, &scope, findings);
-                    }
-                }
+                | Operation::Suppress { .. }
+                | Operation::Sink(_)
+                | Operation::KeyBy { key: Mapping::Expression(_), .. } => {}
                 Operation::Filter { predicate } => {
                     let made = made(predicate, &scope, findings);
                     findings.extend(made.and_then(|made| filter(stage, predicate, &made, &types)));
                 }
-                // A plain key is anything that can be made into one.
-                Operation::KeyBy { key: Mapping::Expression(key), into }
-                    if !matches!(into.value, Payload::Schema(_)) =>
-                {
-                    made(key, &scope, findings);
-                }
                 Operation::Map { mapping, into } | Operation::KeyBy { key: mapping, into } => {
                     map(stage, mapping, into, &scope, findings);
                 }
-                // What they make is iterated over, or nobody's business: the compiler knows whether it can be.
-                Operation::FlatMap { values: expression, .. } | Operation::Peek { effect: expression } => {
-                    made(expression, &scope, findings);
+                Operation::FlatMap { values, into } => {
+                    let made = made(values, &scope, findings);
+                    findings.extend(made.and_then(|made| flat_map(stage, values, &made, into, &types)));
+                }
+                Operation::Peek { effect } => {
+                    made(effect, &scope, findings);
                 }
                 Operation::Join(join) => {
-                    if let Some(on) = &join.on {
-                        made(on, &scope, findings);
-                    }
                     let other =
                         processor.inputs(stage).nth(1).map(|other| (other.value, join.kind.value != JoinKind::Inner));
                     let is_outer = join.kind.value == JoinKind::Outer;
@@ -111,6 +105,25 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
             }
         }
     }
+}
+
+/// The expressions of a stage that give a record its key, its time, its headers or its destination.
+fn addresses<'s>(processor: &Processor, stage: &'s Stage) -> Vec<(&'s Expression, Purpose)> {
+    let mut all: Vec<_> = stage.time.iter().map(|time| (time, Purpose::Time)).collect();
+    all.extend(stage.headers.iter().map(|header| (&header.expression, Purpose::Header)));
+    match &stage.operation {
+        Operation::Sink(sink) => {
+            all.extend(sink.choice.iter().map(|choice| (choice, Purpose::Topic)));
+            all.extend(sink.partition.iter().map(|partition| (partition, Purpose::Partition)));
+        }
+        Operation::KeyBy { key: Mapping::Expression(key), into } => all.push((key, Purpose::NewKey(into.value))),
+        Operation::Join(join) => {
+            let table = processor.inputs(stage).nth(1);
+            all.extend(join.on.as_ref().zip(table.map(|table| Purpose::ForeignKey(table.key))));
+        }
+        _ => {}
+    }
+    all
 }
 
 fn scope<'s>(types: &'s Types<'s>, from: &Stage) -> Scope<'s> {
@@ -135,15 +148,13 @@ fn scope<'s>(types: &'s Types<'s>, from: &Stage) -> Scope<'s> {
 
 /// Checks an expression on its own. What it makes, as far as that can be decided.
 fn made(expression: &Expression, scope: &Scope<'_>, findings: &mut Vec<Diagnostic>) -> Option<Made> {
-    match syntax::parse(expression) {
-        // The types of Protobuf and JSON Schema are the compiler's to know; what is plain without them is not.
-        Ok(syntax) if scope.is_opaque() => Infer { scope, locals: BTreeSet::new() }.made(&syntax),
-        Ok(syntax) => walk::check(&syntax, expression, scope, findings),
-        Err(finding) => {
-            findings.push(*finding);
-            None
-        }
+    let syntax = syntax::parse(expression).map_err(|finding| findings.push(*finding)).ok()?;
+    findings.extend(hidden::check(&syntax, expression, scope));
+    // The types of Protobuf and JSON Schema are the compiler's to know; what is plain without them is not.
+    if scope.is_opaque() {
+        return Infer { scope, locals: walk::locals(&syntax) }.made(&syntax);
     }
+    walk::check(&syntax, expression, scope, findings)
 }
 
 /// What an aggregate takes of each record, and what it says of all. `scopes` are those of the stages that it reads.
@@ -170,7 +181,13 @@ fn outcomes(stage: &Stage, aggregate: &Aggregate, scopes: &[Scope<'_>], findings
                 findings.extend(aggregate::sessions(outcome, stage, aggregate.window.as_ref()));
             }
             Outcome::Shared(expression) => {
-                made(expression, &shared, findings);
+                let Some(made) = made(expression, &shared, findings) else { continue };
+                findings.extend(match (field, aggregate.into.value) {
+                    (Some(name), Payload::Schema(schema)) => {
+                        self::field((name, expression), &made, schema, scope.types)
+                    }
+                    _ => record(stage, expression, &made, &aggregate.into, scope.types),
+                });
             }
         }
     }
@@ -196,7 +213,9 @@ fn map(stage: &Stage, mapping: &Mapping, into: &Spanned<Payload>, scope: &Scope<
             let Payload::Schema(schema) = into.value else { return };
             for mapped in fields {
                 let made = made(&mapped.expression, scope, findings);
-                findings.extend(made.and_then(|made| field(mapped, &made, schema, scope.types)));
+                findings.extend(
+                    made.and_then(|made| field((&mapped.field, &mapped.expression), &made, schema, scope.types)),
+                );
             }
         }
     }
@@ -210,9 +229,14 @@ fn record(
     types: &Types<'_>,
 ) -> Option<Diagnostic> {
     let wanted = types.payload(into.value)?;
-    (fits(made, &wanted) == Some(false)).then(|| {
+    let fits = if wanted == RustType::Bytes { converts(made, &wanted) } else { fits(made, &wanted) };
+    (fits == Some(false)).then(|| {
         rules::MAP_TYPE
-            .finding(format!("map of stage `{}` makes another type than `into` says", stage.name))
+            .finding(format!(
+                "{} of stage `{}` makes another type than `into` says",
+                stage.operation.word(),
+                stage.name
+            ))
             .label(expression.location, format!("this makes {}", made.describe(types)))
             .label(into.location, format!("`{}` is wanted", types.rust.display(&wanted)))
             .help(match wanted {
@@ -224,21 +248,53 @@ fn record(
     })
 }
 
-fn field(mapped: &FieldMapping, made: &Made, into: SchemaId, types: &Types<'_>) -> Option<Diagnostic> {
-    let (wanted, declared) = target(&mapped.field, into, types)?;
+/// A `flat_map` over what is certainly no list of `into`.
+fn flat_map(
+    stage: &Stage,
+    expression: &Expression,
+    made: &Made,
+    into: &Spanned<Payload>,
+    types: &Types<'_>,
+) -> Option<Diagnostic> {
+    let wanted = types.payload(into.value)?;
+    let suits = match made {
+        Made::Rust(RustType::Vec(item) | RustType::Option(item, _)) => {
+            let is_bytes = **item == RustType::String && wanted == RustType::Bytes;
+            is_bytes || fits(&Made::Rust((**item).clone()), &wanted) != Some(false)
+        }
+        Made::Nothing | Made::Something(_) => true,
+        _ => false,
+    };
+    let display = types.rust.display(&wanted);
+    (!suits).then(|| {
+        rules::MAP_TYPE
+            .finding(format!("`flat_map` of stage `{}` does not iterate over the type of `into`", stage.name))
+            .label(expression.location, format!("this makes {}", made.describe(types)))
+            .label(into.location, format!("items of `{display}` are wanted"))
+            .help(format!("write a list, an `Option` or an iterator of `{display}`"))
+    })
+}
+
+fn field(
+    (name, expression): (&Spanned<String>, &Expression),
+    made: &Made,
+    into: SchemaId,
+    types: &Types<'_>,
+) -> Option<Diagnostic> {
+    let (wanted, declared) = target(name, into, types)?;
     if fits(made, &wanted) != Some(false) {
         return None;
     }
-    let name = &mapped.field.value;
+    let name = &name.value;
     let wanted_name = types.rust.display(&wanted);
     let finding = rules::MAP_TYPE
         .finding(format!("expression of field `{name}` has another type than the field"))
-        .label(mapped.expression.location, format!("this makes {}", made.describe(types)));
+        .label(expression.location, format!("this makes {}", made.describe(types)));
     let finding = match declared {
         Some(place) => finding.label(place, format!("the field is `{wanted_name}`")),
         None => finding,
     };
-    Some(match made.conversion(&mapped.expression.text, &wanted, &wanted_name) {
+    Some(match made.conversion(&expression.text, &wanted, &wanted_name) {
         Some(help) => finding.help(help),
         None => finding.help(format!("write an expression of type `{wanted_name}`")),
     })

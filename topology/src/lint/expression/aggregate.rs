@@ -1,8 +1,8 @@
 //! Functions over records: whether they make what their fields hold.
 
-use schema::avro::NamedKind;
+use schema::avro::{Logical, NamedKind};
 
-use super::infer::{Made, fits};
+use super::infer::{Made, converts};
 use super::rules::{AGGREGATE_TYPE, FOLD_SESSIONS};
 use super::scope::Types;
 use super::target;
@@ -58,24 +58,55 @@ pub(super) fn check(call: &Call<'_>, stage: &Stage, into: Payload, types: &Types
     let wanted = wanted(call.field, into, types)?;
     let place = call.field.map(|field| field.location);
     let place = place.or(call.argument.map(|argument| argument.location)).unwrap_or(stage.declared);
-    let finding = unfit(call.function, &wanted, types, place).or_else(|| takes_other(call, &wanted, types));
-    finding.or_else(|| without_value(call, stage, into, types))
+    let finding = unfit(call.function, &wanted, types, place).or_else(|| unstorable(&wanted, types, place));
+    finding.or_else(|| takes_other(call, &wanted, types)).or_else(|| without_value(call, stage, into, types))
 }
 
-/// In a cogroup a key can have records of one stage only, and some functions make nothing of no records.
+/// Some functions have no result without a value: where their argument is null, or where a stage of a cogroup has had no record.
 fn without_value(call: &Call<'_>, stage: &Stage, into: Payload, types: &Types<'_>) -> Option<Diagnostic> {
-    let (Some(field), Payload::Schema(schema)) = (call.field, into) else { return None };
-    let (rust_type, declared) = target(field, schema, types)?;
-    let is_optional = matches!(rust_type, RustType::Option(..));
-    (stage.is_cogroup() && call.function.needs_a_record() && !is_optional).then(|| {
-        let name = call.function.name();
+    let (rust_type, declared) = match (call.field, into) {
+        (Some(field), Payload::Schema(schema)) => target(field, schema, types)?,
+        _ => (types.payload(into)?, None),
+    };
+    if !call.function.needs_a_record() || matches!(rust_type, RustType::Option(..)) {
+        return None;
+    }
+    let name = call.function.name();
+    if let Some(field) = call.field.filter(|_| stage.is_cogroup()) {
+        return Some(
+            AGGREGATE_TYPE
+                .finding(format!("`{name}` of stage `{}` can have no value for field `{}`", stage.name, field.value))
+                .label(field.location, "there may be no record for this yet")
+                .label(declared.unwrap_or(stage.declared), "the field cannot be null")
+                .note("A cogroup has a result as soon as one of its stages has had a record of the key.")
+                .help("make the type of the field a union of `null` and what it is now"),
+        );
+    }
+    let argument = call.argument.filter(|_| call.takes.as_ref().is_some_and(Made::is_nullable))?;
+    let target =
+        if call.field.is_some() { "make the field nullable" } else { "aggregate into a record with a nullable field" };
+    Some(
         AGGREGATE_TYPE
-            .finding(format!("`{name}` of stage `{}` can have no value for field `{}`", stage.name, field.value))
-            .label(field.location, "there may be no record for this yet")
-            .label(declared.unwrap_or(stage.declared), "the field cannot be null")
-            .note("A cogroup has a result as soon as one of its stages has had a record of the key.")
-            .help("make the type of the field a union of `null` and what it is now")
-    })
+            .finding(format!("`{name}` of stage `{}` may be null, and its result cannot be", stage.name))
+            .label(argument.location, "this may be null")
+            .label(declared.unwrap_or(stage.declared), "the result cannot be null")
+            .note(format!("As in SQL, `{name}` ignores nulls, and is null while all of its values are."))
+            .help(format!("{target}, or give the argument a default with `unwrap_or(...)`")),
+    )
+}
+
+/// A union of null and several other types has no encoding outside of its record.
+fn unstorable(wanted: &RustType, types: &Types<'_>, place: Location) -> Option<Diagnostic> {
+    match wanted {
+        RustType::Option(inner, _) | RustType::Vec(inner) | RustType::Map(inner) => unstorable(inner, types, place),
+        RustType::Union(id) if types.rust.union(*id).null.is_some() => Some(
+            AGGREGATE_TYPE
+                .finding("an aggregate cannot store a union of null and several other types")
+                .label(place, format!("this has `{}`", types.rust.display(wanted)))
+                .help("wrap the union in a record, or aggregate the whole value with `last(event)` and `map` it"),
+        ),
+        _ => None,
+    }
 }
 
 /// The type of what a function makes its result for, without an `Option` around it; none if that is not known here.
@@ -92,15 +123,11 @@ fn wanted(field: Option<&Spanned<String>>, into: Payload, types: &Types<'_>) -> 
 }
 
 fn unfit(function: Function, wanted: &RustType, types: &Types<'_>, place: Location) -> Option<Diagnostic> {
-    let is_decimal = matches!(wanted, RustType::Logical(schema::avro::Logical::Decimal { .. }));
-    let is_number = is_decimal || matches!(wanted, RustType::I32 | RustType::I64 | RustType::F32 | RustType::F64);
-    let is_record =
-        matches!(wanted, RustType::Named(id) if matches!(types.topology.avro.get(*id).kind, NamedKind::Record(_)));
     let (fits, makes) = match function {
-        Function::Count | Function::CountDistinct | Function::Sum => (is_number, "a number"),
+        Function::Count | Function::CountDistinct | Function::Sum => (is_number(wanted), "a number"),
         Function::Average => (*wanted == RustType::F64, "a `double`"),
         Function::Collect => (matches!(wanted, RustType::Vec(_)), "a list"),
-        Function::Min | Function::Max => (!is_record, "something that has an order"),
+        Function::Min | Function::Max => (has_order(wanted, types), "something that has an order"),
         Function::First | Function::Last | Function::Fold => (true, ""),
     };
     let display = types.rust.display(wanted);
@@ -112,31 +139,66 @@ fn unfit(function: Function, wanted: &RustType, types: &Types<'_>, place: Locati
     })
 }
 
-/// Whether a function takes something else of each record than it is to make of all.
+/// Whether a function takes something else of each record than it needs.
 fn takes_other(call: &Call<'_>, wanted: &RustType, types: &Types<'_>) -> Option<Diagnostic> {
     let (argument, made) = (call.argument?, call.takes.as_ref()?);
-    let passes_on = matches!(
-        call.function,
-        Function::Sum | Function::Min | Function::Max | Function::First | Function::Last | Function::Fold
-    );
-    if !passes_on || widens(made, wanted) || fits(made, wanted) != Some(false) {
-        return None;
-    }
-    let (name, display) = (call.function.name(), types.rust.display(wanted));
+    let wanted = match (call.function, wanted) {
+        (Function::Collect, RustType::Vec(item)) => item,
+        _ => wanted,
+    };
+    let takes_nulls = call.function == Function::Fold || matches!(wanted, RustType::Option(..));
+    let value = if takes_nulls { made.clone() } else { made.not_null()? };
+    // A `bool` converts to a number, but as the result of a `fold` it is a comparison by mistake.
+    let compares = call.function == Function::Fold && matches!(value, Made::Rust(RustType::Bool)) && is_number(wanted);
+    let name = call.function.name();
+    let (message, help) = match (call.function, &value) {
+        (Function::Average, Made::Whole | Made::Point) => return None,
+        (Function::Average, Made::Rust(rust)) if is_number(rust) => return None,
+        (Function::Average, _) => {
+            (format!("`{name}` takes a number"), "give it a number, such as with `as f64`".to_owned())
+        }
+        (Function::CountDistinct, _) if has_floats(&value) => (
+            format!("`{name}` cannot compare floating-point numbers"),
+            "give it an integer, such as the result of `to_bits()`".to_owned(),
+        ),
+        (Function::Count | Function::CountDistinct, _) => return None,
+        _ if !compares && converts(&value, wanted) != Some(false) => return None,
+        _ => (
+            format!("`{name}` takes another type than it is to make"),
+            format!("give it an expression of type `{}`", types.rust.display(wanted)),
+        ),
+    };
     Some(
         AGGREGATE_TYPE
-            .finding(format!("`{name}` takes another type than it is to make"))
+            .finding(message)
             .label(argument.location, format!("this makes {}", made.describe(types)))
-            .help(format!("give it an expression of type `{display}`")),
+            .help(help),
     )
 }
 
-/// Whether every value of a number's type is one of the other type too.
-fn widens(made: &Made, wanted: &RustType) -> bool {
+fn is_number(rust: &RustType) -> bool {
+    use RustType as R;
+    matches!(rust, R::I32 | R::I64 | R::F32 | R::F64 | R::Logical(Logical::Decimal { .. }))
+}
+
+/// Whether a type may implement `PartialOrd`.
+fn has_order(rust: &RustType, types: &Types<'_>) -> bool {
+    match rust {
+        RustType::Option(inner, _) | RustType::Vec(inner) | RustType::Map(inner) | RustType::Boxed(inner) => {
+            has_order(inner, types)
+        }
+        RustType::Named(id) => !matches!(types.topology.avro.get(*id).kind, NamedKind::Record(_)),
+        RustType::Union(_) => false,
+        _ => true,
+    }
+}
+
+/// Whether a type has floating-point numbers outside of a record, where they have no `Hash`.
+fn has_floats(made: &Made) -> bool {
     match made {
-        Made::Whole => matches!(wanted, RustType::F32 | RustType::F64),
-        Made::Rust(RustType::I32) => matches!(wanted, RustType::I64 | RustType::F64),
-        Made::Rust(RustType::F32) => *wanted == RustType::F64,
-        _ => false,
+        Made::Rust(RustType::Option(inner, _) | RustType::Vec(inner) | RustType::Map(inner)) => {
+            has_floats(&Made::Rust((**inner).clone()))
+        }
+        _ => matches!(made, Made::Point | Made::Rust(RustType::F32 | RustType::F64)),
     }
 }

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use schema::avro::Logical;
 use syn::{BinOp, Expr, ExprMethodCall, Lit, UnOp};
 
 use super::scope::{Defined, Scope, Types};
@@ -29,7 +30,7 @@ pub(super) enum Made {
 
 /// Whether an expression of one type fits a place of another; nothing if that is not decided here.
 pub(super) fn fits(made: &Made, wanted: &RustType) -> Option<bool> {
-    if matches!(wanted, RustType::Boxed(_) | RustType::Union(_)) {
+    if matches!(wanted, RustType::Union(_)) && matches!(made, Made::Nothing | Made::Something(_)) {
         return None;
     }
     let option = match wanted {
@@ -51,11 +52,39 @@ pub(super) fn fits(made: &Made, wanted: &RustType) -> Option<bool> {
     }
 }
 
+/// Whether `Into` makes the wanted type of what an expression makes; nothing if that is not decided here.
+pub(super) fn converts(made: &Made, wanted: &RustType) -> Option<bool> {
+    use RustType as R;
+    let inside = |logical: &Logical| match logical {
+        Logical::Date | Logical::TimeMillis => Some(R::I32),
+        Logical::Uuid | Logical::Decimal { .. } => None,
+        _ => Some(R::I64),
+    };
+    match (made, wanted) {
+        (Made::Whole | Made::Rust(R::I32), R::I64 | R::F64)
+        | (Made::Rust(R::F32), R::F64)
+        | (Made::Rust(R::Bool), R::I32 | R::I64 | R::F32 | R::F64)
+        | (Made::Rust(R::String), R::Bytes) => Some(true),
+        (Made::Rust(R::Logical(logical)), number) | (Made::Rust(number), R::Logical(logical))
+            if inside(logical).as_ref() == Some(number) =>
+        {
+            Some(true)
+        }
+        (Made::Whole, R::Logical(logical)) => Some(inside(logical).is_some()),
+        // A union is made of each of its branches.
+        (_, R::Union(_)) => None,
+        (Made::Rust(made), R::Option(inner, _)) if !matches!(made, R::Option(..)) => same(made, inner),
+        (Made::Whole | Made::Point, R::Option(inner, _)) => fits(made, inner),
+        _ => fits(made, wanted),
+    }
+}
+
 fn same(made: &RustType, wanted: &RustType) -> Option<bool> {
     use RustType as R;
     match (made, wanted) {
-        // Whoever writes a `From` for a type of the codec is not known here.
-        (R::Boxed(_) | R::Union(_), _) | (_, R::Boxed(_) | R::Union(_)) | (R::Logical(_) | R::Bytes, R::String) => None,
+        (R::Boxed(made), R::Boxed(wanted)) => same(made, wanted),
+        // A box is not told apart from what is in it.
+        (R::Boxed(boxed), other) | (other, R::Boxed(boxed)) => same(boxed, other).filter(|is_same| !is_same),
         (R::Option(made, _), R::Option(wanted, _))
         | (R::Vec(made), R::Vec(wanted))
         | (R::Map(made), R::Map(wanted)) => same(made, wanted),
@@ -80,6 +109,21 @@ fn is_open(rust: &RustType) -> bool {
 }
 
 impl Made {
+    /// Whether it is an `Option`.
+    pub(super) fn is_nullable(&self) -> bool {
+        matches!(self, Self::Nothing | Self::Something(_) | Self::Rust(RustType::Option(..)))
+    }
+
+    /// What it is where it is not null, if that is known.
+    pub(super) fn not_null(&self) -> Option<Self> {
+        match self {
+            Self::Nothing => None,
+            Self::Something(inner) => inner.as_deref().cloned(),
+            Self::Rust(RustType::Option(inner, _)) => Some(Self::Rust((**inner).clone())),
+            _ => Some(self.clone()),
+        }
+    }
+
     /// The type for messages, in backticks.
     pub(super) fn describe(&self, types: &Types<'_>) -> String {
         match self {
@@ -227,6 +271,8 @@ impl Infer<'_> {
             | "eq"
             | "ne"
             | "eq_ignore_ascii_case" => Some(Made::Rust(RustType::Bool)),
+            // No variable is an iterator, and a Protobuf message has a method for each optional field.
+            "count" if matches!(*call.receiver, Expr::Path(_)) => None,
             "len" | "count" => Some(Made::Size),
             "to_string" | "to_uppercase" | "to_lowercase" => Some(Made::Rust(RustType::String)),
             "clone" | "to_owned" => receiver(),

@@ -183,7 +183,7 @@ pub(super) const AGGREGATE_TYPE: Rule = Rule {
     severity: Severity::Error,
     summary: "A function over records whose result is not what its field holds.",
     why: "`count` and `count_distinct` make whole numbers, `avg` makes a `double`, `sum` a number and `collect` a list. The others \
-          make what they are given.",
+          make what they are given. Where the argument may be null, `avg`, `min`, `max`, `first` and `last` need a nullable field.",
     example: aggregate!("avg(event.len() as f64)"),
     fix: aggregate!("sum(event.len() as i64)"),
 };
@@ -198,7 +198,75 @@ pub(super) const FOLD_SESSIONS: Rule = Rule {
     fix: sessions!("fold(before.unwrap_or(0) + event.len() as i64, merge = before + other)"),
 };
 
-pub(super) const RULES: [Rule; 12] = [
+/// A manifest that counts orders by a new key.
+macro_rules! key_by {
+    ($key:literal) => {
+        concat!(
+            "schemas: { order: schemas/order.avsc }\n",
+            "topics: { orders: { key: string, value: order } }\n",
+            "producers: { checkout: { topics: [orders] } }\n",
+            "processors:\n",
+            "  count:\n",
+            "    flow:\n",
+            "      orders: { source: orders }\n",
+            "      keyed: { from: orders, key_by: '",
+            $key,
+            "' }\n",
+            "      counts: { from: keyed, into: long, aggregate: count() }\n",
+        )
+    };
+}
+
+/// A manifest that filters settings, whose schema has a field `key`.
+macro_rules! settings {
+    ($expression:literal) => {
+        concat!(
+            "schemas: { setting: setting.avsc }\n",
+            "topics: { settings: { key: string, value: setting }, colors: { key: string, value: setting } }\n",
+            "producers: { admin: { topics: [settings] } }\n",
+            "processors:\n",
+            "  pick:\n",
+            "    flow:\n",
+            "      settings: { source: settings }\n",
+            "      colors: { from: settings, filter: '",
+            $expression,
+            "' }\n",
+            "      out: { from: colors, sink: colors }\n",
+            "consumers: { theme: { topics: [colors] } }\n",
+        )
+    };
+}
+
+pub(super) const RESULT_TYPE: Rule = Rule {
+    code: "flow::expression-type",
+    severity: Severity::Error,
+    summary: "An expression for a key, a header, a time, a partition or a topic whose type cannot be one.",
+    why: "The generated crate would not compile. A `string` key and a header take any type that can be printed; any other key takes \
+          its own type or a narrower number.",
+    example: key_by!("lines"),
+    fix: key_by!("lines.len()"),
+};
+
+pub(super) const NULL_KEY: Rule = Rule {
+    code: "flow::nullable-key",
+    severity: Severity::Warning,
+    summary: "A `key_by` whose expression may be null.",
+    why: "The stage drops a record whose new key is null, as Kafka Streams does when it groups or joins. `GROUP BY` in SQL puts nulls \
+          into a group of their own: for that, use a key schema with a nullable field, or replace null with a value.",
+    example: key_by!("note"),
+    fix: key_by!("note.as_deref().unwrap_or(\"none\")"),
+};
+
+pub(super) const HIDDEN_VARIABLE: Rule = Rule {
+    code: "expression::hidden-variable",
+    severity: Severity::Warning,
+    summary: "An expression that uses `key`, `event`, `other` or `before` where the value has a field of that name.",
+    why: "The field takes precedence, so the expression changes its meaning when a schema gets such a field.",
+    example: settings!("key == \"color\""),
+    fix: settings!("event.key == \"color\""),
+};
+
+pub(super) const RULES: [Rule; 15] = [
     SYNTAX,
     TOO_COMPLEX,
     UNKNOWN_NAME,
@@ -211,4 +279,7 @@ pub(super) const RULES: [Rule; 12] = [
     MAP_TYPE,
     AGGREGATE_TYPE,
     FOLD_SESSIONS,
+    RESULT_TYPE,
+    NULL_KEY,
+    HIDDEN_VARIABLE,
 ];

@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use schema::avro::{NamedKind, TypeId};
 
 use crate::ir::{Payload, Topology};
-use crate::rust::{NullPlace, RustField, RustType, RustTypes};
+use crate::rust::ident::snake_case;
+use crate::rust::{NullPlace, RustField, RustType, RustTypes, record};
+use crate::source::Location;
 
 /// The types of the events crate by the paths that expressions can write.
 pub(super) struct Types<'t> {
@@ -22,6 +24,14 @@ pub(super) enum Defined {
     Record(TypeId),
     Enum(TypeId),
     Other,
+}
+
+/// A field of the value, which is a variable of the expression.
+pub(super) struct Variable {
+    /// Its type, if that is known here.
+    pub(super) rust_type: Option<RustType>,
+    /// Where the schema declares it.
+    pub(super) location: Option<Location>,
 }
 
 /// What one expression sees.
@@ -88,6 +98,11 @@ impl<'t> Types<'t> {
         })
     }
 
+    /// Whether a payload is of a schema whose values have no named fields.
+    pub(super) fn has_no_fields(&self, payload: Payload) -> bool {
+        matches!(payload, Payload::Schema(schema) if record::fields(&self.topology[schema], &self.topology.avro).is_none())
+    }
+
     /// The path of an enum that has a variant of this name.
     pub(super) fn enum_with(&self, variant: &str) -> Option<&str> {
         self.by_variant.get(variant).map(String::as_str)
@@ -111,10 +126,29 @@ impl<'s> Scope<'s> {
         !is_known(self.event) || !is_known(self.key) || self.other.is_some_and(|(other, _)| !is_known(other))
     }
 
+    /// The field of the value that has this Rust name, whatever the format of the value.
+    pub(super) fn field(&self, name: &str) -> Option<Variable> {
+        let topology = self.types.topology;
+        if let Some(record) = self.record {
+            let NamedKind::Record(declared) = &topology.avro.get(record).kind else { return None };
+            let (field, declared) = self.fields().iter().zip(declared).find(|(field, _)| field.ident == name)?;
+            let location = topology.avro_location(declared.place);
+            return Some(Variable { rust_type: Some(field.rust_type.clone()), location });
+        }
+        let (Payload::Schema(schema), false) = (self.event, self.is_optional) else { return None };
+        let fields = record::fields(&topology[schema], &topology.avro)?.into_iter();
+        // Of a `oneof`, expressions see the `oneof` itself.
+        let seen = fields.filter(|field| field.one_of.as_ref().is_none_or(|one_of| *one_of == field.name));
+        let mut named = seen.filter(|field| snake_case(&field.name) == name);
+        let field = named.next()?;
+        // Of two fields with one Rust name, the generator decides which gets a number.
+        Some(Variable { rust_type: field.rust_type.filter(|_| named.next().is_none()), location: field.location })
+    }
+
     /// The type of a name, if the scope has it.
     pub(super) fn name(&self, name: &str) -> Option<RustType> {
-        if let Some(field) = self.fields().iter().find(|field| field.ident == name) {
-            return Some(field.rust_type.clone());
+        if let Some(field) = self.field(name) {
+            return field.rust_type;
         }
         let optional = |made, is_optional| {
             if is_optional { RustType::Option(Box::new(made), NullPlace::First) } else { made }

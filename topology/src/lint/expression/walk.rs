@@ -38,6 +38,13 @@ pub(super) fn check(
 }
 
 /// The names that an expression itself introduces.
+pub(super) fn locals(syntax: &Expr) -> BTreeSet<String> {
+    let mut locals = Locals::default();
+    locals.visit_expr(syntax);
+    locals.names
+}
+
+/// What an expression itself introduces.
 #[derive(Default)]
 struct Locals {
     names: BTreeSet<String>,
@@ -69,6 +76,15 @@ impl<'ast> Visit<'ast> for Walk<'_> {
             Some(ident) => self.name(ident),
             None => self.variant(&path.path),
         }
+    }
+
+    fn visit_expr_call(&mut self, call: &'ast syn::ExprCall) {
+        if let Expr::Path(path) = &*call.func
+            && let Some(ident) = path.path.get_ident()
+        {
+            self.called(ident);
+        }
+        visit::visit_expr_call(self, call);
     }
 
     fn visit_pat(&mut self, pattern: &'ast Pat) {
@@ -188,6 +204,20 @@ impl Walk<'_> {
             None if fields.is_empty() => finding.help("the value is `event`, and its key is `key`"),
             None => finding.help(format!("the fields of the value are {}", listed(fields))),
         });
+    }
+
+    /// A name that is called: a variable is no function, though a function can have its name.
+    fn called(&mut self, ident: &syn::Ident) {
+        let (name, scope) = (ident.to_string(), self.infer.scope);
+        let is_function = scope.functions.is_some_and(|functions| functions.contains(&name))
+            || (scope.has_headers && name == "header");
+        if !is_function && !self.has_items && !self.infer.locals.contains(&name) && scope.name(&name).is_some() {
+            let finding = UNKNOWN_NAME
+                .finding(format!("`{name}` is not a function in this expression"))
+                .label(self.at(ident), "this is a variable")
+                .help("remove the arguments, or define the function in the file that `functions` names");
+            self.findings.push(finding);
+        }
     }
 
     /// A capital name alone, such as `Paid`; it may be a type or a constant, unless an enum has it.

@@ -235,3 +235,42 @@ fn an_aggregate_that_nests_without_end_is_refused() {
     let deep = format!("aggregate: \"sum({}amount{})\"\n        into: long", "(".repeat(4000), ")".repeat(4000));
     assert!(codes(&filter("true").replace("filter: 'true'", &deep)).contains(&"expression::too-complex"));
 }
+
+/// A topology with one stage over a topic of this key and value, beside a table with `long` keys.
+fn stage([key, value]: [&str; 2], stage: &str) -> String {
+    format!(
+        "schemas: {{ order: schemas/order.avsc, setting: setting.avsc, note: titled.json }}\n\
+         topics: {{ in: {{ key: {key}, value: {value} }}, names: {{ key: long, value: string, cleanup: compact }} }}\n\
+         processors:\n  one:\n    flow:\n      in: {{ source: in }}\n      names: {{ global: names }}\n\
+         \x20     it: {{ from: in, {stage} }}\n"
+    )
+}
+
+#[test]
+fn finds_nulls_hidden_variables_and_types_that_would_not_compile() {
+    const ORDERS: [&str; 2] = ["string", "order"];
+    for (topic, body, expected) in [
+        (ORDERS, "key_by: note", Some("flow::nullable-key")),
+        (["string", "note"], "key_by: text", Some("flow::nullable-key")),
+        (ORDERS, "key_by: event", Some("flow::expression-type")),
+        (ORDERS, "key_by: customer, into: long", Some("flow::expression-type")),
+        (ORDERS, "key_by: created_at, into: long", None),
+        (["setting", "order"], "key_by: key", None),
+        (ORDERS, "join: names, on: note, map: other, into: string", Some("flow::expression-type")),
+        (["int", "order"], "join: names, on: key, map: other, into: string", None),
+        (ORDERS, "sink: in, headers: { note: note }", Some("flow::expression-type")),
+        (ORDERS, "aggregate: count(note), into: long", None),
+        (ORDERS, "aggregate: max(note), into: string", Some("flow::aggregate-type")),
+        (ORDERS, "aggregate: count_distinct(amount), into: long", Some("flow::aggregate-type")),
+        (ORDERS, "aggregate: key, into: long", Some("flow::map-type")),
+        (ORDERS, "flat_map: lines, into: string", Some("flow::map-type")),
+        (ORDERS, "filter: amount(1)", Some("expression::unknown-name")),
+        (["string", "setting"], "map: key, into: string", Some("expression::hidden-variable")),
+        (["string", "setting"], "map: 'format!(\"{key}\")', into: string", Some("expression::hidden-variable")),
+        (["string", "setting"], "map: event.key, into: string", None),
+    ] {
+        let mut codes = codes(&stage(topic, body));
+        codes.retain(|code| code.starts_with("expression") || code.ends_with("-type") || code.ends_with("-key"));
+        assert_eq!(codes, Vec::from_iter(expected), "{body}");
+    }
+}

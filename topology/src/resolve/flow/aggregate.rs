@@ -127,7 +127,7 @@ fn called(
 ) -> Option<Outcome> {
     let has_name = |argument: &&Expr| function == Function::Fold && named(argument).is_some();
     let (with_name, others): (Vec<&Expr>, Vec<&Expr>) = call.arguments.iter().partition(has_name);
-    if others.len() != usize::from(function != Function::Count) {
+    if others.len() > 1 || (others.is_empty() && function != Function::Count) {
         findings.push(wrong_count(function, others.len()).label(expression.location, "this call"));
         return None;
     }
@@ -161,7 +161,10 @@ fn named(argument: &Expr) -> Option<(&Ident, &Expr)> {
 fn wrong_count(function: Function, count: usize) -> Diagnostic {
     let name = function.name();
     let (message, example) = match function {
-        Function::Count => (format!("`{name}` takes nothing, not {count} arguments"), "`count()`".to_owned()),
+        Function::Count => (
+            format!("`{name}` takes at most one expression, not {count} arguments"),
+            "`count()` for all records, or `count(discount)` for those where it is not null".to_owned(),
+        ),
         Function::Fold => (
             format!("`{name}` takes one expression without a name, not {count}"),
             "such as `fold(amount, merge = before + other)`".to_owned(),

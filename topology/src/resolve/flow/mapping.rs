@@ -9,7 +9,8 @@ use super::super::fields::{Field, Fields, list};
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
 use crate::findings::Findings;
-use crate::ir::{FieldMapping, Mapping, Payload, Schema};
+use crate::ir::{FieldMapping, Mapping, Operation, Payload, Schema};
+use crate::rust::ident::snake_case;
 use crate::rust::record::{self, RecordField};
 use crate::source::{Location, Spanned};
 use crate::syntax::Kind;
@@ -111,6 +112,27 @@ pub(super) fn key<'t>(
         return resolve(fields, operation, contracts, findings);
     }
     Some((Mapping::Expression(expression(operation, findings)?), Spanned::new(Payload::String, operation.location())))
+}
+
+/// A `key_by: key` without `into` keeps keys that have no string form: bytes, and those with a schema. `read` are the key and the
+/// value of the stage that it reads.
+pub(super) fn keep_key_type(operation: &mut Operation, (key, value): (Payload, Payload), contracts: &Contracts<'_>) {
+    let Operation::KeyBy { key: Mapping::Expression(expression), into } = operation else { return };
+    // A `key_by` has its default `into` at the expression.
+    let is_default = into.location == expression.location;
+    if !is_default
+        || expression.text != "key"
+        || !matches!(key, Payload::Bytes | Payload::Schema(_) | Payload::OneOf(_))
+    {
+        return;
+    }
+    let fields = match value {
+        Payload::Schema(schema) => record::fields(&contracts.schemas[schema.index()], &contracts.avro),
+        _ => None,
+    };
+    if fields.iter().flatten().all(|field| snake_case(&field.name) != "key") {
+        into.value = key;
+    }
 }
 
 /// Reads what is written for each field of the record that a stage makes.

@@ -1,0 +1,119 @@
+//! Checks the types of expressions that address a record: keys, headers, times, partitions and topic names.
+
+use schema::avro::{Logical, NamedKind};
+
+use super::infer::{Made, converts};
+use super::rules::{NULL_KEY, RESULT_TYPE};
+use super::scope::Types;
+use crate::diagnostic::Diagnostic;
+use crate::expression::Expression;
+use crate::ir::{Payload, Stage};
+use crate::rust::RustType;
+
+/// What an expression is for.
+#[derive(Clone, Copy)]
+pub(super) enum Purpose {
+    /// The key of a `key_by`.
+    NewKey(Payload),
+    /// The key that the `on` of a join looks up.
+    ForeignKey(Payload),
+    Header,
+    Time,
+    Partition,
+    Topic,
+}
+
+/// Reports an expression whose type certainly does not suit its purpose, and a new key that may be null.
+pub(super) fn check(
+    stage: &Stage,
+    (expression, made): (&Expression, &Made),
+    purpose: Purpose,
+    types: &Types<'_>,
+) -> Option<Diagnostic> {
+    let value = made.not_null();
+    let (suits, what, help) = match purpose {
+        Purpose::NewKey(key) => {
+            let help = format!("{}, or name the type of the new key with `into`", key_help(key, types));
+            (value.is_none_or(|value| is_key(&value, key, types)), "`key_by`", help)
+        }
+        Purpose::ForeignKey(key) => {
+            let help = format!("{}, as the keys of the table are", key_help(key, types));
+            (value.is_none_or(|value| is_key(&value, key, types)), "`on`", help)
+        }
+        Purpose::Header => {
+            let help = "convert it to a string, such as with `format!` or `.clone().unwrap_or_default()`";
+            (is_displayed(made, types), "a header", help.to_owned())
+        }
+        Purpose::Time => {
+            let help = "write a timestamp, or milliseconds since 1970 as an `i64`";
+            (value.is_none_or(|value| is_time(&value)), "`time`", help.to_owned())
+        }
+        Purpose::Partition => (is_integer(made), "`partition`", "write an integer that cannot be null".to_owned()),
+        Purpose::Topic => {
+            let is_string = matches!(made, Made::Rust(RustType::String));
+            (is_string, "`choose`", "write a string that is the name of a topic".to_owned())
+        }
+    };
+    if !suits {
+        let finding = RESULT_TYPE
+            .finding(format!("{what} of stage `{}` cannot be {}", stage.name, made.describe(types)))
+            .label(expression.location, format!("this makes {}", made.describe(types)))
+            .note("The generated crate would not compile.");
+        return Some(finding.help(help));
+    }
+    (matches!(purpose, Purpose::NewKey(_)) && made.is_nullable()).then(|| null_key(stage, expression))
+}
+
+fn null_key(stage: &Stage, expression: &Expression) -> Diagnostic {
+    NULL_KEY
+        .finding(format!("stage `{}` drops records whose new key is null", stage.name))
+        .label(expression.location, "this may be null")
+        .note("A record without a key belongs to no group and has no join partner, so no downstream stage receives it.")
+        .help(format!(
+            "to group nulls as SQL does, use a key schema with a nullable field; to drop them, add `{}` to the `allow` of the stage",
+            NULL_KEY.code
+        ))
+}
+
+fn key_help(key: Payload, types: &Types<'_>) -> String {
+    match (key, types.payload(key)) {
+        (Payload::String, _) => "convert it to a string".to_owned(),
+        (_, Some(wanted)) => format!("write an expression of type `{}`", types.rust.display(&wanted)),
+        (_, None) => "write a record of the key schema".to_owned(),
+    }
+}
+
+fn is_key(value: &Made, key: Payload, types: &Types<'_>) -> bool {
+    match (key, types.payload(key)) {
+        (Payload::String, _) => is_displayed(value, types),
+        (_, Some(wanted)) => converts(value, &wanted) != Some(false),
+        // Only an Avro record can be wrapped as one of several schemas; no plain value is a message or an object.
+        (Payload::OneOf(_), None) => matches!(value, Made::Rust(RustType::Named(_))),
+        (_, None) => types.has_no_fields(key),
+    }
+}
+
+/// Whether a type may implement `Display`.
+fn is_displayed(made: &Made, types: &Types<'_>) -> bool {
+    use RustType as R;
+    match made {
+        Made::Nothing | Made::Something(_) => false,
+        Made::Rust(R::Named(id)) => !matches!(types.topology.avro.get(*id).kind, NamedKind::Record(_)),
+        Made::Rust(R::Unit | R::Bytes | R::Option(..) | R::Vec(_) | R::Map(_) | R::Boxed(_) | R::Union(_)) => false,
+        _ => true,
+    }
+}
+
+fn is_time(made: &Made) -> bool {
+    use RustType as R;
+    match made {
+        Made::Rust(R::Logical(logical)) => {
+            matches!(logical, Logical::TimestampMillis | Logical::TimestampMicros | Logical::TimestampNanos)
+        }
+        _ => matches!(made, Made::Whole | Made::Rust(R::I64)),
+    }
+}
+
+fn is_integer(made: &Made) -> bool {
+    matches!(made, Made::Whole | Made::Size | Made::Rust(RustType::I32 | RustType::I64 | RustType::Bool))
+}
