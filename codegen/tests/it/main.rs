@@ -12,6 +12,7 @@ mod accepted;
 mod events;
 mod features;
 mod formats;
+mod random;
 mod rejected;
 
 use std::path::{Path, PathBuf};
