@@ -3,7 +3,7 @@
 //! Each seed grows one processor. Stages are drawn at random, with little regard for types, and `lint` alone decides which of them
 //! stay. All processors are compiled in one run of cargo. `TOPOLOGY_FLOWS=100..150` tries other seeds.
 //!
-//! * `manifest`: the text of a project, and what `lint` says about it.
+//! * `manifest`: writes the manifest, and runs `lint` on it.
 //! * `stages`: draws stages and their expressions.
 
 mod manifest;
@@ -20,7 +20,7 @@ use stages::{Draw, OPERATORS};
 
 const SEEDS: Range<u64> = 0..3;
 
-/// How often a stage is drawn before its operator is given up.
+/// How often a stage is drawn before its operator is skipped.
 const ATTEMPTS: usize = 24;
 
 #[test]

@@ -72,6 +72,7 @@ pub(super) fn converts(made: &Made, wanted: &RustType) -> Option<bool> {
         }
         (Made::Whole, R::Logical(logical)) => Some(inside(logical).is_some()),
         // A union is made of each of its branches.
+        (Made::Rust(R::Union(_) | R::Option(..)), R::Union(_)) => fits(made, wanted),
         (_, R::Union(_)) => None,
         (Made::Rust(made), R::Option(inner, _)) if !matches!(made, R::Option(..)) => same(made, inner),
         (Made::Whole | Made::Point, R::Option(inner, _)) => fits(made, inner),

@@ -55,8 +55,11 @@ pub(super) fn check(
         }
     };
     if !suits {
+        // Where null is allowed, it is not the `Option` that is wrong.
+        let takes_null = matches!(purpose, Purpose::NewKey(_) | Purpose::ForeignKey(_) | Purpose::Time);
+        let wrong = made.not_null().filter(|_| takes_null).unwrap_or_else(|| made.clone());
         let finding = RESULT_TYPE
-            .finding(format!("{what} of stage `{}` cannot be {}", stage.name, made.describe(types)))
+            .finding(format!("{what} of stage `{}` cannot be {}", stage.name, wrong.describe(types)))
             .label(expression.location, format!("this makes {}", made.describe(types)))
             .note("The generated crate would not compile.");
         return Some(finding.help(help));

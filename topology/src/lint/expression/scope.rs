@@ -120,10 +120,11 @@ impl<'s> Scope<'s> {
         self.record.map_or(&[], |record| self.types.rust.fields(record))
     }
 
-    /// Whether the type of the value or of the key is not known here.
+    /// Whether the type of the value or of the key is not known here. Without a value, the names are known all the same.
     pub(super) fn is_opaque(&self) -> bool {
         let is_known = |payload| self.payload(payload).is_some();
-        !is_known(self.event) || !is_known(self.key) || self.other.is_some_and(|(other, _)| !is_known(other))
+        let is_key_known = self.is_of_all || is_known(self.key);
+        !is_known(self.event) || !is_key_known || self.other.is_some_and(|(other, _)| !is_known(other))
     }
 
     /// The field of the value that has this Rust name, whatever the format of the value.
@@ -164,7 +165,8 @@ impl<'s> Scope<'s> {
 
     /// Whether a name stands for something.
     pub(super) fn has(&self, name: &str) -> bool {
-        let is_there = self.also.contains(&name)
+        let is_there = name == "key"
+            || self.also.contains(&name)
             || (self.other.is_some() && name == "other")
             || (self.has_headers && name == "header");
         is_there || self.functions.is_some_and(|functions| functions.contains(name)) || self.name(name).is_some()

@@ -29,6 +29,11 @@ pub(super) fn check(
     let first = findings.len();
     let mut walk = Walk { infer, expression, has_items: locals.has_items, findings };
     walk.visit_expr(syntax);
+    if let (Expr::Path(path), true) = (syntax, scope.is_of_all)
+        && let Some(ident) = path.path.get_ident()
+    {
+        walk.uncalled(ident);
+    }
     let made = walk.infer.made(syntax);
     if !expression.verbatim.as_ref().is_some_and(Verbatim::is_unbroken) {
         // A fix would have to be folded and escaped as the scalar is.
@@ -216,6 +221,19 @@ impl Walk<'_> {
                 .finding(format!("`{name}` is not a function in this expression"))
                 .label(self.at(ident), "this is a variable")
                 .help("remove the arguments, or define the function in the file that `functions` names");
+            self.findings.push(finding);
+        }
+    }
+
+    /// A name that is the whole result of an aggregate: a function is no result, though a field can have its name.
+    fn uncalled(&mut self, ident: &syn::Ident) {
+        let (name, scope) = (ident.to_string(), self.infer.scope);
+        let is_variable = name == "key" || scope.also.contains(&name.as_str());
+        if !is_variable && scope.functions.is_some_and(|functions| functions.contains(&name)) {
+            let finding = UNKNOWN_NAME
+                .finding(format!("`{name}` is not a value in this expression"))
+                .label(self.at(ident), "this is a function")
+                .help(format!("if you mean a field, pass it to an aggregate function, such as `last({name})`"));
             self.findings.push(finding);
         }
     }
