@@ -19,6 +19,7 @@ use self::progress::Progress;
 use crate::failure::Failure;
 use crate::local::lines::seconds;
 use crate::local::running;
+use crate::plural::counted;
 use crate::project::Project;
 use crate::terminal::Terminal;
 
@@ -94,7 +95,7 @@ pub(crate) async fn build(
             .help("install Rust, or set CARGO to its path")
     })?;
     if outcome.status.success() {
-        terminal.step("Built", &format!("{} services in {}", services.len(), seconds(began.elapsed())));
+        terminal.step("Built", &format!("{} in {}", counted(services.len(), "service"), seconds(began.elapsed())));
         return Ok(Built { executables: collected.executables });
     }
     Err(collected.explain(project, topology, terminal, &outcome.in_words()))

@@ -6,7 +6,8 @@
 //! * [`project`]: the manifest that a command works on; [`disk`]: generated files;
 //!   [`runtime_source`]: the source of the runtime, as this binary carries it.
 //! * [`git`]: files of another revision.
-//! * [`render`]: findings for people and programs; [`table`]: rows and columns; [`shell`]: words of a command line.
+//! * [`render`]: findings for people and programs; [`table`]: rows and columns; [`plural`]: numbers with nouns;
+//!   [`shell`]: words of a command line.
 //! * [`interrupt`]: running futures to their end unless the user interrupts; [`cargo`]: building the services;
 //!   [`renamed`]: code of services that left the manifest or have another name.
 //! * [`connect`]: which cluster a command talks to; [`errand`]: on whose behalf; [`passwords`]: what its users get; [`local`]: the
@@ -26,6 +27,7 @@ mod disk;
 mod runtime_source;
 mod render;
 mod table;
+mod plural;
 mod shell;
 mod interrupt;
 mod patience;

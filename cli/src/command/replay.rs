@@ -26,6 +26,7 @@ use crate::command::offsets::reset::{chosen, targets};
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::interrupt;
+use crate::plural::counted;
 use crate::site::{Group, Site};
 use crate::table::Table;
 
@@ -111,7 +112,7 @@ fn report(group: &Group, ranges: &BTreeMap<PartitionId, Range>, count: Option<us
         table.row(vec![topic.clone(), partition.to_string(), from.to_string(), to.to_string()]);
     }
     let what = match count {
-        Some(count) => format!("{} handles {count} records again", group.name()),
+        Some(count) => format!("{} handles {} again", group.name(), counted(count, "record")),
         None => format!("{} would handle these records again", group.name()),
     };
     format!("{what}\n{table}")

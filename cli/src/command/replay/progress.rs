@@ -7,6 +7,7 @@ use indicatif::ProgressBar;
 use serde_json::Value;
 
 use crate::command::status::duration;
+use crate::plural::counted;
 use crate::terminal::Terminal;
 
 /// How often it is told where no line can redraw itself.
@@ -62,7 +63,7 @@ impl Progress {
 fn so_far(read: u64, of: u64, lately: u64, took: Duration) -> String {
     let took = u64::try_from(took.as_millis()).unwrap_or(u64::MAX).max(1);
     let (percent, rate) = (read.saturating_mul(100) / of.max(1), lately.saturating_mul(1000) / took);
-    let text = format!("{read} of {of} records ({percent} %)");
+    let text = format!("{read} of {} ({percent} %)", counted(of, "record"));
     if rate == 0 {
         return text;
     }
@@ -78,6 +79,7 @@ mod tests {
     fn says_how_much_is_done_how_fast_and_for_how_long_it_goes_on() {
         let ten = Duration::from_secs(10);
         assert_eq!(so_far(0, 0, 0, Duration::ZERO), "0 of 0 records (0 %)");
+        assert_eq!(so_far(0, 1, 0, Duration::ZERO), "0 of 1 record (0 %)");
         assert_eq!(
             so_far(30_000_000, 40_000_000, 2_500_000, ten),
             "30000000 of 40000000 records (75 %), 250000 a second, about 40s left"

@@ -19,6 +19,7 @@ use crate::command::offsets::rest;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::interrupt;
+use crate::plural::counted;
 use crate::site::{Group, Site};
 use crate::table::Table;
 
@@ -214,16 +215,16 @@ impl Made<'_> {
         }
         let name = &self.service.name;
         let mut text = match (self.replaced, differing) {
-            (Some(count), _) => format!("{name} has {count} other rows now\n{table}"),
+            (Some(count), _) => format!("{name} has {} now\n{table}", counted(count, "other row")),
             (None, 0) => format!("{name} keeps what its records come to\n{table}"),
-            (None, _) => format!("{name} would have {differing} other rows\n{table}"),
+            (None, _) => format!("{name} would have {}\n{table}", counted(differing, "other row")),
         };
         if moving > 0 && is_dry_run {
-            text += &format!("{moving} rows have changed all the time and could not be compared\n");
+            text += &format!("{} changed all the time and could not be compared\n", counted(moving, "row"));
         }
         match self.topics["left_out"].as_u64() {
             None | Some(0) => text,
-            Some(count) => text + &format!("{count} records have failed and were left out\n"),
+            Some(count) => text + &format!("skipped {}\n", counted(count, "failed record")),
         }
     }
 
