@@ -16,13 +16,18 @@ mod shell;
 
 use std::process::ExitCode;
 
-const USAGE: &str = "usage: cargo xtask test | guard | bench [NAME...] | package [--profile PROFILE]";
+const USAGE: &str =
+    "usage: cargo xtask test [quick [CRATE] | long | build] | guard | bench [NAME...] | package [--profile PROFILE]";
 
 fn main() -> ExitCode {
     let words: Vec<String> = std::env::args().skip(1).collect();
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
     let outcome = match words.as_slice() {
         ["test"] => test::run(),
+        ["test", "quick"] => test::quick::run(None),
+        ["test", "quick", name] => test::quick::run(Some(name)),
+        ["test", "long"] => test::run_long(),
+        ["test", "build"] => test::build(),
         ["guard"] => guard::run(),
         ["bench", names @ ..] => bench::run(names),
         ["package"] => package::run("release"),

@@ -1,10 +1,12 @@
 //! Running other programs, echoed and timed.
 
-use std::ffi::OsString;
+use std::ffi::OsStr;
 use std::path::PathBuf;
-use std::process::Command;
-use std::thread;
-use std::time::Instant;
+use std::process::{Child, Command, Stdio};
+use std::sync::{Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+static STEPS: Mutex<Vec<(Duration, String)>> = Mutex::new(Vec::new());
 
 /// The folder of the workspace.
 pub(crate) fn root() -> PathBuf {
@@ -16,56 +18,71 @@ pub(crate) fn target() -> PathBuf {
     std::env::var_os("CARGO_TARGET_DIR").map_or_else(|| root().join("target"), PathBuf::from)
 }
 
+/// How a program competes for the CPU.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Priority {
+    Normal,
+    /// It and all that it starts get what others leave.
+    Low,
+}
+
 /// The `cargo` that runs this program.
 pub(crate) fn cargo() -> Command {
-    let mut command = Command::new(program());
+    cargo_at(Priority::Normal)
+}
+
+/// The same with a priority.
+pub(crate) fn cargo_at(priority: Priority) -> Command {
+    command(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()), priority)
+}
+
+/// A program in the workspace, without the variables with which `cargo run` describes this package. The build script of `ring`
+/// watches those, so a cargo that inherits them rebuilds what the developer's own has built.
+pub(crate) fn command(program: impl AsRef<OsStr>, priority: Priority) -> Command {
+    let mut command = Command::new(if priority == Priority::Low { "nice".as_ref() } else { program.as_ref() });
+    if priority == Priority::Low {
+        command.args(["-n", "19"]).arg(program);
+    }
+    for (name, _) in std::env::vars_os() {
+        if ["CARGO_PKG_", "CARGO_MANIFEST_"].iter().any(|prefix| name.to_string_lossy().starts_with(prefix)) {
+            command.env_remove(name);
+        }
+    }
     command.current_dir(root());
     command
 }
 
-/// The same for what others come before: it and all that it starts gets the processors that they leave.
-pub(crate) fn patient_cargo() -> Command {
-    let mut command = Command::new("nice");
-    command.args(["-n", "19"]).arg(program()).current_dir(root());
-    command
-}
-
-fn program() -> OsString {
-    std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into())
-}
-
 /// Runs a step to its end; its name and time go to stderr.
 pub(crate) fn step(name: &str, command: &mut Command) -> Result<(), String> {
-    eprintln!("\n== {name}");
-    let began = Instant::now();
-    let status = command.status().map_err(|error| format!("{name}: {command:?} did not start: {error}"))?;
-    let seconds = began.elapsed().as_secs_f64();
-    if status.success() {
-        eprintln!("== {name}: {seconds:.1} s");
-        Ok(())
-    } else {
-        Err(format!("{name}: {command:?} ended with {status} after {seconds:.1} s"))
-    }
+    timed(name, command.stdout(Stdio::inherit())).map(drop)
 }
 
-/// Runs a step, and another one beside it, whose words come when both have ended.
-pub(crate) fn steps(
-    (first, command): (&str, &mut Command),
-    (name, beside): (&str, &mut Command),
-) -> Result<(), String> {
-    let (outcome, (output, seconds)) = thread::scope(|scope| {
-        let beside = scope.spawn(|| {
-            let began = Instant::now();
-            (beside.output(), began.elapsed().as_secs_f64())
-        });
-        (step(first, command), beside.join().expect("a command that does not start is an error"))
-    });
-    let ended = output.map_err(|error| format!("{name} did not start: {error}")).and_then(|output| {
-        let said = [output.stdout, output.stderr].map(|said| String::from_utf8_lossy(&said).into_owned());
-        eprintln!("\n== {name}\n{}== {name}: {seconds:.1} s", said.concat());
-        if output.status.success() { Ok(()) } else { Err(format!("{name} ended with {}", output.status)) }
-    });
-    outcome.and(ended)
+/// The same, and returns what it prints on stdout.
+pub(crate) fn step_with_output(name: &str, command: &mut Command) -> Result<String, String> {
+    timed(name, command.stdout(Stdio::piped()))
+}
+
+fn timed(name: &str, command: &mut Command) -> Result<String, String> {
+    eprintln!("\n== {name}");
+    let began = Instant::now();
+    let output = command.spawn().and_then(Child::wait_with_output);
+    let output = output.map_err(|error| format!("{name}: {command:?} did not start: {error}"))?;
+    record(name, began.elapsed());
+    if !output.status.success() {
+        return Err(format!("{name}: {command:?} ended with {}", output.status));
+    }
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
+/// Prints how long a step has taken, and remembers it for [`step_times`].
+pub(crate) fn record(name: &str, time: Duration) {
+    eprintln!("== {name}: {:.1} s", time.as_secs_f64());
+    STEPS.lock().unwrap_or_else(PoisonError::into_inner).push((time, name.to_owned()));
+}
+
+/// Every step so far with its time, in the order in which they ended.
+pub(crate) fn step_times() -> Vec<(Duration, String)> {
+    STEPS.lock().unwrap_or_else(PoisonError::into_inner).clone()
 }
 
 /// What a command prints on stdout.

@@ -1,72 +1,122 @@
-//! The whole test run: everything that must hold before a change lands.
+//! The whole test run: everything that must hold before a change lands. CI runs the same.
 //!
-//! The order puts what fails fastest first. CI runs the same command with `CI=true`, under which a missing tool is a
-//! failure; elsewhere it leaves out the tests that need it, and says so at the end.
+//! Most tests on clusters wait, so whatever needs only the CPU runs beside them:
+//!
+//! ```text
+//! format, guard, build ─┬─ suites with servers, one at a time ───────────────┬─ unit tests, oracles
+//!                       └─ at low priority: clippy, docs, generated code ────┴─ the live story
+//! ```
+//!
+//! Only one suite that starts servers runs at a time, so they never compete for ports. The live story builds services and
+//! therefore waits for the low-priority work, which holds cargo's lock.
+//!
+//! * [`quick`]: the subset for the edit-test loop.
+//! * [`suite`]: builds and lists test binaries; [`runner`]: runs and times them; [`tools`]: what they need installed.
 
-use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+pub(crate) mod quick;
+mod suite;
+mod runner;
+mod tools;
+
+use std::ffi::OsString;
+use std::path::PathBuf;
+use std::process::Command;
 use std::thread;
 
-use crate::{guard, shell};
+use crate::guard;
+use crate::shell::{self, Priority};
+use runner::Runner;
+use suite::{Suite, WORKSPACE};
+use tools::Missing;
 
-/// Programs that single tests run: each with a question that it answers, and what the names of its tests hold.
-const CLIENTS: [(&str, &str, &[&str]); 5] = [
-    ("kcat", "-V", &["kcat"]),
-    ("npm", "--version", &["nodes_registry_clients", "in_a_browser"]),
-    ("initdb", "--version", &["in_postgres"]),
-    ("systemd-analyze", "--version", &["systemd_finds"]),
-    ("chromium", "--version", &["in_a_browser"]),
-];
-
-/// What is tested only where librdkafka is built with TLS, as it is for the whole workspace.
-const WITH_TLS: [&str; 2] = ["--features", "topology-tests/tls"];
-
-/// What the names of tests hold that give generated code to cargo, for minutes. Most others wait for clusters meanwhile.
+/// What the names of tests contain that give generated code to cargo, for minutes.
 const COMPILING: &str = "compile";
 
+/// The suite that builds and runs the examples.
+const LIVE: &str = "tests/live";
+
+/// The integration suites that start no server. Any other one is assumed to.
+const WITHOUT_SERVERS: [&str; 3] = ["codegen/it", "tests/schemas", "tests/streams"];
+
+/// The variables with which tests try more seeds and kills than fit into CI.
+const LONG: [(&str, &str); 3] =
+    [("TOPOLOGY_SIMULATION", "0..500"), ("TOPOLOGY_TEST_KILLS", "200"), ("TOPOLOGY_REGISTRY_KILLS", "200")];
+
+/// Runs everything once.
 pub(crate) fn run() -> Result<(), String> {
-    let missing = missing_tools();
-    if !missing.is_empty() && is_ci() {
-        return Err(format!("CI must have {}", missing.join(", ")));
-    }
-    let lacking: Vec<_> = CLIENTS.iter().filter(|(program, question, _)| !is_there(program, question)).collect();
-    if let Some((program, ..)) = lacking.first().filter(|_| is_ci()) {
-        return Err(format!("CI must have {program}"));
-    }
-    let has_npm = lacking.iter().all(|(program, ..)| *program != "npm");
-    let packages = thread::scope(|scope| {
-        // They are fetched while others compile.
-        let packages = scope.spawn(|| packages(missing.is_empty(), has_npm));
-        static_checks()?;
-        shell::step("build", shell::cargo().args(["build", "--workspace", "--all-targets"]).args(WITH_TLS))?;
-        examples_are_fresh()?;
-        packages.join().expect("what fails there is an error")
-    })?;
-    let tests = |mut cargo: Command| {
-        cargo.args(["test", "--workspace", "--quiet", "--no-fail-fast"]);
-        cargo.args(if missing.is_empty() { WITH_TLS } else { ["--exclude", "topology-tests"] });
-        cargo.envs(packages.iter().map(|(name, folder)| (name, folder))).arg("--");
-        cargo.args(lacking.iter().flat_map(|(_, _, tests)| *tests).flat_map(|tests| ["--skip", tests]));
-        cargo
-    };
-    let (mut waiting, mut compiling) = (tests(shell::cargo()), tests(shell::patient_cargo()));
-    shell::steps(("test", waiting.args(["--skip", COMPILING])), ("test what compiles", compiling.arg(COMPILING)))?;
-    if !missing.is_empty() {
-        eprintln!("\nLEFT OUT: the tests on a real cluster, because this machine lacks {}", missing.join(", "));
-    }
-    for (program, ..) in lacking {
-        eprintln!("\nLEFT OUT: the tests with {program}, because this machine lacks it");
-    }
-    Ok(())
+    run_with(Vec::new())
 }
 
-fn static_checks() -> Result<(), String> {
-    shell::step("fmt", shell::cargo().args(["fmt", "--all", "--check"]))?;
-    guard::run()?;
-    let clippy = ["clippy", "--workspace", "--all-targets", "--quiet"];
-    shell::step("clippy", shell::cargo().args(clippy).args(WITH_TLS).args(["--", "--deny", "warnings"]))?;
+/// Runs everything with many seeds and kills. A variable that is already set keeps its value.
+pub(crate) fn run_long() -> Result<(), String> {
+    run_with(LONG.map(|(name, value)| (name, std::env::var_os(name).unwrap_or_else(|| value.into()))).into())
+}
+
+/// Does what precedes the tests. It needs none of the programs that they run, so CI downloads those meanwhile.
+pub(crate) fn build() -> Result<(), String> {
+    Prepared::new(&Missing::find()).map(drop)
+}
+
+/// The test binaries, and the variables that say where the packages of other languages are.
+struct Prepared {
+    suites: Vec<Suite>,
+    packages: Vec<(&'static str, PathBuf)>,
+}
+
+impl Prepared {
+    fn new(missing: &Missing) -> Result<Self, String> {
+        thread::scope(|scope| {
+            let packages = scope.spawn(|| missing.fetch_packages());
+            shell::step("fmt", shell::cargo().args(["fmt", "--all", "--check"]))?;
+            guard::run()?;
+            // Clippy checks the benchmark programs, which no test runs.
+            let suites = Suite::build("build", &["build", "--tests", "--examples", "--bin", "topology"])?;
+            Ok(Self { suites, packages: packages.join().expect("what fails there is an error")? })
+        })
+    }
+}
+
+fn run_with(mut variables: Vec<(&'static str, OsString)>) -> Result<(), String> {
+    let missing = Missing::find();
+    missing.check()?;
+    let Prepared { mut suites, packages } = Prepared::new(&missing)?;
+    examples_are_fresh()?;
+    suites.retain(|suite| missing.languages.is_empty() || suite.package != "tests");
+    variables.extend(packages.into_iter().map(|(name, path)| (name, path.into())));
+    let runner = Runner::new(variables, missing.skipped());
+    schedule(&runner, &suites);
+    let outcome = runner.finish();
+    missing.report();
+    outcome
+}
+
+/// Runs each test exactly once, and the checks that need cargo.
+fn schedule(runner: &Runner, suites: &[Suite]) {
+    let (live, others): (Vec<&Suite>, Vec<&Suite>) = suites.iter().partition(|suite| suite.name() == LIVE);
+    let starts_servers = |suite: &&Suite| suite.target.is_some() && !WITHOUT_SERVERS.contains(&suite.name().as_str());
+    let (with_servers, without_servers): (Vec<&Suite>, Vec<&Suite>) = others.iter().copied().partition(starts_servers);
+    let test = |suite: &&Suite| runner.test(suite, &["--skip", COMPILING], Priority::Normal);
+    thread::scope(|scope| {
+        let background = scope.spawn(|| {
+            cargo_checks(runner);
+            others.iter().for_each(|suite| runner.test(suite, &[COMPILING], Priority::Low));
+        });
+        with_servers.iter().for_each(test);
+        scope.spawn(|| without_servers.iter().for_each(test));
+        background.join().expect("the runner records failures");
+        for suite in &live {
+            runner.test(suite, &[], Priority::Normal);
+        }
+    });
+}
+
+fn cargo_checks(runner: &Runner) {
+    let cargo = || shell::cargo_at(Priority::Low);
+    let clippy = ["clippy", "--all-targets", "--quiet"];
+    runner.check("clippy", cargo().args(clippy).args(WORKSPACE).args(["--", "--deny", "warnings"]));
     let docs = ["doc", "--workspace", "--no-deps", "--document-private-items", "--quiet"];
-    shell::step("docs", shell::cargo().args(docs).env("RUSTDOCFLAGS", "--deny warnings"))
+    runner.check("docs", cargo().args(docs).env("RUSTDOCFLAGS", "--deny warnings"));
+    runner.check("doc tests", cargo().args(["test", "--doc", "--quiet", "--no-fail-fast"]).args(WORKSPACE));
 }
 
 fn examples_are_fresh() -> Result<(), String> {
@@ -79,53 +129,4 @@ fn examples_are_fresh() -> Result<(), String> {
         }
     }
     Ok(())
-}
-
-/// What other languages need for the tests, each with the variable that says where it is.
-fn packages(has_python: bool, has_npm: bool) -> Result<Vec<(&'static str, PathBuf)>, String> {
-    let python = has_python.then(|| Ok(("TOPOLOGY_TEST_PYTHON", python()?)));
-    let node = has_npm.then(|| Ok(("TOPOLOGY_TEST_NODE", node()?)));
-    python.into_iter().chain(node).collect()
-}
-
-/// A virtual environment with `confluent-kafka`, made once and kept in the target directory.
-fn python() -> Result<PathBuf, String> {
-    let home = shell::target().join("python");
-    let python = home.join("bin/python");
-    let requirements = Path::new("tests/python/requirements.txt");
-    if !python.exists() {
-        shell::step("python venv", Command::new("python3").args(["-m", "venv"]).arg(&home))?;
-    }
-    let install = ["-m", "pip", "install", "--quiet", "--no-compile", "--requirement"];
-    shell::step("python packages", Command::new(&python).args(install).arg(requirements).current_dir(shell::root()))?;
-    Ok(python)
-}
-
-/// The packages of the programs for Node, kept in the target directory.
-fn node() -> Result<PathBuf, String> {
-    let home = shell::target().join("node");
-    let failed = |error: std::io::Error| format!("`{}` cannot be written: {error}", home.display());
-    std::fs::create_dir_all(&home).map_err(failed)?;
-    for name in ["package.json", "package-lock.json"] {
-        std::fs::copy(shell::root().join("tests/node").join(name), home.join(name)).map_err(failed)?;
-    }
-    let install = ["ci", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel", "error"];
-    shell::step("node packages", Command::new("npm").args(install).current_dir(&home))?;
-    Ok(home)
-}
-
-fn missing_tools() -> Vec<&'static str> {
-    let tools = [("java", "-version", "Java 17"), ("mvn", "--version", "Maven"), ("python3", "--version", "Python 3")];
-    tools.iter().filter(|(program, question, _)| !is_there(program, question)).map(|(_, _, name)| *name).collect()
-}
-
-/// Whether a program answers a question.
-fn is_there(program: &str, question: &str) -> bool {
-    let mut command = Command::new(program);
-    command.arg(question).stdout(Stdio::null()).stderr(Stdio::null());
-    command.status().is_ok_and(|status| status.success())
-}
-
-fn is_ci() -> bool {
-    std::env::var("CI").is_ok_and(|value| value == "true")
 }

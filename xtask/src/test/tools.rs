@@ -1,0 +1,113 @@
+//! Finds the programs that tests run, and fetches the Python and Node packages that they need.
+//!
+//! With `CI=true` a missing program is a failure. Elsewhere its tests are skipped, and the run says so at the end.
+
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use crate::shell;
+
+/// Programs that single tests run: each with a question that it answers, and what the names of its tests hold.
+const CLIENTS: [(&str, &str, &[&str]); 5] = [
+    ("kcat", "-V", &["kcat"]),
+    ("npm", "--version", &["nodes_registry_clients", "in_a_browser"]),
+    ("initdb", "--version", &["in_postgres"]),
+    ("systemd-analyze", "--version", &["systemd_finds"]),
+    ("chromium", "--version", &["in_a_browser"]),
+];
+
+/// What this machine lacks.
+pub(super) struct Missing {
+    /// The languages without which no test of the package `topology-tests` runs.
+    pub(super) languages: Vec<&'static str>,
+    /// Programs that single tests run, each with the name filters of these tests.
+    clients: Vec<(&'static str, &'static [&'static str])>,
+}
+
+impl Missing {
+    pub(super) fn find() -> Self {
+        let languages =
+            [("java", "-version", "Java 17"), ("mvn", "--version", "Maven"), ("python3", "--version", "Python 3")];
+        let languages = languages.iter().filter(|(program, question, _)| !is_there(program, question));
+        let clients = CLIENTS.iter().filter(|(program, question, _)| !is_there(program, question));
+        Self {
+            languages: languages.map(|(_, _, name)| *name).collect(),
+            clients: clients.map(|(program, _, tests)| (*program, *tests)).collect(),
+        }
+    }
+
+    /// Fails in CI if anything is missing.
+    pub(super) fn check(&self) -> Result<(), String> {
+        let clients = self.clients.iter().map(|(program, _)| *program);
+        let all: Vec<&str> = self.languages.iter().copied().chain(clients).collect();
+        if is_ci() && !all.is_empty() { Err(format!("CI must have {}", all.join(", "))) } else { Ok(()) }
+    }
+
+    /// The name filters of the tests that cannot run.
+    pub(super) fn skipped(&self) -> Vec<&'static str> {
+        self.clients.iter().flat_map(|(_, tests)| *tests).copied().collect()
+    }
+
+    pub(super) fn report(&self) {
+        if !self.languages.is_empty() {
+            eprintln!(
+                "\nLEFT OUT: the tests on a real cluster, because this machine lacks {}",
+                self.languages.join(", ")
+            );
+        }
+        for (program, _) in &self.clients {
+            eprintln!("\nLEFT OUT: the tests with {program}, because this machine lacks it");
+        }
+    }
+
+    /// Fetches the packages of the languages that are installed. Returns the variables that tell tests where they are.
+    pub(super) fn fetch_packages(&self) -> Result<Vec<(&'static str, PathBuf)>, String> {
+        let has_npm = self.clients.iter().all(|(program, _)| *program != "npm");
+        let python = self.languages.is_empty().then(|| Ok(("TOPOLOGY_TEST_PYTHON", python()?)));
+        let node = has_npm.then(|| Ok(("TOPOLOGY_TEST_NODE", node()?)));
+        python.into_iter().chain(node).collect()
+    }
+}
+
+/// A virtual environment with `confluent-kafka`, made once and kept in the target directory.
+fn python() -> Result<PathBuf, String> {
+    let home = shell::target().join("python");
+    let python = home.join("bin/python");
+    let requirements = Path::new("tests/python/requirements.txt");
+    if !python.exists() {
+        shell::step("python venv", Command::new("python3").args(["-m", "venv"]).arg(&home))?;
+    }
+    let install = ["-m", "pip", "install", "--quiet", "--no-compile", "--requirement"];
+    shell::step("python packages", Command::new(&python).args(install).arg(requirements).current_dir(shell::root()))?;
+    Ok(python)
+}
+
+/// The packages of the programs for Node, kept in the target directory.
+fn node() -> Result<PathBuf, String> {
+    let home = shell::target().join("node");
+    let failed = |error: std::io::Error| format!("`{}` cannot be written: {error}", home.display());
+    let (lock, installed) =
+        (shell::root().join("tests/node/package-lock.json"), home.join("node_modules/installed.json"));
+    if std::fs::read(&installed).is_ok_and(|installed| std::fs::read(&lock).is_ok_and(|lock| lock == installed)) {
+        return Ok(home);
+    }
+    std::fs::create_dir_all(&home).map_err(failed)?;
+    for name in ["package.json", "package-lock.json"] {
+        std::fs::copy(shell::root().join("tests/node").join(name), home.join(name)).map_err(failed)?;
+    }
+    let install = ["ci", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel", "error"];
+    shell::step("node packages", Command::new("npm").args(install).current_dir(&home))?;
+    std::fs::copy(lock, installed).map_err(failed)?;
+    Ok(home)
+}
+
+/// Whether a program answers a question.
+fn is_there(program: &str, question: &str) -> bool {
+    let mut command = Command::new(program);
+    command.arg(question).stdout(Stdio::null()).stderr(Stdio::null());
+    command.status().is_ok_and(|status| status.success())
+}
+
+fn is_ci() -> bool {
+    std::env::var("CI").is_ok_and(|value| value == "true")
+}
