@@ -288,7 +288,9 @@ impl Claimed {
     pub(crate) fn is_declared(&self, desired: &Desired) -> bool {
         match self {
             Self::Topic(name) => desired.topic(name).is_some(),
-            Self::Subject(name) => desired.subjects.contains_key(name.as_str()),
+            Self::Subject(name) => {
+                desired.subjects.contains_key(name.as_str()) || desired.partitioning.pins.contains_key(name.as_str())
+            }
             Self::Right(right) => {
                 !right.is_denial
                     && desired.access.as_ref().is_some_and(|access| access.needs(&right.principal, &right.right))

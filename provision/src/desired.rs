@@ -25,9 +25,11 @@ use crate::claims::{Claimant, Deletion};
 
 mod access;
 mod clients;
+mod partitioning;
 
 pub use access::{DesiredAccess, DesiredRight};
 pub use clients::DesiredUser;
+pub use partitioning::{KeyedSource, Partitioning};
 
 /// Everything that the manifest declares for a cluster and a registry.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -49,6 +51,9 @@ pub struct Desired {
     /// The topics of commands and of events, each with its aggregate. They are no part of the digest either.
     #[serde(skip)]
     pub aggregates: BTreeMap<TopicName, String>,
+    /// The key schemas by whose ids state is partitioned. They follow from the flows, and are no part of the digest.
+    #[serde(skip)]
+    pub partitioning: Partitioning,
     /// Whose all this is, where it is to be remembered; no declaration, and no part of the digest.
     #[serde(skip)]
     pub claimant: Option<Claimant>,
@@ -143,7 +148,7 @@ impl Desired {
     ///
     /// A topic whose key or value is a record of a schema has a subject for it, and so has what the schema refers to.
     pub fn of(topology: &Topology) -> Self {
-        let mut desired = Self::default();
+        let mut desired = Self { partitioning: Partitioning::of(topology), ..Self::default() };
         for (_, topic) in topology.topics() {
             desired.topics.insert(topic.name.clone(), DesiredTopic::of(topic));
             desired.renamed.extend(topic.was.as_ref().map(|was| (topic.name.clone(), was.value.clone())));

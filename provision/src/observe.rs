@@ -176,5 +176,13 @@ pub(crate) async fn observe_registry(
         return Ok(None);
     }
     let client = Client::of(endpoint, connection)?;
-    client.observe_allowed(&desired.subjects).await.map(Some)
+    let mut registry = client.observe_allowed(&desired.subjects).await?;
+    // A pin matters only when the id that it pins is about to change.
+    let gets_new_id = |subject| registry.subjects.get(subject).is_some_and(|seen| seen.outgoing().is_some());
+    let pins = desired.partitioning.pins.iter().filter(|(_, subjects)| subjects.iter().any(gets_new_id));
+    let pins: BTreeSet<_> = pins.map(|(pin, _)| pin.clone()).collect();
+    if !pins.is_empty() {
+        registry.subjects.extend(client.present(pins).await?.subjects);
+    }
+    Ok(Some(registry))
 }

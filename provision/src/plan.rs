@@ -24,7 +24,7 @@
 //! * `renames`: what is copied from an earlier name.
 //! * `replicas`: how many a topic has; `placement`: which brokers get them; `leaders`, `reassign`, `cancel`: what
 //!   is asked for by hand.
-//! * `subjects`, `schemas`, `settings`: what is compared of a subject.
+//! * `subjects`, `schemas`, `settings`: what is compared of a subject; `partitioning`: what a new id does to keys.
 //! * `access`: what principals may do; `users`: who can log in; `quotas`: how much clients may use.
 //! * `claims`: what left the manifest, and what others have made; `handover`: what it takes over, and gives up.
 //! * `sharing`: rights that several manifests need; `mending`: what is remembered wrongly, after a run that was cut off.
@@ -55,6 +55,7 @@ mod renames;
 mod subjects;
 mod schemas;
 mod settings;
+mod partitioning;
 mod access;
 mod users;
 mod quotas;
@@ -156,6 +157,7 @@ pub fn plan_with_claims(desired: &Desired, observed: &Observed, claims: &Claims)
     topics::compare(desired, observed, &mut findings);
     renames::compare(desired, observed, &mut findings);
     subjects::compare(desired, observed, &mut findings);
+    partitioning::compare(desired, observed, &mut findings);
     access::compare(desired, observed, &mut findings);
     users::compare(desired, observed, claims, &mut findings);
     quotas::compare(desired, observed, &mut findings);

@@ -186,12 +186,12 @@ fn write_step(text: &mut String, step: &Step, paint: Paint) {
             let before = before.as_deref().unwrap_or("(default)");
             attributes(text, [("mode", arrow(&before, &after.as_str()))]);
         }
-        Change::RegisterSchema(RegisterSchema { subject, before: None, schema, contract }) => {
+        Change::RegisterSchema(RegisterSchema { subject, before: None, schema, contract, .. }) => {
             line(text, 0, format!("{} subject {subject}", paint.add("+")));
             line(text, 4, format!("schema {}", title(schema, contract.format)));
             beside(text, None, contract, paint);
         }
-        Change::RegisterSchema(RegisterSchema { subject, before: Some(before), schema, contract }) => {
+        Change::RegisterSchema(RegisterSchema { subject, before: Some(before), schema, contract, .. }) => {
             line(text, 0, format!("{} subject {subject}", paint.change("~")));
             let title = title(schema, contract.format);
             line(text, 4, format!("schema {title}, after version {} (id {})", before.version, before.id));
@@ -383,6 +383,22 @@ impl Display for Notice {
             "Processor {processor} will miss records of topic {topic} that belong to others: the last ones are not in the partitions of their \
              keys. Their producer has another partitioner than Java's (in librdkafka: `partitioner=murmur2_random`), or the topic has got \
              more partitions since. A stage `key_by: key` behind the topic puts them where they belong"
+        ),
+        Notice::KeysMove { service, topic, is_aggregate: true } => format!(
+            "Aggregate {service} will restart from empty state for most keys: the key schema of topic {topic} gets a new id, and producers \
+             hash the id with the key. Revert the change of the key schema"
+        ),
+        Notice::KeysMove { service, topic, is_aggregate: false } => format!(
+            "Processor {service} will not find its state for most keys: the key schema of topic {topic} gets a new id, and producers hash \
+             the id with the key. Revert the change of the key schema, or read the topic with `source` and `key_by: key` (then `to_table` \
+             for a table) and run `topology replay {service}`"
+        ),
+        Notice::AbandonedTopicInUse { processor, topic, help } => format!(
+            "Running instances of processor {processor} use topic {topic}, which the new flow does not read. Records that are unread there \
+             when they stop are lost: {help}"
+        ),
+        Notice::AbandonedTopicNotChecked { processor, topic, why, help } => format!(
+            "Processor {processor} no longer reads topic {topic}, which could not be checked for unread records ({why}). To lose none, {help}"
         ),
         Notice::NotKept { subject, what } => {
             format!("Subject {subject}: the registry has the schema without its {what}: it does not store that")

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use topology::name::GroupId;
 
+use crate::claims::TopicUse;
 use crate::cluster::Cluster;
 use crate::connection::{Connection, Timeouts};
 use crate::error::Error;
@@ -46,6 +47,14 @@ pub async fn groups(connection: &Connection, groups: &[GroupId]) -> Result<Vec<G
 /// How much is in these topics now; one that the cluster does not have is left out.
 pub async fn logs(connection: &Connection, topics: &BTreeSet<&str>) -> Result<BTreeMap<String, TopicLog>, Error> {
     Cluster::connect(connection).await?.logs(topics).await
+}
+
+/// What is in these topics, given with their numbers of partitions, and which groups read them.
+pub async fn uses(
+    connection: &Connection,
+    topics: &BTreeMap<String, u32>,
+) -> Result<BTreeMap<String, TopicUse>, Error> {
+    Cluster::connect(connection).await?.uses(topics).await
 }
 
 /// Whether any broker can be talked to, and if not, why: for whoever talks to them by other means, which say less.

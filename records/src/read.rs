@@ -30,6 +30,13 @@ pub struct Record {
     pub headers: Vec<Header>,
 }
 
+impl Record {
+    /// Whether it is a control record with which a processor sends its watermark through an internal topic, and no data.
+    pub fn is_watermark(&self) -> bool {
+        self.key.is_none() && self.headers.iter().any(|header| header.name == b"topology-watermark")
+    }
+}
+
 /// The offsets of a partition that are read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Range {

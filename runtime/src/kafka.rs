@@ -211,17 +211,20 @@ fn overridden(mut config: ClientConfig, settings: &Settings) -> ClientConfig {
 
 /// Whether the cluster knows a topic.
 pub(crate) fn topic_state<C: ClientContext>(client: &Client<C>, topic: &str) -> TopicState {
-    let metadata = match client.fetch_metadata(Some(topic), METADATA_TIMEOUT) {
-        Ok(metadata) => metadata,
-        Err(error) => return TopicState::Unknown(format!("no broker answers: {error}")),
-    };
+    partition_count(client, topic).map_or_else(TopicState::Unknown, |_| TopicState::Exists)
+}
+
+/// How many partitions a topic has, or why it cannot be used yet.
+pub(crate) fn partition_count<C: ClientContext>(client: &Client<C>, topic: &str) -> Result<i32, String> {
+    let metadata = client.fetch_metadata(Some(topic), METADATA_TIMEOUT);
+    let metadata = metadata.map_err(|error| format!("no broker answers: {error}"))?;
     let found = metadata.topics().iter().find(|found| found.name() == topic);
-    match found.map(|found| found.error().map(RDKafkaErrorCode::from)) {
-        Some(None) => TopicState::Exists,
-        None | Some(Some(RDKafkaErrorCode::UnknownTopicOrPartition | RDKafkaErrorCode::UnknownTopic)) => {
-            TopicState::Unknown(format!("topic `{topic}` does not exist on the cluster; `topology apply` creates it"))
+    match found.map(|found| (found.error().map(RDKafkaErrorCode::from), found.partitions().len())) {
+        Some((None, count @ 1..)) => Ok(i32::try_from(count).unwrap_or(i32::MAX)),
+        None | Some((None | Some(RDKafkaErrorCode::UnknownTopicOrPartition | RDKafkaErrorCode::UnknownTopic), _)) => {
+            Err(format!("topic `{topic}` does not exist on the cluster; `topology apply` creates it"))
         }
-        Some(Some(code)) => TopicState::Unknown(format!("topic `{topic}` cannot be used: {code}")),
+        Some((Some(code), _)) => Err(format!("topic `{topic}` cannot be used: {code}")),
     }
 }
 

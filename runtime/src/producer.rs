@@ -47,7 +47,7 @@ use tokio::sync::oneshot;
 use crate::error::SendError;
 use crate::format::{Format, Presence};
 use crate::group::Given;
-use crate::kafka;
+use crate::kafka::{self, TopicState};
 use crate::native::{Outgoing, Receipt, Refused};
 use crate::schemas::TopicSchemas;
 use crate::service::{Service, ServiceError};
@@ -274,6 +274,11 @@ impl Producer {
         if record.bytes() > self.room() {
             return Err(self.shared.client.refused_at_once(record.topic, RDKafkaErrorCode::MessageSizeTooLarge));
         }
+        #[cfg(feature = "streams")]
+        let record = &Outgoing {
+            partition: record.partition.or_else(|| self.shared.topics[record.topic].partitioning.partition(record.key)),
+            ..*record
+        };
         if self.shared.is_transactional {
             tally.keep(record);
             return Ok(());
@@ -332,13 +337,35 @@ impl Producer {
     pub(crate) async fn await_topics(&self, service: &Service) -> Result<(), ServiceError> {
         let names: Vec<&'static str> = self.shared.topics.iter().map(|schemas| schemas.topic).collect();
         let producer = self.clone();
-        kafka::await_topics(service, names, move |topic| producer.shared.client.state(topic)).await
+        kafka::await_topics(service, names, move |topic| producer.topic_state(topic)).await
+    }
+
+    /// Whether a topic can be written to. One with pinned schema ids needs its number of partitions first.
+    fn topic_state(&self, topic: &str) -> TopicState {
+        let count = match self.shared.client.partition_count(topic) {
+            Ok(count) => count,
+            Err(reason) => return TopicState::Unknown(reason),
+        };
+        let of_topic = self.shared.topics.iter().filter(|schemas| schemas.topic == topic);
+        for schemas in of_topic.filter(|schemas| schemas.partitioning.is_pinned()) {
+            schemas.partitioning.set_partitions(count);
+        }
+        TopicState::Exists
     }
 
     /// The offset behind the last record that this producer has written to a partition since this was last called.
     #[cfg(feature = "streams")]
     pub(crate) fn take_end(&self, topic: &'static str, partition: i32) -> Option<i64> {
         self.shared.client.take_end(self.number(topic).ok()?, partition)
+    }
+
+    /// The partition, among `count`, to which a record with this key is written on a cluster.
+    #[cfg(feature = "streams")]
+    pub(crate) fn partition_of(&self, topic: &str, key: &[u8], count: i32) -> i32 {
+        match self.shared.topics.iter().find(|schemas| schemas.topic == topic) {
+            Some(schemas) => schemas.partitioning.partition_among(key, count),
+            None => crate::native::places::partition_of(key, count),
+        }
     }
 
     /// The number by which the client knows a topic.

@@ -73,6 +73,21 @@ impl Outline {
         }
         Some(names.join("."))
     }
+
+    /// The indexes that lead to the message with this full name.
+    pub(crate) fn indexes(&self, name: &str) -> Option<Vec<u32>> {
+        let name = match &self.package {
+            Some(package) => name.strip_prefix(package)?.strip_prefix('.')?,
+            None => name,
+        };
+        let mut among = &self.outermost;
+        let index = |name: &str| {
+            let index = among.iter().position(|number| self.messages[*number].name == name)?;
+            among = &self.messages[among[index]].inner;
+            u32::try_from(index).ok()
+        };
+        name.split('.').map(index).collect()
+    }
 }
 
 /// The name of the message that a block is, by what stands before its brace.

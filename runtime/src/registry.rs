@@ -26,6 +26,8 @@ use crate::settings::RegistrySettings;
 const TIMEOUT: Duration = Duration::from_secs(5);
 /// A schema may refer to others, those again to others; more than this many is taken for a loop.
 const MAX_REFERENCES: usize = 1000;
+/// The name of the Avro record in a partitioning subject, with the version of that format. The default of its field is the id.
+const PIN_FORMAT: &str = "TopologyPartitioning1";
 
 /// A client of the registry; cheap to clone.
 #[derive(Clone, Debug)]
@@ -73,6 +75,11 @@ pub(crate) enum RegistryError {
     Moved { url: String, status: u16, place: String },
     #[error("{url} did not answer with {expected}")]
     Unexpected { url: String, expected: &'static str },
+    #[error(
+        "subject `{subject}` does not hold a `{PIN_FORMAT}` record, so the partitions of keys are unknown; \
+         restore the version that `topology apply` registered"
+    )]
+    UnknownPin { subject: &'static str },
     #[error("the question was not asked: {reason}")]
     NotAsked { reason: String },
 }
@@ -81,7 +88,7 @@ impl RegistryError {
     /// Whether asking again cannot help before someone changes something.
     pub(crate) fn is_permanent(&self) -> bool {
         match self {
-            Self::NotConfigured | Self::NotFound { .. } | Self::Moved { .. } => true,
+            Self::NotConfigured | Self::NotFound { .. } | Self::Moved { .. } | Self::UnknownPin { .. } => true,
             Self::Refused { status, .. } => (400..500).contains(status) && !matches!(status, 408 | 425 | 429),
             Self::Unreachable { .. } | Self::Unexpected { .. } | Self::NotAsked { .. } => false,
         }
@@ -123,6 +130,21 @@ impl Registry {
             let question = question(contract.format, contract.text, contract.refers_to, &versions);
             let body = this.ask(&format!("/subjects/{}", encoded(&subject)), Some(question))?;
             id_of(&body).ok_or_else(|| this.unexpected("an id"))
+        })
+        .await
+    }
+
+    /// The schema id that a partitioning subject pins; none if there is no such subject.
+    pub(crate) async fn pinned_id(&self, subject: &'static str) -> Result<Option<u32>, RegistryError> {
+        self.on_blocking_thread(move |this| {
+            let body = match this.ask(&format!("/subjects/{}/versions/latest", encoded(subject)), None) {
+                Err(RegistryError::NotFound { .. }) => return Ok(None),
+                answer => answer?,
+            };
+            let pin: Value = serde_json::from_str(&this.text(&body)?).unwrap_or_default();
+            let id = pin["fields"][0]["default"].as_u64().filter(|_| pin["name"] == PIN_FORMAT);
+            let id = id.and_then(|id| u32::try_from(id).ok());
+            id.map(Some).ok_or_else(|| RegistryError::UnknownPin { subject })
         })
         .await
     }

@@ -4,6 +4,8 @@
 //! Decoding never waits: an id that was not seen before is reported as [`Undecodable::UnknownId`], the worker asks
 //! the registry and decodes again.
 
+mod partitioning;
+
 use std::collections::HashMap;
 use std::fmt;
 use std::str::Utf8Error;
@@ -17,6 +19,8 @@ use crate::protobuf::{self, Outline};
 use crate::registry::WriterSchema;
 use crate::resolution::{self, Plan, Resolution, ResolutionError};
 use crate::topic::Topic;
+
+pub(crate) use partitioning::Partitioning;
 
 /// The first byte of every framed payload.
 const MAGIC: u8 = 0;
@@ -330,6 +334,7 @@ pub(crate) struct TopicSchemas {
     pub(crate) topic: &'static str,
     pub(crate) key: Arc<SideSchemas>,
     pub(crate) value: Arc<SideSchemas>,
+    pub(crate) partitioning: Arc<Partitioning>,
     /// The largest batch that the topic takes, if it says.
     pub(crate) max_message_bytes: Option<u32>,
 }
@@ -344,6 +349,7 @@ impl TopicSchemas {
             topic: topic.name(),
             key: side("key", K::CONTRACTS, topic.key_subjects()),
             value: side("value", V::CONTRACTS, topic.value_subjects()),
+            partitioning: Arc::new(Partitioning::new(topic.partitioning_subjects())),
             max_message_bytes: topic.max_message_bytes(),
         }
     }

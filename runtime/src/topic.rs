@@ -18,6 +18,7 @@ pub struct Topic<K: Format, V: Format> {
     name: &'static str,
     key_subjects: &'static [&'static str],
     value_subjects: &'static [&'static str],
+    partitioning_subjects: &'static [&'static str],
     max_message_bytes: Option<u32>,
     formats: PhantomData<fn() -> (K, V)>,
 }
@@ -26,7 +27,14 @@ impl<K: Format, V: Format> Topic<K, V> {
     /// Names a topic. Its schemas are registered as `<topic>-key` and `<topic>-value`, unless it is said otherwise.
     #[must_use]
     pub const fn new(name: &'static str) -> Self {
-        Self { name, key_subjects: &[], value_subjects: &[], max_message_bytes: None, formats: PhantomData }
+        Self {
+            name,
+            key_subjects: &[],
+            value_subjects: &[],
+            partitioning_subjects: &[],
+            max_message_bytes: None,
+            formats: PhantomData,
+        }
     }
 
     /// Names the subjects of the keys' schemas, in the order of the schemas.
@@ -41,6 +49,15 @@ impl<K: Format, V: Format> Topic<K, V> {
         Self { value_subjects: subjects, ..self }
     }
 
+    /// Partitions keys by their content, so that they stay where they are when their schema gets a new id.
+    ///
+    /// `subjects` has a name for each schema of the keys, in their order. `topology apply` registers such a subject before the
+    /// schema's id first changes. It holds the earlier id, which is hashed in place of the current one from then on.
+    #[must_use]
+    pub const fn with_partitioning_subjects(self, subjects: &'static [&'static str]) -> Self {
+        Self { partitioning_subjects: subjects, ..self }
+    }
+
     /// Names the largest batch that the topic takes, its `max.message.bytes`. Default: that of brokers, 1,048,588.
     #[must_use]
     pub const fn with_max_message_bytes(self, bytes: u32) -> Self {
@@ -51,8 +68,8 @@ impl<K: Format, V: Format> Topic<K, V> {
     #[cfg(feature = "streams")]
     #[must_use]
     pub const fn with_subtotals<T: crate::stream::Total>(self) -> Topic<K, crate::format::Subtotals<V, T>> {
-        let Self { name, key_subjects, value_subjects, max_message_bytes, formats: _ } = self;
-        Topic { name, key_subjects, value_subjects, max_message_bytes, formats: PhantomData }
+        let Self { name, key_subjects, value_subjects, partitioning_subjects, max_message_bytes, formats: _ } = self;
+        Topic { name, key_subjects, value_subjects, partitioning_subjects, max_message_bytes, formats: PhantomData }
     }
 
     /// The topic's name on the cluster.
@@ -66,6 +83,10 @@ impl<K: Format, V: Format> Topic<K, V> {
 
     pub(crate) const fn value_subjects(&self) -> &'static [&'static str] {
         self.value_subjects
+    }
+
+    pub(crate) const fn partitioning_subjects(&self) -> &'static [&'static str] {
+        self.partitioning_subjects
     }
 
     pub(crate) const fn max_message_bytes(&self) -> Option<u32> {

@@ -73,3 +73,81 @@ processors:
     write(project.path(), "topology.yaml", &BANK.replace("partitions: 3", "partitions: 6"));
     insta::assert_snapshot!(transcript(project.path(), &AGAINST));
 }
+
+const VISITS: &str = "\
+topology: shop
+version: 1
+schemas: { user: user.avsc, town: town.json }
+topics:
+  visits: { key: string, value: string }
+  users: { key: user, value: string, cleanup: compact }
+  homes: { key: string, value: string, cleanup: compact }
+producers: { web: { topics: [visits, users, homes] } }
+processors:
+  report:
+    flow:
+      visits: { source: visits }
+      by-user: { from: visits, key_by: { name: event }, into: user }
+      per-user: { from: by-user, aggregate: count(), into: long }
+      by-page: { from: visits, key_by: event }
+      per-page: { from: by-page, aggregate: count(), into: long }
+      by-length: { from: visits, key_by: event.len().to_string() }
+      per-length: { from: by-length, aggregate: count(), into: long }
+      by-town: { from: visits, key_by: { name: event, land: key }, into: town }
+      per-town: { from: by-town, aggregate: count(), into: long }
+      users: { table: users }
+      homes: { table: homes }
+      shared: { from: homes, join: homes-again, on: event, into: string, map: other }
+      all-homes: { to_stream: homes }
+      homes-again: { to_table: all-homes }
+";
+
+const TOWN: &str = r#"{"title": "Town", "type": "object", "required": ["name", "land"], "additionalProperties": false,
+  "properties": {"name": {"type": "string"}, "land": {"type": "string"}}}"#;
+
+/// The code and the help of each finding about a flow, after these replacements in the files of the project.
+fn findings_after(changes: &[(&str, &str, &str)]) -> Vec<String> {
+    let project = folder(&[("topology.yaml", VISITS), ("user.avsc", USER), ("town.json", TOWN)]);
+    committed(project.path());
+    for (file, old, new) in changes {
+        let text = std::fs::read_to_string(project.path().join(file)).expect("the project has the file");
+        write(project.path(), file, &text.replace(old, new));
+    }
+    let report = binary::run(project.path(), &["lint", "--against", "HEAD", "--format", "json"]).expect_code(0).stdout;
+    let report: serde_json::Value = serde_json::from_str(&report).expect("it is JSON");
+    let findings = report["diagnostics"].as_array().expect("it lists findings").iter();
+    let text = |finding: &serde_json::Value| {
+        ["code", "message", "help"].map(|field| finding[field].as_str().unwrap_or_default()).join(": ")
+    };
+    let codes = ["flow::topic-abandoned", "flow::keys-move", "flow::state-changed"];
+    findings.map(text).filter(|text| codes.iter().any(|code| text.starts_with(code))).collect()
+}
+
+#[test]
+fn every_abandoned_internal_topic_is_reported_with_its_fix() {
+    let manifest = "topology.yaml";
+    let renamed = [(manifest, "by-page", "paged"), (manifest, "by-length", "sized"), (manifest, "shared", "joined")];
+    let filter = "long: { from: by-page, filter: event.len() > 3 }\n      per-page: { from: long,";
+    insta::assert_debug_snapshot!([
+        findings_after(&renamed),
+        findings_after(&[(manifest, "per-page: { from: by-page,", filter)]),
+        findings_after(&[(manifest, "per-page: { from: by-page,", "per-page: { from: visits,")]),
+    ]);
+    assert_eq!(findings_after(&[renamed[0], (manifest, "paged: {", "paged: { was: by-page,")]), [""; 0]);
+}
+
+#[test]
+fn a_new_key_schema_is_reported_only_where_keys_leave_their_state() {
+    let doc = ("user.avsc", r#""fields""#, r#""doc": "A visitor.", "fields""#);
+    let (name, land) = (r#""name": {"type": "string"}"#, r#""land": {"type": "string"}"#);
+    let reordered = ("town.json", &*format!("{name}, {land}"), &*format!("{land}, {name}"));
+    let joined = "users: { table: users }\n      known: { from: per-user, join: users, into: string, map: other }";
+    insta::assert_debug_snapshot!([
+        findings_after(&[doc]),
+        findings_after(&[doc, ("topology.yaml", "by-user", "named")]),
+        findings_after(&[("topology.yaml", "users: { table: users }", joined)]),
+        findings_after(&[reordered]),
+    ]);
+    let harmless = [("user.avsc", ", ", ",\n"), ("town.json", r#""title""#, r#""description": "A town.", "title""#)];
+    assert_eq!(findings_after(&harmless), [""; 0]);
+}

@@ -1,5 +1,6 @@
 //! What `plan` learns from records: of what processors keep, and of where keys are.
 
+use serde_json::Value;
 use topology_tests::project::edit;
 
 use crate::site::Site;
@@ -44,4 +45,78 @@ fn a_plan_names_a_stage_that_cannot_read_what_is_kept_for_it() {
     assert!(plan.contains("Processor match will not start: stage notes keeps another schema"), "{plan}");
     edit(&site.path().join("topology.yaml"), "notes:  { table: notes }", "notes:  { table: notes, was: other }");
     assert!(!site.run(&["plan"]).expect_code(0).stdout.contains("will not start"));
+}
+
+/// It counts the notes of each order, by a key with a schema. The merge puts the count into one sub-topology with `notes`, whose
+/// keys are strings and have no bearing on its partitions.
+const COUNTER: &str = "\
+processors:
+  count:
+    flow:
+      notes:    { source: notes }
+      by-order: { from: notes, key_by: { id: key, amount: 0.0 }, into: order }
+      counts:   { from: by-order, aggregate: count(), into: long }
+      texts:    { from: counts, map: event.to_string(), into: string }
+      by-id:    { from: texts, key_by: key.id.clone() }
+      all:      { merge: [notes, by-id] }
+      seen:     { from: all, peek: event }
+consumers:
+";
+
+const REPARTITION: &str = "shop-count-by-order-repartition";
+
+#[test]
+fn a_plan_refuses_to_strand_unread_records_but_not_watermarks() {
+    let site = Site::start();
+    site.redeclare(&[("consumers:\n", COUNTER)]);
+    let manifest = site.path().join("topology.yaml");
+    edit(&manifest, "by-order: {", "keyed: {");
+    edit(&manifest, "from: by-order", "from: keyed");
+    site.run(&["topic", "produce", REPARTITION, "--header", "topology-watermark=1", "1"]).expect_code(0);
+    site.run(&["plan"]).expect_code(0);
+    assert_eq!(site.lines(&["topic", "tail", REPARTITION, "--until-end"]).len(), 1);
+
+    site.run(&["topic", "produce", REPARTITION, "--key", r#"{"id": "tea", "amount": 0}"#, "green"]).expect_code(0);
+    let refused = site.run(&["apply", "--yes"]).expect_code(1).stdout;
+    assert!(refused.contains("unread records") && refused.contains("`was: by-order` on stage `keyed`"), "{refused}");
+    edit(&manifest, "keyed: {", "keyed: { was: by-order,");
+    site.run(&["plan", "--detailed-exitcode"]).expect_code(0);
+
+    edit(&manifest, "keyed: { was: by-order,", "keyed: {");
+    site.run(&["apply", "--yes", "--delete", "--accept-loss", REPARTITION]).expect_code(0);
+    site.run(&["plan", "--detailed-exitcode"]).expect_code(0);
+}
+
+#[test]
+fn the_first_change_of_a_key_schema_pins_its_id_for_good() {
+    const PIN: &str = "shop-count-shop.Order-partitioning";
+    let site = Site::start();
+    site.redeclare(&[("consumers:\n", COUNTER)]);
+    let latest = |subject: &str| -> Option<Value> {
+        let mut answer = ureq::get(format!("{}/subjects/{subject}/versions/latest", site.registry)).call().ok()?;
+        serde_json::from_str(&answer.body_mut().read_to_string().ok()?).ok()
+    };
+    let id = || latest(&format!("{REPARTITION}-key")).expect("the key has a subject")["id"].clone();
+    let first = id();
+    assert_eq!(latest(PIN), None);
+    for (old, new) in [(r#""namespace""#, r#""doc": "One.", "namespace""#), ("One.", "Two.")] {
+        edit(&site.path().join("schemas/order.avsc"), old, new);
+        site.run(&["apply", "--yes", "--delete"]).expect_code(0);
+        let pin = latest(PIN).expect("the id is pinned");
+        let pin: Value = serde_json::from_str(pin["schema"].as_str().expect("it has a schema")).expect("it is JSON");
+        assert_eq!(pin["fields"][0]["default"], first);
+        assert_ne!(id(), first);
+    }
+}
+
+#[test]
+fn a_plan_warns_when_keys_of_a_declared_topic_leave_their_state() {
+    let site = site();
+    site.redeclare(&[
+        ("orders:  { key: string", "orders:  { key: order"),
+        ("join: notes, into: string, map: other", "dedupe: 1m"),
+    ]);
+    edit(&site.path().join("schemas/order.avsc"), r#""namespace""#, r#""doc": "One.", "namespace""#);
+    let plan = site.run(&["plan"]).expect_code(0).stdout;
+    assert!(plan.contains("Processor match will not find its state") && !plan.contains("-partitioning"), "{plan}");
 }

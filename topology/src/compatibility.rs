@@ -3,9 +3,11 @@
 //! The engine speaks of readers and writers; people think in old and new, and in the services that would fail. This
 //! module translates, and tells the same difference to several versions once. `against` compares whole topologies.
 
+mod abandoned;
 mod against;
 mod audience;
 mod declared;
+mod partitioning;
 mod progress;
 mod state;
 
@@ -17,15 +19,25 @@ use schema::compatibility::{Difference, Direction, Failure, Report};
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::source::{FileId, Location};
 
+pub use abandoned::TOPIC_ABANDONED;
 pub use against::{NOT_COMPARED, Promise, ROLL_OUT, SUBJECT_REMOVED, against};
 pub use audience::{Audience, audiences};
 pub use declared::{Compared, Declared};
+pub use partitioning::KEYS_MOVE;
 pub use progress::STARTS_OVER;
 pub use state::{AGGREGATES_MOVED, STATE_CHANGED, STATE_LEFT_BEHIND};
 
 /// What only a comparison with an earlier revision finds, and a manifest may allow.
-pub(crate) const CODES: [&str; 6] =
-    [ROLL_OUT, SUBJECT_REMOVED, STARTS_OVER, STATE_CHANGED, STATE_LEFT_BEHIND, AGGREGATES_MOVED];
+pub(crate) const CODES: [&str; 8] = [
+    ROLL_OUT,
+    SUBJECT_REMOVED,
+    STARTS_OVER,
+    STATE_CHANGED,
+    STATE_LEFT_BEHIND,
+    AGGREGATES_MOVED,
+    TOPIC_ABANDONED,
+    KEYS_MOVE,
+];
 
 /// The code of two schemas that are not of one format.
 pub const FORMAT_CHANGED: &str = "schema::format-changed";

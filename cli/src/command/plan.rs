@@ -1,8 +1,10 @@
 //! `plan`: the difference between the manifest and a cluster with its registry.
 //!
 //! * [`kept`]: state that has to be made anew; [`keys`]: joins that cannot find their records; [`latest`]: what tells both.
+//! * [`abandoned`]: unread records in internal topics that a flow no longer has.
 //! * [`price`]: what the changes do to the estimate.
 
+mod abandoned;
 mod kept;
 mod keys;
 mod latest;
@@ -92,6 +94,7 @@ pub(crate) async fn compare(
     if !plan.destroys {
         plan.notices.extend(kept::outdated(topology, &observed, connection).await);
         plan.notices.extend(keys::misplaced(topology, &observed, connection).await);
+        Box::pin(abandoned::check(topology, (&desired, &observed), connection, &mut plan)).await;
     }
     Ok((plan, Compared { desired, observed }))
 }

@@ -136,10 +136,14 @@ impl Job<'_> {
                     | Notice::StateOutdated { .. }
                     | Notice::StageOutdated { .. }
                     | Notice::KeysElsewhere { .. }
+                    | Notice::KeysMove { .. }
+                    | Notice::AbandonedTopicNotChecked { .. }
                     | Notice::UsersNotCompared { .. }
             )
         };
-        for notice in plan.notices.iter().filter(is_urgent) {
+        // `up` stops its own instances and checks again, but cannot stop those on another's cluster.
+        let is_in_use = |notice: &&Notice| is_theirs && matches!(notice, Notice::AbandonedTopicInUse { .. });
+        for notice in plan.notices.iter().filter(|notice| is_urgent(notice) || is_in_use(notice)) {
             self.terminal.say(&format!("     attention: {notice}"));
         }
         // A cluster that somebody else runs is never changed without being asked: there, `apply` comes first.

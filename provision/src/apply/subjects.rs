@@ -43,13 +43,13 @@ impl<'a> SubjectChange<'a> {
         }
     }
 
-    /// The subjects that its schema refers to.
+    /// The subjects that come first: those that its schema refers to, and the one that pins its id.
     fn references(self) -> impl Iterator<Item = &'a Subject> {
-        let references = match self {
-            Self::Schema(change) => change.contract.references.as_slice(),
-            Self::Compatibility(_) | Self::Config(_) | Self::Mode(_) => &[],
+        let (references, pin) = match self {
+            Self::Schema(change) => (change.contract.references.as_slice(), change.pinned_by.as_ref()),
+            Self::Compatibility(_) | Self::Config(_) | Self::Mode(_) => (&[][..], None),
         };
-        references.iter().map(|to| &to.subject)
+        references.iter().map(|to| &to.subject).chain(pin)
     }
 
     fn request(self, known: &Versions) -> Request {

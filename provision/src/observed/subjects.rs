@@ -64,6 +64,13 @@ pub struct ObservedSubject {
     pub withheld: Option<String>,
 }
 
+impl ObservedSubject {
+    /// The newest version, if the declared schema is not registered yet and will follow it.
+    pub(crate) fn outgoing(&self) -> Option<&Registered> {
+        self.latest.as_ref().filter(|_| self.declared_version.is_none())
+    }
+}
+
 /// A version of a subject.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Registered {

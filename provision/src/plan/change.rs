@@ -156,6 +156,9 @@ pub struct RegisterSchema {
     /// The rest of what is registered, where there is more than an Avro text.
     #[serde(flatten)]
     pub contract: Contract,
+    /// The partitioning subject that this plan has to register first, to pin the id of the newest version.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pinned_by: Option<Subject>,
 }
 
 /// What is registered beside the text.

@@ -158,6 +158,35 @@ pub enum Notice {
         /// The topic.
         topic: String,
     },
+    /// The key schema of a declared topic gets a new id, which moves its keys away from the state that a service has for them.
+    KeysMove {
+        /// The processor or aggregate that has the state.
+        service: String,
+        /// The topic.
+        topic: String,
+        /// Whether the service is an aggregate, which cannot repartition its commands.
+        is_aggregate: bool,
+    },
+    /// A flow no longer has an internal topic that running instances still use.
+    AbandonedTopicInUse {
+        /// The processor.
+        processor: String,
+        /// The topic.
+        topic: String,
+        /// How to lose no record: an imperative sentence without an end.
+        help: String,
+    },
+    /// A flow no longer has an internal topic, and the cluster does not tell whether it has unread records.
+    AbandonedTopicNotChecked {
+        /// The processor.
+        processor: String,
+        /// The topic.
+        topic: String,
+        /// Why: a phrase.
+        why: String,
+        /// How to lose no record: an imperative sentence without an end.
+        help: String,
+    },
     /// A registry took a schema and dropped what is declared beside it.
     NotKept {
         /// The subject.

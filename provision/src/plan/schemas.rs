@@ -149,6 +149,7 @@ fn register(
                 rules: desired.rules.clone(),
                 normalize: desired.normalize,
             },
+            pinned_by: None,
         }),
     }
 }

@@ -13,7 +13,6 @@ use super::transactions::Turn;
 use super::transactor::Transactor;
 use crate::error::SendError;
 use crate::group::Given;
-use crate::kafka::TopicState;
 use crate::native::{Outgoing, Receipt, Refused};
 use crate::schemas::TopicSchemas;
 use crate::service::ServiceError;
@@ -118,11 +117,11 @@ impl Target {
         }
     }
 
-    /// Whether a topic can be written to.
-    pub(super) fn state(&self, topic: &str) -> TopicState {
+    /// How many partitions a topic has, or why it cannot be written to.
+    pub(super) fn partition_count(&self, topic: &str) -> Result<i32, String> {
         match self {
-            Self::Cluster(client) => crate::kafka::topic_state(client.inner(), topic),
-            Self::Memory(_) => TopicState::Exists,
+            Self::Cluster(client) => crate::kafka::partition_count(client.inner(), topic),
+            Self::Memory(_) => Ok(1),
         }
     }
 }

@@ -155,3 +155,48 @@ fn tells_the_schemas_of_other_versions_apart_by_the_names_of_their_records() {
     let other = Reading::of(&several, &json(r#"{"title":"Tap"}"#)).to_string();
     assert!(other.starts_with("it cannot be read: JSON `Tap` is none of the Avro record `a.R`, "), "{other}");
 }
+
+/// A registry in which `pinned` pins id 40: a Protobuf file whose messages have another order than ours.
+#[cfg(feature = "streams")]
+async fn pinning_registry() -> crate::registry::Registry {
+    use axum::http::{StatusCode, Uri};
+    use serde_json::json;
+
+    let answer = |uri: Uri| async move {
+        let schema = match uri.path() {
+            "/subjects/pinned/versions/latest" => {
+                r#"{"type":"record","name":"TopologyPartitioning1","fields":[{"name":"schema_id","type":"long","default":40}]}"#
+            }
+            "/subjects/foreign/versions/latest" => r#""string""#,
+            "/schemas/ids/40" => "syntax = \"proto3\"; package p; message Second {} message First {}",
+            _ => return (StatusCode::NOT_FOUND, json!({ "error_code": 40401 }).to_string()),
+        };
+        (StatusCode::OK, json!({ "schema": schema }).to_string())
+    };
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}", listener.local_addr().unwrap());
+    tokio::spawn(axum::serve(listener, axum::Router::new().fallback(answer)).into_future());
+    crate::registry::Registry::new(Some(&crate::settings::RegistrySettings { url, credentials: None }))
+}
+
+#[cfg(feature = "streams")]
+#[tokio::test]
+async fn keys_stay_in_the_partitions_of_their_pinned_id() {
+    use crate::native::places::partition_of;
+
+    let (registry, keys) = (pinning_registry().await, several());
+    let partitioning = Partitioning::new(&["pinned", "absent", "pinned", "foreign"]);
+    for number in 0..3 {
+        partitioning.look_up(&keys, number, &registry).await.unwrap();
+    }
+    assert!(partitioning.look_up(&keys, 3, &registry).await.unwrap_err().is_permanent());
+    partitioning.set_partitions(1000);
+    // The framing with which each schema placed its state; the second one has no pin.
+    let placed: [&[u8]; 3] = [&[0, 0, 0, 0, 40], &[0, 0, 0, 0, 2, 0], &[0, 0, 0, 0, 40, 0]];
+    for (number, frame) in placed.into_iter().enumerate() {
+        let mut key = Vec::new();
+        keys.write_frame(number, &mut key);
+        key.extend(b"tea");
+        assert_eq!(partitioning.partition(Some(&key)), Some(partition_of(&[frame, b"tea"].concat(), 1000)), "{number}");
+    }
+}

@@ -25,6 +25,11 @@ impl Service {
         for (side, number) in written_or_read(topics) {
             self.look_up_one(side, number, PATIENCE).await?;
         }
+        for topic in topics {
+            for number in 0..topic.key.registered().len() {
+                self.look_up_pin(topic, number).await?;
+            }
+        }
         self.readiness.met(Need::Schemas);
         Ok(())
     }
@@ -42,6 +47,27 @@ impl Service {
         }
         self.readiness.met(Need::Schemas);
         Ok(())
+    }
+
+    /// Looks up the id with which the keys of one schema are partitioned.
+    async fn look_up_pin(&self, topic: &TopicSchemas, number: usize) -> Result<(), ServiceError> {
+        let Some(subject) = topic.partitioning.subject(number) else { return Ok(()) };
+        let mut backoff = Backoff::startup();
+        while !self.ending.is_set() {
+            match topic.partitioning.look_up(&topic.key, number, &self.registry).await {
+                Ok(()) => break,
+                Err(cause) if cause.is_permanent() => {
+                    return Err(ServiceError::Registry { subject: subject.to_owned(), cause });
+                }
+                Err(cause) => self.await_registry(&cause, &mut backoff).await,
+            }
+        }
+        Ok(())
+    }
+
+    async fn await_registry(&self, cause: &RegistryError, backoff: &mut Backoff) {
+        self.waits(Need::Schemas, &format!("waiting for the schema registry: {}", Chain(cause)));
+        self.pause(backoff.pause()).await;
     }
 
     async fn look_up_one(&self, side: &SideSchemas, number: usize, patience: Duration) -> Result<(), ServiceError> {
@@ -66,10 +92,7 @@ impl Service {
                 Err(cause) if cause.is_permanent() => {
                     return Err(ServiceError::Registry { subject: subject.clone(), cause });
                 }
-                Err(cause) => {
-                    self.waits(Need::Schemas, &format!("waiting for the schema registry: {}", Chain(&cause)));
-                    self.pause(backoff.pause()).await;
-                }
+                Err(cause) => self.await_registry(&cause, &mut backoff).await,
             }
         }
         Ok(())

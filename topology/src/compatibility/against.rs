@@ -59,6 +59,8 @@ pub fn against(
     found.extend(removed(new, &now, &before));
     found.extend(left_behind(new, old));
     found.extend(super::state::changes(new, old));
+    found.extend(super::abandoned::topics(new, old));
+    found.extend(super::partitioning::changes(new, old));
     allowance::settle(new, found, |code| CODES.contains(&code))
 }
 

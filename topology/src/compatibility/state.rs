@@ -7,11 +7,12 @@ use std::mem::discriminant;
 use std::num::NonZeroU32;
 
 use schema::avro::Type;
+use serde_json::Value;
 
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
 use crate::ir::{
-    FlowRole, Function, Join, Operation, Outcome, Payload, Processor, Service, Stage, Topology, WindowShape,
+    FlowRole, Function, Join, Operation, Outcome, Payload, Processor, SchemaKind, Service, Stage, Topology, WindowShape,
 };
 use crate::name::{StageName, TopicName};
 
@@ -111,12 +112,31 @@ impl Keeper<'_> {
         if self.values() != earlier.values() {
             return Some(("another schema", STOPS));
         }
-        if self.described(self.stage.key) != earlier.described(earlier.stage.key) {
+        if described(self.topology, self.stage.key) != described(earlier.topology, earlier.stage.key)
+            || self.reorders_key(earlier)
+        {
             return Some(("another kind of keys", "Old keys are not found any more: each begins anew."));
         }
         let follows =
             "With other functions the service does not start; with other arguments it adds new results to old ones.";
         (self.functions() != earlier.functions()).then_some(("other functions", follows))
+    }
+
+    /// Whether properties of a JSON key have changed their order. State is looked up by the bytes of a key, which follow that order.
+    fn reorders_key(&self, earlier: &Self) -> bool {
+        let (now, before) = (self.key_properties(), earlier.key_properties());
+        !now.iter().filter(|path| before.contains(path)).eq(before.iter().filter(|path| now.contains(path)))
+    }
+
+    fn key_properties(&self) -> Vec<String> {
+        let mut paths = Vec::new();
+        for id in self.topology.schemas_of(self.stage.key) {
+            if let SchemaKind::Json { title } = &self.topology[id].kind {
+                let schema = serde_json::from_str(&self.topology.registered_text(id)).unwrap_or_default();
+                properties(&schema, title.as_deref().unwrap_or_default(), &mut paths);
+            }
+        }
+        paths
     }
 
     fn may_have_been(&self, earlier: &Self) -> bool {
@@ -149,7 +169,7 @@ impl Keeper<'_> {
             }
             _ => vec![self.stage.value],
         };
-        payloads.into_iter().map(|payload| self.described(payload)).collect()
+        payloads.into_iter().map(|payload| described(self.topology, payload)).collect()
     }
 
     /// The functions of an aggregate with their stages and arguments, however these are laid out.
@@ -165,17 +185,34 @@ impl Keeper<'_> {
         };
         aggregate.results.iter().filter_map(function).collect()
     }
+}
 
-    /// The same for payloads of two topologies whose bytes read in the same way. Protobuf and JSON say what their fields are.
-    fn described(&self, payload: Payload) -> String {
-        let (topology, schemas) = (self.topology, self.topology.schemas_of(payload));
-        if schemas.is_empty() {
-            return format!("{payload:?}");
-        }
-        let described = schemas.into_iter().map(|schema| match topology[schema].avro_root() {
-            Some(root) => format!("{:x} ", topology.avro.fingerprint(&Type::Named(root))),
-            None => topology.record_name(schema).unwrap_or_default() + " ",
-        });
-        described.collect()
+/// The same for payloads of two topologies whose bytes read in the same way. Protobuf and JSON say what their fields are.
+pub(super) fn described(topology: &Topology, payload: Payload) -> String {
+    let schemas = topology.schemas_of(payload);
+    if schemas.is_empty() {
+        return format!("{payload:?}");
+    }
+    let described = schemas.into_iter().map(|schema| match topology[schema].avro_root() {
+        Some(root) => format!("{:x} ", topology.avro.fingerprint(&Type::Named(root))),
+        None => topology.record_name(schema).unwrap_or_default() + " ",
+    });
+    described.collect()
+}
+
+/// Appends the paths of the properties that a JSON Schema declares, each object's in their order.
+fn properties(schema: &Value, path: &str, paths: &mut Vec<String>) {
+    let mut members: Vec<(String, &Value)> = match schema {
+        Value::Object(members) => members.iter().map(|(name, member)| (name.clone(), member)).collect(),
+        Value::Array(items) => items.iter().enumerate().map(|(index, item)| (index.to_string(), item)).collect(),
+        _ => return,
+    };
+    if path.ends_with("/properties") {
+        paths.extend(members.iter().map(|(name, _)| format!("{path}/{name}")));
+    }
+    // The order of keywords and definitions means nothing.
+    members.sort_by(|one, other| one.0.cmp(&other.0));
+    for (name, member) in members {
+        properties(member, &format!("{path}/{name}"), paths);
     }
 }

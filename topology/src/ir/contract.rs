@@ -9,7 +9,7 @@ use schema::compatibility::{Level, Policy};
 pub use schema::contract::{Metadata, Rule as DataRule, RuleKind, RuleMode, RuleSet};
 use serde::{Deserialize, Serialize};
 
-use super::{ChoiceId, Payload, SchemaId, Topic, Topology};
+use super::{ChoiceId, FlowTopic, Input, Part, Payload, SchemaId, Service, Topic, Topology};
 use crate::name::SchemaName;
 use crate::source::{FileId, Location, Spanned};
 
@@ -215,6 +215,35 @@ impl Topology {
             }
         }
         found.list
+    }
+
+    /// For each key schema of an internal topic, the subject that pins the schema id with which its keys are partitioned.
+    ///
+    /// The name depends on the group and the record only: topics that are read together share it, and it survives the renaming of
+    /// a stage. There are none for a topic that is co-partitioned with a declared one, whose producers use the current id.
+    pub fn partitioning_subjects(&self, service: &Service, topic: &FlowTopic) -> Vec<(SchemaId, String)> {
+        let Some(processor) = service.processor() else { return Vec::new() };
+        let follows_declared =
+            |part: &Part| part.has(topic.role, processor) && !self.sources_keyed_by(part, topic.key).is_empty();
+        if self.schemas_of(topic.key).is_empty() || processor.parts().iter().any(follows_declared) {
+            return Vec::new();
+        }
+        let group = &processor.reading.group;
+        let subject = |schema: SchemaId| {
+            let record = self.record_name(schema).unwrap_or_else(|| self[schema].name.to_string());
+            (schema, format!("{group}-{record}-partitioning"))
+        };
+        self.schemas_of(topic.key).into_iter().map(subject).collect()
+    }
+
+    /// The declared topics of a sub-topology whose keys have one of the schemas of `key`. Their producers decide where such keys are.
+    pub fn sources_keyed_by(&self, part: &Part, key: Payload) -> Vec<&Topic> {
+        let schemas = self.schemas_of(key);
+        let topics = part.inputs.iter().filter_map(|input| match input {
+            Input::Topic(topic, _) => Some(&self[*topic]),
+            Input::Own(_) => None,
+        });
+        topics.filter(|topic| self.schemas_of(topic.key.value).iter().any(|schema| schemas.contains(schema))).collect()
     }
 
     /// The schemas of one side of a topic, each where it is named.

@@ -1,7 +1,7 @@
 //! What a registry has to be asked so that it has the schemas of the manifest: for places where nobody runs `topology apply`.
 
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
-use provision::desired::{Desired, DesiredSubject};
+use provision::desired::{Desired, DesiredSubject, Partitioning};
 use provision::registry::{NewSchema, SchemaReference};
 use serde_json::{Value, json};
 use topology::Topology;
@@ -9,6 +9,24 @@ use topology::ir::Environment;
 
 /// A program in an image that speaks HTTP.
 pub(super) const IMAGE: &str = "curlimages/curl:8.15.0";
+
+/// Shell functions that pin the current id of a key subject (`$2`) in a partitioning subject (`$1`), unless that exists. They run
+/// before any schema is registered. Any answer other than a version or 404 ends the script.
+const PIN: &str = r#"latest_id() {
+  answer=$(curl --silent --show-error --retry 60 --retry-connrefused --retry-delay 2 --write-out ' %{http_code}' \
+    "$REGISTRY/subjects/$1/versions/latest") || exit 1
+  case "$answer" in
+    *' 200') printf '%s\n' "$answer" | sed -n 's/.*"id" *: *\([0-9][0-9]*\).*/\1/p' ;;
+    *' 404') ;;
+    *) echo "$answer" >&2; exit 1 ;;
+  esac
+}
+pin() {
+  pinned=$(latest_id "$1")
+  id=$(latest_id "$2")
+  if [ -z "$pinned" ] && [ -n "$id" ]; then sed "s/@ID@/$id/" pin.json | ask POST "/subjects/$1/versions" -; fi
+}
+"#;
 
 /// A file that the script sends, or the script.
 pub(super) struct Part {
@@ -22,12 +40,21 @@ pub(super) fn parts(topology: &Topology, environment: &Environment) -> Vec<Part>
                       --retry-delay 2 \\\n    -X \"$1\" -H 'Content-Type: application/json' --data \"@$3\" \"$REGISTRY$2\"\n  echo\n}\n"
         .to_owned();
     let mut parts = Vec::new();
+    let Desired { subjects: desired, partitioning, .. } = Desired::for_environment(topology, environment);
+    if !partitioning.pins.is_empty() {
+        script += PIN;
+        let body = json!({ "schema": Partitioning::pin_schema("ID").replace("\"ID\"", "@ID@") });
+        parts.push(Part { name: "pin.json".to_owned(), text: format!("{body}\n") });
+    }
+    for (pin, subjects) in &partitioning.pins {
+        for subject in subjects {
+            script += &format!("pin {} {}\n", encoded(pin.as_str()), encoded(subject.as_str()));
+        }
+    }
     // References come first in the topology's own order.
-    let desired = Desired::for_environment(topology, environment).subjects;
     for subject in topology.subjects() {
         let Some((_, declared)) = desired.iter().find(|(name, _)| name.as_str() == subject.name) else { continue };
-        let path =
-            utf8_percent_encode(&subject.name, NON_ALPHANUMERIC).to_string().replace("%2D", "-").replace("%2E", ".");
+        let path = encoded(&subject.name);
         let settings = settings(declared);
         let requests = [
             ("PUT", format!("/config/{path}"), settings),
@@ -42,6 +69,11 @@ pub(super) fn parts(topology: &Topology, environment: &Environment) -> Vec<Part>
     }
     parts.push(Part { name: "register.sh".to_owned(), text: script });
     parts
+}
+
+/// The name of a subject as a segment of a path.
+fn encoded(subject: &str) -> String {
+    utf8_percent_encode(subject, NON_ALPHANUMERIC).to_string().replace("%2D", "-").replace("%2E", ".")
 }
 
 fn body(subject: &DesiredSubject) -> NewSchema {

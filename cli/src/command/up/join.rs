@@ -8,6 +8,8 @@ use launch::proc::identity::RunId;
 use launch::state::ProcessRecord;
 use launch::status::Status;
 use launch::supervisor::{Action, Others};
+use provision::Plan;
+use provision::plan::Notice;
 
 use super::Job;
 use crate::cargo;
@@ -46,6 +48,13 @@ async fn reconcile(job: Job<'_>, client: Client) -> Result<ExitStatus, Failure> 
     start_cluster(&client, &status, terminal).await?;
     let build = cargo::build(job.project, job.topology, job.profile, &run, terminal);
     let (planned, built) = tokio::try_join!(job.plan(&endpoints), build)?;
+    let planned = if stop_outgoing_flows(&client, &status, &planned.plan, terminal).await? {
+        let planned = Box::pin(job.plan(&endpoints)).await;
+        planned
+            .inspect_err(|_| terminal.say("     attention: the processor stays stopped until `topology up` succeeds"))?
+    } else {
+        planned
+    };
     job.apply(&planned).await?;
 
     let ours: Vec<u16> =
@@ -65,6 +74,30 @@ async fn reconcile(job: Job<'_>, client: Client) -> Result<ExitStatus, Failure> 
     terminal.step("Unchanged", &format!("{} processes", changes.unchanged.len()));
     terminal.step("Up", &format!("to date after {}", seconds(began.elapsed())));
     Ok(ExitStatus::Clean)
+}
+
+/// Stops the processors whose running flow uses an internal topic that the new flow abandons, and says whether there were any.
+/// Whether records are left in such a topic is known only once nothing writes to it.
+async fn stop_outgoing_flows(
+    client: &Client,
+    status: &Status,
+    plan: &Plan,
+    terminal: Terminal,
+) -> Result<bool, Failure> {
+    let is_outgoing = |record: &&ProcessRecord| {
+        plan.notices.iter().any(|notice| {
+            matches!(notice, Notice::AbandonedTopicInUse { processor, .. } if record.service.as_ref() == Some(processor))
+        })
+    };
+    let records = status.processes.iter().map(|process| &process.record);
+    let names: Vec<String> = records.filter(is_outgoing).map(|record| record.name.clone()).collect();
+    if names.is_empty() {
+        return Ok(false);
+    }
+    let cannot = |error: launch::Error| failed("the processor could not be stopped", &error);
+    let changes = client.act(Action::Stop, names, LIMIT, service::notices(terminal)).await.map_err(cannot)?;
+    service::report_changes(&changes, terminal);
+    Ok(true)
 }
 
 /// Starts brokers and the registry where they are down: the plan asks them.

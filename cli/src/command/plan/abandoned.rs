@@ -1,0 +1,180 @@
+//! Finds records that a changed flow would strand in an internal topic that it no longer reads.
+//!
+//! The source offsets of a record in a repartition, questions or answers topic are already committed, so nothing processes it
+//! again. Unread records are a problem that blocks the plan. An empty topic that running instances still use is a notice.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use provision::claims::TopicUse;
+use provision::plan::{Notice, Problem};
+use provision::{Connection, Desired, Observed, Plan};
+use records::partitions::{Bounds, PartitionId};
+use records::read::Range;
+use records::{Partitions, Reader};
+use topology::Topology;
+use topology::ir::{FlowTopic, Service};
+use topology::name::GroupId;
+
+use crate::site;
+
+/// How the names of the internal topics end that carry records from one sub-topology to another.
+const SUFFIXES: [&str; 3] = ["-repartition", "-questions", "-answers"];
+
+/// How long one topic is searched for an unread record.
+const READ_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// An internal topic that the cluster has and the flow of its processor does not.
+struct Abandoned<'a> {
+    topic: &'a str,
+    partitions: u32,
+    service: &'a Service,
+    group: &'a GroupId,
+    /// The stage after which it is named.
+    stage: &'a str,
+    suffix: &'static str,
+}
+
+/// What an abandoned topic holds for its processor.
+enum Backlog {
+    /// At least one data record, within this many unread offsets.
+    Unread(i64),
+    /// No unread data yet, but instances with the old flow are running.
+    InUse,
+    Empty,
+}
+
+/// Adds a problem or a notice for each abandoned topic that may lose records, unless that loss is accepted.
+pub(super) async fn check(
+    topology: &Topology,
+    (desired, observed): (&Desired, &Observed),
+    connection: &Connection,
+    plan: &mut Plan,
+) {
+    let deletion = desired.claimant.as_ref().and_then(|claimant| claimant.deletion.as_ref());
+    let is_accepted = |topic: &String| deletion.is_some_and(|deletion| deletion.accepted.contains(topic));
+    let all = observed.topics.iter().filter(|(name, _)| !is_accepted(name));
+    let all = all.filter_map(|(name, topic)| Abandoned::of(name, topic.partitions, topology));
+    let all: Vec<Abandoned<'_>> =
+        all.filter(|it| desired.topics.keys().all(|name| name.as_str() != it.topic)).collect();
+    if all.is_empty() {
+        return;
+    }
+    let topics = all.iter().map(|abandoned| (abandoned.topic.to_owned(), abandoned.partitions)).collect();
+    let uses = provision::status::uses(connection, &topics).await.map_err(|error| error.to_string());
+    for abandoned in &all {
+        let backlog = match &uses {
+            Ok(uses) => abandoned.backlog(&uses.get(abandoned.topic).cloned().unwrap_or_default(), connection).await,
+            Err(why) => Err(why.clone()),
+        };
+        let (processor, topic) = (abandoned.service.name.to_string(), abandoned.topic.to_owned());
+        let help = abandoned.help(abandoned.successor(&all, topology, observed).as_deref());
+        match backlog {
+            Ok(Backlog::Unread(offsets)) => plan.problems.push(abandoned.problem(offsets, &help)),
+            Ok(Backlog::InUse) => plan.notices.push(Notice::AbandonedTopicInUse { processor, topic, help }),
+            Ok(Backlog::Empty) => {}
+            Err(why) => plan.notices.push(Notice::AbandonedTopicNotChecked { processor, topic, why, help }),
+        }
+    }
+}
+
+impl<'a> Abandoned<'a> {
+    /// The topic as an internal one of the processor with the longest matching group, if it is named like one.
+    fn of(topic: &'a str, partitions: u32, topology: &'a Topology) -> Option<Self> {
+        let (name, suffix) = SUFFIXES.into_iter().find_map(|suffix| Some((topic.strip_suffix(suffix)?, suffix)))?;
+        let owners = topology.processors().filter_map(|(service, processor)| {
+            let group = &processor.reading.group;
+            let stage = name.strip_prefix(group.as_str())?.strip_prefix('-')?;
+            Some(Self { topic, partitions, service, group, stage, suffix })
+        });
+        owners.min_by_key(|abandoned| abandoned.stage.len())
+    }
+
+    async fn backlog(&self, usage: &TopicUse, connection: &Connection) -> Result<Backlog, String> {
+        let ours = usage.readers.iter().find(|reader| reader.group == self.group.as_str());
+        // The group `shop-report` must not claim the topics of `shop-report-daily`, which may be of another manifest.
+        let is_owner = |group: &str| group.len() > self.group.as_str().len() && self.topic.starts_with(group);
+        if ours.is_none() && usage.readers.iter().any(|reader| is_owner(&reader.group)) {
+            return Ok(Backlog::Empty);
+        }
+        let committed = self.committed(connection).await?;
+        let unread = tokio::time::timeout(READ_TIMEOUT, self.unread(&committed, connection)).await;
+        let unread = unread.map_err(|_| format!("it was not read within {} s", READ_TIMEOUT.as_secs()))?;
+        Ok(match unread.map_err(|error| error.to_string())? {
+            Some(offsets) => Backlog::Unread(offsets),
+            None if ours.is_some_and(|reader| reader.members > 0) => Backlog::InUse,
+            None => Backlog::Empty,
+        })
+    }
+
+    /// The committed offsets of the group in the topic, by partition.
+    async fn committed(&self, connection: &Connection) -> Result<BTreeMap<i32, i64>, String> {
+        let statuses = provision::groups(connection, std::slice::from_ref(self.group)).await;
+        let statuses = statuses.map_err(|error| error.to_string())?;
+        if let Some(problem) = statuses.iter().find_map(|status| status.problem.clone()) {
+            return Err(problem);
+        }
+        let partitions = statuses.iter().flat_map(|status| &status.partitions).filter(|lag| lag.topic == self.topic);
+        Ok(partitions.filter_map(|lag| Some((lag.partition, lag.committed?))).collect())
+    }
+
+    /// The number of unread offsets, if any of them is a data record. Lag alone also counts transaction markers and watermarks.
+    async fn unread(
+        &self,
+        committed: &BTreeMap<i32, i64>,
+        connection: &Connection,
+    ) -> Result<Option<i64>, records::Error> {
+        let cluster = site::cluster(connection);
+        let partitions = (0..).take(self.partitions as usize).map(|number| (self.topic.to_owned(), number));
+        let partitions: Vec<PartitionId> = partitions.collect();
+        let bounds = tokio::task::block_in_place(|| Partitions::connect(&cluster, None)?.bounds(&partitions))?;
+        let range = |(partition, Bounds { first, end }): (PartitionId, Bounds)| {
+            // A commit beyond the end belongs to an earlier topic of this name.
+            let from = committed.get(&partition.1).filter(|offset| (first..=end).contains(offset)).unwrap_or(&first);
+            (partition, Range { from: *from, to: Some(end) })
+        };
+        let ranges: BTreeMap<PartitionId, Range> = bounds.into_iter().map(range).collect();
+        let offsets = ranges.values().filter_map(|range| Some(range.to? - range.from)).sum();
+        let mut reader = Reader::open(&cluster, ranges)?;
+        while let Some(record) = reader.next().await? {
+            if !record.is_watermark() {
+                return Ok(Some(offsets));
+            }
+        }
+        Ok(None)
+    }
+
+    /// The stage that replaces this one, if exactly one topic of this kind is abandoned and exactly one is new.
+    fn successor(&self, all: &[Self], topology: &Topology, observed: &Observed) -> Option<String> {
+        let alike = all.iter().filter(|other| (other.group, other.suffix) == (self.group, self.suffix));
+        let is_new = |topic: &FlowTopic| {
+            topic.name.as_str().ends_with(self.suffix) && !observed.topics.contains_key(topic.name.as_str())
+        };
+        let new: Vec<FlowTopic> = topology.flow_topics(self.service).into_iter().filter(is_new).collect();
+        let ([topic], 1) = (new.as_slice(), alike.count()) else { return None };
+        Some(self.service.processor()?.stage(topic.role.stage()).name.to_string())
+    }
+
+    fn help(&self, successor: Option<&str>) -> String {
+        let old = self.stage;
+        let stage = successor.map_or_else(|| "the stage that replaces it".to_owned(), |name| format!("stage `{name}`"));
+        format!(
+            "write `was: {old}` on {stage}, or pause the producers and run the old flow until `topology offsets show {}` has no lag",
+            self.service.name
+        )
+    }
+
+    fn problem(&self, offsets: i64, help: &str) -> Problem {
+        let Self { topic, service, .. } = self;
+        Problem {
+            about: format!("topic/{topic}"),
+            what: format!(
+                "processor `{}` would no longer read topic `{topic}`, which has unread records (lag {offsets})",
+                service.name
+            ),
+            why: "Their source offsets are already committed, so the new flow would never process them.".into(),
+            help: format!("{help}; to discard the records, run `topology apply --delete --accept-loss {topic}`"),
+            details: Vec::new(),
+        }
+    }
+}

@@ -1,0 +1,105 @@
+//! Finds internal topics that carry records at an earlier revision, and that the flow no longer reads.
+//!
+//! A repartition, questions or answers topic is named after a stage. Renaming, moving or removing that stage strands the records
+//! in it, whose source offsets are already committed. Whether there are any, only `plan` can tell.
+
+use std::mem::discriminant;
+
+use super::state::described;
+use crate::diagnostic::Diagnostic;
+use crate::ir::{FlowRole, FlowTopic, Gives, Processor, Service, Stage, Topology};
+use crate::name::StageName;
+
+/// The code of an internal topic that the flow no longer reads.
+pub const TOPIC_ABANDONED: &str = "flow::topic-abandoned";
+
+/// A processor at one revision.
+#[derive(Clone, Copy)]
+struct Flow<'t> {
+    topology: &'t Topology,
+    service: &'t Service,
+    processor: &'t Processor,
+}
+
+pub(super) fn topics(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
+    let mut findings = Vec::new();
+    for now in Flow::all(new) {
+        let has_group = |flow: &Flow<'_>| flow.processor.reading.group == now.processor.reading.group;
+        let Some(before) = Flow::all(old).find(has_group) else { continue };
+        let (mut added, removed) = (now.topics_not_in(before), before.topics_not_in(now));
+        for topic in &removed {
+            let candidates = added.iter().enumerate().filter(|(_, new)| now.can_read(new, before, topic));
+            // The first of the best, so that stages which are renamed together pair up in their order.
+            let best = candidates.rev().max_by_key(|(_, new)| now.resemblance(new, before, topic));
+            let successor = best.map(|(index, _)| index).map(|index| now.stage(&added.remove(index)));
+            findings.push(finding(now.service, before.stage(topic).origin(), topic, successor));
+        }
+    }
+    findings
+}
+
+fn finding(service: &Service, old: &StageName, topic: &FlowTopic, successor: Option<&Stage>) -> Diagnostic {
+    let (name, topic) = (&service.name, &topic.name);
+    let finding = Diagnostic::warning(
+        TOPIC_ABANDONED,
+        format!("processor `{name}` no longer reads its topic `{topic}`"),
+    )
+    .note(
+        "Records that are unread in it when the old flow stops are lost: their source offsets are already committed.",
+    );
+    match successor {
+        Some(stage) => finding
+            .label(stage.declared, "this stage gets a new topic instead")
+            .help(format!("write `was: {old}` on stage `{}` to continue with the old topic", stage.name)),
+        None => finding.label(service.declared, "this flow has changed").help(format!(
+            "pause the producers and run the old flow until `topology offsets show {name}` has no lag, then deploy this one; \
+             `was: {old}` needs a stage with the same keys and values"
+        )),
+    }
+}
+
+impl<'t> Flow<'t> {
+    fn all(topology: &'t Topology) -> impl Iterator<Item = Self> {
+        topology.processors().map(move |(service, processor)| Self { topology, service, processor })
+    }
+
+    /// The topics through which this flow sends records and the other does not.
+    fn topics_not_in(self, other: Flow<'_>) -> Vec<FlowTopic> {
+        let (mut ours, theirs) = (self.topology.flow_topics(self.service), other.topology.flow_topics(other.service));
+        ours.retain(|topic| !topic.role.is_changelog() && theirs.iter().all(|theirs| theirs.name != topic.name));
+        ours
+    }
+
+    fn stage(self, topic: &FlowTopic) -> &'t Stage {
+        self.processor.stage(topic.role.stage())
+    }
+
+    /// Whether the reader of a topic of this flow could read the records of an earlier flow's topic.
+    fn can_read(self, topic: &FlowTopic, before: Flow<'_>, earlier: &FlowTopic) -> bool {
+        discriminant(&topic.role) == discriminant(&earlier.role) && self.records(topic) == before.records(earlier)
+    }
+
+    /// The keys and values of a topic, and whether they are plain records rather than changes of rows.
+    fn records(self, topic: &FlowTopic) -> (String, Option<String>, bool) {
+        let stage = self.stage(topic);
+        let value = match topic.role {
+            FlowRole::Repartition(_) => Some(stage.value),
+            FlowRole::Answers(_) => self.processor.inputs(stage).nth(1).map(|table| table.value),
+            _ => None,
+        };
+        let are_records = self.processor.gives()[topic.role.stage().0] == Gives::Records;
+        (described(self.topology, topic.key), value.map(|value| described(self.topology, value)), are_records)
+    }
+
+    /// How many neighbouring stages the stages of two topics have in common.
+    fn resemblance(self, topic: &FlowTopic, before: Flow<'_>, earlier: &FlowTopic) -> usize {
+        let theirs = before.neighbours(earlier);
+        self.neighbours(topic).iter().filter(|name| theirs.contains(name)).count()
+    }
+
+    fn neighbours(self, topic: &FlowTopic) -> Vec<&'t StageName> {
+        let id = topic.role.stage();
+        let readers = self.processor.flow.iter().filter(|stage| stage.inputs.iter().any(|input| input.value == id));
+        self.processor.inputs(self.stage(topic)).chain(readers).map(Stage::origin).collect()
+    }
+}

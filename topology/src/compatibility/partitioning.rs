@@ -1,0 +1,125 @@
+//! Finds changes after which keys with a schema go to other partitions than their state is in.
+//!
+//! A key's partition is a hash of its bytes, which begin with the schema id. `apply` pins that id for a sub-topology that reads
+//! only internal topics. This module reports the cases that a pin does not cover.
+
+use std::collections::BTreeSet;
+
+use super::state::described;
+use crate::diagnostic::Diagnostic;
+use crate::ir::{FlowRole, Metadata, Payload, RuleSet, SchemaId, Service, Stage, Topic, Topology};
+use crate::name::TopicName;
+
+/// The code of state whose keys move to other partitions because their schema id is hashed.
+pub const KEYS_MOVE: &str = "flow::keys-move";
+
+/// The state stores of a sub-topology whose keys have one schema.
+struct Keyed<'t> {
+    topology: &'t Topology,
+    service: &'t Service,
+    /// The stage of the first store.
+    stage: &'t Stage,
+    changelogs: BTreeSet<TopicName>,
+    /// The declared topics from which it reads such keys. Their producers decide the partitions.
+    declared: Vec<&'t Topic>,
+    /// The internal topics from which it reads such keys.
+    internal: BTreeSet<TopicName>,
+}
+
+pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
+    let before = keyed(old);
+    let finding = |now: &Keyed<'_>| {
+        let mut earlier = before.iter().filter(|earlier| !now.changelogs.is_disjoint(&earlier.changelogs));
+        earlier.find_map(|earlier| now.moved(earlier))
+    };
+    keyed(new).iter().filter_map(finding).collect()
+}
+
+fn keyed(topology: &Topology) -> Vec<Keyed<'_>> {
+    let mut all = Vec::new();
+    for (service, processor) in topology.processors() {
+        let topics = topology.flow_topics(service);
+        for part in processor.parts() {
+            let of_part = || topics.iter().filter(|topic| part.has(topic.role, processor));
+            let stores = of_part().filter(|topic| matches!(topic.role, FlowRole::Changelog(_)));
+            let mut stores: Vec<_> = stores.map(|topic| (processor.stage(topic.role.stage()), &topic.name)).collect();
+            stores.retain(|(stage, _)| !topology.schemas_of(stage.key).is_empty());
+            while let Some(&(stage, _)) = stores.first() {
+                let alike = stores.extract_if(.., |(other, _)| other.key == stage.key);
+                all.push(Keyed {
+                    topology,
+                    service,
+                    stage,
+                    changelogs: alike.map(|(_, name)| name.clone()).collect(),
+                    declared: topology.sources_keyed_by(&part, stage.key),
+                    internal: of_part()
+                        .filter(|topic| topic.key == stage.key)
+                        .map(|topic| topic.name.clone())
+                        .collect(),
+                });
+            }
+        }
+    }
+    all
+}
+
+impl Keyed<'_> {
+    fn moved(&self, earlier: &Self) -> Option<Diagnostic> {
+        // Other keys altogether are `flow::state-changed`.
+        if described(self.topology, self.stage.key) != described(earlier.topology, earlier.stage.key) {
+            return None;
+        }
+        let (service, stage) = (&self.service.name, &self.stage.name);
+        let replay = format!("run `topology replay {service}` when this is rolled out");
+        let has_new_id = self.registration(self.stage.key) != earlier.registration(earlier.stage.key);
+        let (message, note, help) = match (self.declared.first(), earlier.declared.first()) {
+            (Some(topic), Some(_)) if has_new_id => return Some(self.of_declared(topic)),
+            (Some(_), None) | (None, Some(_)) => (
+                format!("stage `{stage}` of `{service}` is partitioned by another rule than before"),
+                "Keys of a declared topic are hashed with the current id of their schema, and keys of internal topics alone with \
+                 the id that placed their state. If the key schema has ever changed, the two differ, and state is not found.",
+                format!("if the key schema has more than one version, {replay}"),
+            ),
+            (None, None) if has_new_id && self.internal.is_disjoint(&earlier.internal) => (
+                format!("stage `{stage}` of `{service}` gets new internal topics and a new key schema at once"),
+                "`apply` pins the old schema id from the subjects of the old topics. Without them, keys move away from their state.",
+                format!("apply the two changes one after the other, or {replay}"),
+            ),
+            _ => return None,
+        };
+        Some(Diagnostic::warning(KEYS_MOVE, message).label(self.stage.declared, "this has state").note(note).help(help))
+    }
+
+    fn of_declared(&self, topic: &Topic) -> Diagnostic {
+        let service = &self.service.name;
+        let help = if self.service.is_aggregate() {
+            "revert the change of the key schema".to_owned()
+        } else {
+            format!(
+                "revert the change of the key schema, or read the topic with `source` and `key_by: key` (then `to_table` for a \
+                 table) and run `topology replay {service}`"
+            )
+        };
+        let message = format!("keys of topic `{}` move away from the state that `{service}` has for them", topic.name);
+        Diagnostic::warning(KEYS_MOVE, message)
+            .label(topic.key.location, "this schema has changed, and gets a new id")
+            .label(self.stage.declared, "this has state in the partitions of the topic")
+            .note("Producers hash the schema id with the key, so most keys go to other partitions, where their state is empty.")
+            .help(help)
+    }
+
+    /// Everything on which the ids of a key's schemas depend.
+    fn registration(&self, key: Payload) -> Vec<(Vec<String>, Option<&Metadata>, Option<&RuleSet>)> {
+        let registration = |id: SchemaId| {
+            let schema = &self.topology[id];
+            let references = schema.document.source().references.iter().map(|reference| reference.text.to_string());
+            // Registries parse Avro and JSON, so their layout does not count.
+            let parsed =
+                |text: String| serde_json::from_str::<serde_json::Value>(&text).map_or(text, |json| json.to_string());
+            let texts = references.chain([self.topology.registered_text(id).to_string()]).map(parsed).collect();
+            let settings = &schema.settings;
+            (texts, settings.metadata.as_ref().map(|it| &it.value), settings.rules.as_ref().map(|it| &it.value))
+        };
+        self.topology.schemas_of(key).into_iter().map(registration).collect()
+    }
+}
