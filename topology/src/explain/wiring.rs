@@ -371,11 +371,11 @@ processors: { all: { flow: { a: { source: a }, b: { source: b }, both: { cogroup
         code: "flow::function-arguments",
         severity: Severity::Error,
         summary: "A function over records with too many expressions, or without the one that it needs.",
-        why: "`count` counts records and takes nothing; every other function takes one expression of each record. Only a `fold` \
+        why: "Every function takes one expression of each record; `count` also works without one. Only a `fold` \
               takes more, and by their names: `merge` and `remove`.",
         example: "\
 topics: { a: { key: string, value: string } }
-processors: { all: { flow: { in: { source: a }, counts: { from: in, aggregate: count(event), into: long } } } }
+processors: { all: { flow: { in: { source: a }, counts: { from: in, aggregate: sum(), into: long } } } }
 ",
         fix: "\
 topics: { a: { key: string, value: string } }

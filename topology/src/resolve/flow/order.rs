@@ -115,7 +115,11 @@ impl<'s, 't> Order<'s, 't> {
         if draft.operation.is_merge() {
             self.check_alike(draft, &inputs)?;
         }
-        let (key, value) = match (&draft.operation, passed) {
+        let mut operation = draft.operation.clone();
+        if let Some(passed) = passed {
+            super::mapping::keep_key_type(&mut operation, passed, self.scope.contracts);
+        }
+        let (key, value) = match (&operation, passed) {
             (
                 Operation::Source { topic } | Operation::Table { topic: Some(topic), .. } | Operation::Global { topic },
                 _,
@@ -151,7 +155,7 @@ impl<'s, 't> Order<'s, 't> {
             ) => passed,
             (_, None) => return None,
         };
-        let (mut operation, was) = (draft.operation.clone(), draft.was.clone());
+        let was = draft.was.clone();
         if let (Operation::Join(join), Some(other)) = (&mut operation, inputs.get(1)) {
             join.is_global = matches!(self.stages[other.value.0].operation, Operation::Global { .. });
         }
