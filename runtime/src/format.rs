@@ -11,7 +11,7 @@ use topology_codec::{Contract, Event};
 
 use crate::schemas::{SideSchemas, Undecodable};
 #[cfg(feature = "streams")]
-use crate::stream::{Subtotal, Total, subtotal};
+use crate::stream::{Change, Subtotal, Total, retraction, subtotal};
 
 /// A way to write a key or a value. Implemented by the markers of this module only.
 pub trait Format: private::Sealed + 'static {
@@ -90,6 +90,12 @@ pub struct Plain<T>(PhantomData<fn() -> T>);
 #[cfg(feature = "streams")]
 #[derive(Clone, Copy, Debug)]
 pub struct Subtotals<F, T>(PhantomData<fn() -> (F, T)>);
+
+/// The updates of an aggregate in a repartition topic, each with the row `V` that it retracts. A plain value in the format `F`,
+/// as earlier releases wrote it, is read as an insertion whose `time` is `i64::MIN`.
+#[cfg(feature = "streams")]
+#[derive(Clone, Copy, Debug)]
+pub struct Changes<F, V>(PhantomData<fn() -> (F, V)>);
 
 /// Another format, or null: `None` is the tombstone of a compacted topic.
 #[derive(Clone, Copy, Debug)]
@@ -274,6 +280,34 @@ impl<F: Format, T: Total> Format for Subtotals<F, T> {
         match payload.and_then(subtotal::read) {
             Some(total) => Ok(Subtotal::Of(total)),
             None => F::decode(payload, schemas).map(Subtotal::One),
+        }
+    }
+}
+
+#[cfg(feature = "streams")]
+impl<F, V> private::Sealed for Changes<F, V> {}
+
+#[cfg(feature = "streams")]
+impl<F: Format, V> Format for Changes<F, V>
+where
+    V: From<F::Value> + topology_codec::Encode + topology_codec::Decode + Send + Sync + 'static,
+{
+    type Value = Change<V>;
+    type Borrowed = Change<V>;
+
+    const CONTRACTS: &'static [Contract] = F::CONTRACTS;
+
+    fn encode(change: &Change<V>, _: &SideSchemas, out: &mut Vec<u8>) -> Presence {
+        retraction::write(change, out);
+        Presence::Bytes
+    }
+
+    fn decode(payload: Option<&[u8]>, schemas: &SideSchemas) -> Result<Change<V>, Undecodable> {
+        match payload.and_then(retraction::read) {
+            Some(change) => Ok(change),
+            None => {
+                Ok(Change { old: None, new: Nullable::<F>::decode(payload, schemas)?.map(V::from), time: i64::MIN })
+            }
         }
     }
 }

@@ -8,7 +8,7 @@
 //! * [`store`]: what all stores have in common; [`table`] and [`windows`] are they, and `slots` is below both.
 //! * [`sessions`] and [`sliding`]: stores for keys that have several values; `series` is below them.
 //! * [`subtotal`]: records of a key that are one on their way to their partition.
-//! * [`change`]: what becomes of the rows of tables.
+//! * [`change`]: what becomes of the rows of tables; [`retraction`]: the same for the results of aggregates.
 //! * [`versions`]: a table that knows what its rows were.
 //! * [`pairs`]: records of two streams that belong together.
 //! * [`references`]: tables that are joined by a key in their rows.
@@ -56,6 +56,7 @@ pub mod query;
 pub mod references;
 pub(crate) mod replay;
 pub(crate) mod restore;
+pub mod retraction;
 mod series;
 pub mod sessions;
 pub(crate) mod shown;
@@ -85,6 +86,7 @@ pub use part::{Part, State, Step, Tick};
 pub use process::{Ending, Stage};
 pub use query::Query;
 pub use references::References;
+pub use retraction::{WindowResults, in_window};
 pub use sessions::{Gap, Sessions};
 pub use sliding::{Reach, Sliding};
 pub use store::{Readable, Span, Store};

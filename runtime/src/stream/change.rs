@@ -52,6 +52,15 @@ pub struct Change<V> {
 }
 
 impl<V> Change<V> {
+    /// The changes that turn the old rows of a key into its new rows. Deletions come first, so that a reader of new values ends
+    /// with a row if any remains.
+    pub fn between(old: Vec<V>, new: Vec<V>, time: i64) -> impl Iterator<Item = Self> {
+        let count = old.len().max(new.len());
+        let padded =
+            |rows: Vec<V>| std::iter::repeat_with(|| None).take(count - rows.len()).chain(rows.into_iter().map(Some));
+        padded(old).zip(padded(new)).map(move |(old, new)| Self { old, new, time })
+    }
+
     /// The change of a row that is made of this one: of what `of` makes of it. None if there was and is nothing.
     ///
     /// This is `map` as well as `filter`.
@@ -85,6 +94,27 @@ impl<V> Change<V> {
         };
         first.into_iter().chain(second)
     }
+}
+
+/// Applies a `filter` or a `map` to the rows of a key.
+pub fn derive<V, W>(rows: &[V], of: impl FnMut(&V) -> Option<W>) -> Vec<W> {
+    rows.iter().filter_map(of).collect()
+}
+
+/// Adds the row of another input of a `merge` to the old and new rows of a key, if the key would otherwise be deleted.
+pub fn or_remaining<V: Clone>(
+    mut old: Vec<V>,
+    mut new: Vec<V>,
+    remaining: impl FnOnce() -> Option<(V, i64)>,
+) -> (Vec<V>, Vec<V>) {
+    if new.is_empty()
+        && !old.is_empty()
+        && let Some((row, _)) = remaining()
+    {
+        old.push(row.clone());
+        new.push(row);
+    }
+    (old, new)
 }
 
 /// Why a stage cannot go on that is to take back a row which it never had: what its rows come to would be wrong from here on.
@@ -126,6 +156,15 @@ mod tests {
         assert_eq!(change(Some(1), Some(3)).then(even), None);
         assert_eq!(change(Some(2), None).then(even), Some(change(Some(2), None)));
         assert_eq!(change(Some(1), None).then(even), None);
+    }
+
+    #[test]
+    fn rows_are_deleted_before_the_remaining_rows_are_updated() {
+        let between = |old: &[i64], new: &[i64]| Change::between(old.to_vec(), new.to_vec(), 5).collect::<Vec<_>>();
+        assert_eq!(between(&[1], &[2]), [change(Some(1), Some(2))]);
+        assert_eq!(between(&[1, 2], &[3]), [change(Some(1), None), change(Some(2), Some(3))]);
+        assert_eq!(between(&[], &[1, 2]), [change(None, Some(1)), change(None, Some(2))]);
+        assert_eq!(between(&[], &[]), []);
     }
 
     #[test]

@@ -29,8 +29,9 @@
 use std::fmt;
 use std::marker::PhantomData;
 
-use topology_codec::{Decode, Encode};
+use topology_codec::{Cursor, Decode, DecodeError, Encode};
 
+use super::change::Change;
 use super::key::Key;
 use super::series::{Place, Series};
 use super::store::{Foreign, Store, Tell};
@@ -48,10 +49,38 @@ pub struct Hold {
 /// The last value of each key that has changed. With `i64` for `W`, that of each key and window.
 pub struct Held<K, V, W = ()> {
     hold: Hold,
-    /// The time is that of the first change that is held back, and beside each value is when it came.
-    series: Series<W, (i64, Option<V>)>,
+    /// The time is that of the first change that is held back.
+    series: Series<W, Pending<V>>,
     key: Vec<u8>,
     keys: PhantomData<fn() -> K>,
+}
+
+/// The changes of a row since it was last emitted, as one change.
+#[derive(Clone)]
+struct Pending<V>(Change<V>);
+
+/// Precedes the retracted row of a [`Pending`]. An entry without one ends after its new value, as all entries of format 1 do.
+const FORMAT: i32 = 2;
+
+impl<V: Encode> Encode for Pending<V> {
+    fn encode(&self, out: &mut Vec<u8>) {
+        self.0.time.encode(out);
+        self.0.new.encode(out);
+        if let Some(old) = &self.0.old {
+            FORMAT.encode(out);
+            old.encode(out);
+        }
+    }
+}
+
+impl<V: Decode> Decode for Pending<V> {
+    fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
+        let (time, new) = Decode::decode(cursor)?;
+        // The bytes of another format remain unread, which the store reports as incompatible state.
+        let has_old = i32::decode(&mut Cursor::new(cursor.rest())).is_ok_and(|format| format == FORMAT);
+        let old = if has_old { Some(<(i32, V)>::decode(cursor)?.1) } else { None };
+        Ok(Self(Change { old, new, time }))
+    }
 }
 
 /// A value that has been held back for long enough.
@@ -85,10 +114,30 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync, W: Place> Held<K, V, W> {
 
     /// Holds a value back, in the place of the one before it in the window that begins there.
     pub fn put_in(&mut self, key: &K::Borrowed, window: W, time: i64, value: Option<V>) {
-        self.series.pass(time);
+        self.put_change(key, window, Change { old: None, new: value, time });
+    }
+
+    /// Holds a change back. It is combined with the pending change of its row, and retracts the version that was last emitted.
+    pub fn put_change(&mut self, key: &K::Borrowed, window: W, change: Change<V>) {
+        self.combine(key, window, change, |first| first);
+    }
+
+    /// As [`put_change`](Self::put_change), for a session. The retraction of a merged session is due at once, so that it
+    /// precedes the session that replaces it.
+    pub fn put_session(&mut self, key: &K::Borrowed, window: W, change: Change<V>) {
+        let is_merged = change.new.is_none();
+        self.combine(key, window, change, |first| if is_merged { i64::MIN } else { first });
+    }
+
+    /// `since` maps the time of the first pending change to the time from which the row waits.
+    fn combine(&mut self, key: &K::Borrowed, window: W, mut change: Change<V>, since: impl FnOnce(i64) -> i64) {
+        self.series.pass(change.time);
         let key = written::<K>(&mut self.key, key);
-        let first = self.series.get(key, window).map_or(time, |(_, first)| first);
-        self.series.replace(key, window, first, Some((time, value)));
+        let mut first = change.time;
+        if let Some((Pending(pending), time)) = self.series.get(key, window) {
+            (change.old, first) = (pending.old.clone(), time);
+        }
+        self.series.replace(key, window, since(first), Some(Pending(change)));
     }
 
     /// The clock goes on without a record.
@@ -98,13 +147,21 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync, W: Place> Held<K, V, W> {
 
     /// The next value that is told now. All of them must be taken before the record in work is done.
     pub fn next_due(&mut self) -> Option<Told<K::Value, V>> {
+        self.next_pending().map(|(key, change)| Told { key, value: change.new, time: change.time })
+    }
+
+    /// As [`next_due`](Self::next_due), with the retraction. A row that was inserted and deleted while it waited is skipped.
+    pub fn next_change(&mut self) -> Option<(K::Value, Change<V>)> {
+        std::iter::from_fn(|| self.next_pending()).find(|(_, change)| change.old.is_some() || change.new.is_some())
+    }
+
+    fn next_pending(&mut self) -> Option<(K::Value, Change<V>)> {
         let over = self.series.now().saturating_sub(self.hold.wait).saturating_add(1);
         loop {
             let horizon = if self.series.len() > self.hold.most { i64::MAX } else { over };
             let due = self.series.next_due(horizon)?;
             if let Some(key) = K::read(due.key) {
-                let (time, value) = due.value.clone();
-                return Some(Told { key, value, time });
+                return Some((key, due.value.0.clone()));
             }
         }
     }
@@ -176,6 +233,32 @@ mod tests {
         }
         held.pass(71);
         assert_eq!(std::iter::from_fn(|| held.next_due()?.value).collect::<Vec<_>>(), [2, 7]);
+    }
+
+    #[test]
+    fn a_pending_change_retracts_the_version_that_was_last_emitted_also_after_a_restart() {
+        let hold = Hold { wait: 10, most: 100 };
+        let (mut held, mut restored) = (Held::<Utf8, i64>::new(1, hold), Held::<Utf8, i64>::new(1, hold));
+        for (key, old, new) in
+            [("a", Some(1), Some(2)), ("a", Some(2), Some(3)), ("b", None, Some(4)), ("b", Some(4), None)]
+        {
+            held.put_change(key, (), Change { old, new, time: 5 });
+        }
+        held.keep();
+        held.changes(&mut |key, value, time| restored.restore(key, value, time).expect("the form is the same"));
+        restored.pass(15);
+        let due: Vec<_> = std::iter::from_fn(|| restored.next_change()).collect();
+        assert_eq!(due, [("a".to_owned(), Change { old: Some(1), new: Some(3), time: 5 })]);
+    }
+
+    #[test]
+    fn an_entry_of_format_1_is_restored_as_an_insertion_and_one_of_an_unknown_format_is_refused() {
+        let mut held = Held::<Utf8, i64>::new(1, Hold { wait: 10, most: 100 });
+        // The form, the age, the time 5 and the value 3.
+        held.restore(b"a", Some(b"\0\0\0\x01\0\x0a\x02\x06"), 5).expect("format 1 is readable");
+        assert!(held.restore(b"b", Some(b"\0\0\0\x01\0\x0a\x02\x06\x06\x02"), 5).is_err());
+        held.pass(15);
+        assert_eq!(held.next_change(), Some(("a".to_owned(), Change { old: None, new: Some(3), time: 5 })));
     }
 
     #[test]

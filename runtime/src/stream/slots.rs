@@ -129,6 +129,11 @@ impl<V: Clone> Slots<V> {
         self.before.push_mut(before).1.as_ref()
     }
 
+    /// The value that the latest change of the current record replaced.
+    pub(super) fn previous(&self) -> Option<&V> {
+        self.before.last()?.1.as_ref()
+    }
+
     /// The record in work has succeeded.
     pub(super) fn keep(&mut self) {
         self.before.clear();

@@ -111,6 +111,11 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Table<K, V> {
         Some(self.slots.update(&self.key, time, V::default, change))
     }
 
+    /// The value that the latest [`update`](Self::update) or [`update_by`](Self::update_by) replaced; `None` if the key was new.
+    pub fn previous(&self) -> Option<&V> {
+        self.slots.previous()
+    }
+
     /// Puts a value, or removes the one that is there. Gives the old one.
     pub fn replace(&mut self, key: &K::Borrowed, time: i64, value: Option<V>) -> Option<V> {
         self.warm(key);
