@@ -3,6 +3,7 @@
 //! * A module for each kind of operator has flows as generated code has them, and the topologies that they must agree with.
 //! * `compare` runs both and shows the shortest input that tells them apart; `oracle` is Kafka Streams' own test driver.
 //! * `records` are what goes in and comes out, and `totals` what they come to.
+//! * `updates` compares whole generated flows with batch computations instead.
 //!
 //! Where we differ on purpose:
 //!
@@ -28,5 +29,6 @@ mod sessions;
 mod sliding;
 mod tables;
 mod totals;
+mod updates;
 mod versions;
 mod windows;

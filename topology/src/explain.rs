@@ -9,6 +9,7 @@ mod json_schema;
 mod manifest;
 mod protobuf;
 mod references;
+mod retired;
 mod schema;
 mod wiring;
 mod yaml;
@@ -66,4 +67,5 @@ pub fn rules() -> impl Iterator<Item = &'static Rule> {
         .chain(allowance::RULES)
         .chain(compiler::RULES)
         .chain(import::RULES)
+        .chain(retired::RULES)
 }

@@ -15,7 +15,10 @@ mod traffic;
 mod flow;
 mod aggregate;
 mod part;
+mod changelog;
+mod retractions;
 mod rows;
+mod schedule;
 mod upstream;
 mod test;
 
@@ -31,6 +34,7 @@ use crate::template::Template;
 
 pub use access::{Access, Grant, Granted};
 pub use aggregate::{Aggregate, Emit, Function, Lateness, Outcome, Results, Window, WindowShape};
+pub use changelog::{ChangelogMode, Deletion, RowKey, Updates};
 pub use contract::{
     Choice, DataRule, Metadata, Mode, Reference, RuleKind, RuleMode, RuleSet, Schema, SchemaFile, SchemaKind, Settings,
     Side, Subject, SubjectNameStrategy,
@@ -39,7 +43,9 @@ pub use failure::{FailureRole, FailureTopic};
 pub use flow::{Enrich, FieldMapping, Join, JoinKind, Mapping, Operation, Sink, Stage, StageId, Upcast, Within};
 pub use part::{FlowRole, FlowTopic, Input, Part};
 pub use quota::{Clients, Limit, Limits, Quota, Trait, Usage};
+pub use retractions::Retractions;
 pub use rows::Gives;
+pub use schedule::Schedule;
 pub use service::{
     Consumer, Database, Functions, Guarantee, Medium, OnError, Processor, Producer, Reading, Service, ServiceKind,
     Start, Then,

@@ -21,6 +21,7 @@ mod sinks;
 mod aggregates;
 mod joins;
 mod rows;
+mod updates;
 mod cogroups;
 mod cluster;
 mod platform;
@@ -61,6 +62,7 @@ pub fn lint(topology: &Topology) -> Vec<Diagnostic> {
     aggregates::check(topology, &flows, &mut findings);
     joins::check(topology, &mut findings);
     rows::check(topology, &mut findings);
+    updates::check(topology, &mut findings);
     cogroups::check(topology, &mut findings);
     cluster::check(topology, &mut findings);
     platform::check(topology, &mut findings);
@@ -92,6 +94,7 @@ pub(crate) fn rules() -> impl Iterator<Item = &'static Rule> {
         aggregates::RULES,
         joins::RULES,
         rows::RULES,
+        updates::RULES,
         cogroups::RULES,
         cluster::RULES,
         platform::RULES,

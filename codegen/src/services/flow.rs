@@ -11,8 +11,7 @@
 //! * `totals`: those of stages `aggregate` and `late`; `held`: that of `suppress`.
 //! * `join`: those of tables and joins with them; `stream_join`: those of stream-stream joins.
 //! * `keys`: keys that expressions compute.
-//! * `order`: which of the stages that read a record gets it first.
-//! * `rows`: those of stages that follow how the rows of a table change.
+//! * `rows`: those of stages that read retractions; `diamond`: joins and merges whose inputs change together.
 //! * `process`: what a person has written, with a value and a timer for each key.
 //! * `enrich`: what other systems say about records.
 //! * `idle`: time that passes without records.
@@ -25,6 +24,7 @@
 //! * `wiring`: which function reads which topic.
 
 mod decide;
+mod diamond;
 mod enrich;
 mod form;
 mod held;
@@ -32,7 +32,6 @@ mod idle;
 mod join;
 mod keys;
 mod operation;
-mod order;
 mod process;
 mod references;
 mod rows;
@@ -44,9 +43,12 @@ mod totals;
 mod wiring;
 
 use proc_macro2::{Ident, Literal, TokenStream};
-use quote::quote;
+use quote::{ToTokens, quote};
 use syn::parse_quote;
-use topology::ir::{FlowRole, Gives, Input, Operation, Part, Payload, Processor, Service, Stage, StageId};
+use topology::ir::{
+    Deletion, FlowRole, Gives, Input, Join, Operation, Part, Payload, Processor, Retractions, Schedule, Service, Stage,
+    StageId,
+};
 
 use super::fields;
 use super::names::{Names, StageNames, ident};
@@ -62,6 +64,8 @@ pub(super) struct Flow<'a> {
     stages: &'a StageNames,
     facts: Vec<Facts>,
     gives: Vec<Gives>,
+    retractions: Retractions,
+    schedule: Schedule<'a>,
     pub(super) parts: Vec<Part>,
     state: StateNames,
 }
@@ -86,6 +90,8 @@ struct Reader {
     stage: usize,
     /// Which of its functions gets them: see [`StageNames::input`].
     position: usize,
+    /// The stage that it reads, if it subscribes to that stage and does not have it as an input.
+    subscription: Option<usize>,
 }
 
 impl Facts {
@@ -104,22 +110,34 @@ impl<'a> Flow<'a> {
     ) -> Self {
         let parts = processor.parts();
         let state = StateNames::new(names, processor, stages, &parts);
-        let gives = processor.gives();
-        let facts = facts(names, processor, &gives, &parts, &state);
-        Self { names, service, processor, stages, facts, gives, parts, state }
-    }
-}
-
-fn facts(names: &Names<'_>, processor: &Processor, gives: &[Gives], parts: &[Part], state: &StateNames) -> Vec<Facts> {
-    let mut facts = vec![Facts::default(); processor.flow.len()];
-    for (index, stage) in processor.flow.iter().enumerate() {
-        facts[index].tombstones = match &stage.operation {
-            Operation::Source { topic } | Operation::Table { topic: Some(topic), .. } | Operation::Global { topic } => {
-                names.topology[topic.value].tombstones
+        let (retractions, schedule) = (names.topology.retractions(processor), processor.schedule());
+        let gives = retractions.modes.iter().copied().map(Gives::from).collect();
+        let facts = vec![Facts::default(); processor.flow.len()];
+        let mut flow = Self { names, service, processor, stages, facts, gives, retractions, schedule, parts, state };
+        for index in 0..processor.flow.len() {
+            flow.facts[index].tombstones = flow.has_tombstones(index);
+        }
+        flow.connect();
+        for (part, state) in flow.parts.iter().zip(&flow.state.parts) {
+            for stage in &part.stages {
+                flow.facts[stage.0].state.clone_from(state);
             }
-            // A row that a filter or a join has no more is gone.
-            Operation::Filter { .. } | Operation::Else | Operation::Join(_) if gives[index] == Gives::Rows => true,
-            _ if gives[index] == Gives::Groups => false,
+        }
+        flow
+    }
+
+    /// Whether the values of a stage may be null. That is known for the stages before it.
+    fn has_tombstones(&self, index: usize) -> bool {
+        let stage = &self.processor.flow[index];
+        let of_inputs = || stage.inputs.iter().any(|input| self.facts[input.value.0].tombstones);
+        match &stage.operation {
+            Operation::Source { topic } | Operation::Table { topic: Some(topic), .. } | Operation::Global { topic } => {
+                self.names.topology[topic.value].tombstones
+            }
+            Operation::Table { .. } | Operation::Map { .. } | Operation::Peek { .. } => of_inputs(),
+            _ if self.emits_changes(index) => {
+                self.retractions.modes[index].updates().is_some_and(|updates| updates.deletion == Deletion::Tombstone)
+            }
             Operation::FlatMap { .. }
             | Operation::KeyBy { .. }
             | Operation::Aggregate(_)
@@ -127,40 +145,44 @@ fn facts(names: &Names<'_>, processor: &Processor, gives: &[Gives], parts: &[Par
             | Operation::Process { .. }
             | Operation::Decide { .. }
             | Operation::Join(_) => false,
-            _ => stage.inputs.iter().any(|input| facts[input.value.0].tombstones),
-        };
+            _ => of_inputs(),
+        }
     }
-    let repartitions = processor.repartitions();
-    for (index, stage) in processor.flow.iter().enumerate().rev() {
-        let leads_somewhere = stage.operation.is_an_end() || facts[index].leads_somewhere();
-        for (position, input) in stage.inputs.iter().enumerate().filter(|_| leads_somewhere) {
-            let is_join = position == 1 && matches!(stage.operation, Operation::Join(_));
-            // Whoever joins a stream with a table looks up its rows.
-            if is_join && gives[input.value.0] == Gives::Rows && gives[index] != Gives::Rows {
+
+    /// Finds the readers of each stage, in the order in which they are called.
+    fn connect(&mut self) {
+        let repartitions = self.processor.repartitions();
+        for (index, stage) in self.processor.flow.iter().enumerate().rev() {
+            if !stage.operation.is_an_end() && !self.leads_somewhere(index) {
                 continue;
             }
-            let reader = Reader { stage: index, position: if stage.operation.is_merge() { 0 } else { position } };
-            if stage.operation.is_left_out() {
-                facts[input.value.0].left_out.insert(0, reader);
+            if self.subscribes(index) {
+                for store in self.schedule.subscriptions(StageId(index)) {
+                    self.facts[store.0].readers.push(Reader { stage: index, position: 0, subscription: Some(store.0) });
+                }
                 continue;
             }
-            let readers = repartitions.get(&input.value).filter(|readers| readers.contains(&StageId(index)));
-            let input = &mut facts[input.value.0];
-            if readers.is_some() { &mut input.apart } else { &mut input.readers }.insert(0, reader);
+            // A stream-table join looks the table up, and is not called when the table changes.
+            let looks_up =
+                matches!(stage.operation, Operation::Join(Join { within: None, .. })) && !self.follows_rows(index);
+            for (position, input) in stage.inputs.iter().enumerate().take(if looks_up { 1 } else { usize::MAX }).rev() {
+                let position = if stage.operation.is_merge() { 0 } else { position };
+                let is_apart = repartitions.get(&input.value).is_some_and(|readers| readers.contains(&StageId(index)));
+                let Facts { readers, apart, left_out, .. } = &mut self.facts[input.value.0];
+                let readers = match is_apart {
+                    _ if stage.operation.is_left_out() => left_out,
+                    true => apart,
+                    false => readers,
+                };
+                readers.push(Reader { stage: index, position, subscription: None });
+            }
+        }
+        for Facts { readers, apart, left_out, .. } in &mut self.facts {
+            for readers in [readers, apart, left_out] {
+                self.schedule.sort(readers, |reader| StageId(reader.stage));
+            }
         }
     }
-    let lookups = order::lookups(processor, gives);
-    for Facts { readers, apart, left_out, .. } in &mut facts {
-        for readers in [readers, apart, left_out] {
-            order::tables_first(readers, &lookups);
-        }
-    }
-    for (part, state) in parts.iter().zip(&state.parts) {
-        for stage in &part.stages {
-            facts[stage.0].state.clone_from(state);
-        }
-    }
-    facts
 }
 
 /// `flow.rs`.
@@ -171,7 +193,8 @@ pub(super) fn module(flow: &Flow<'_>, service: &Service) -> syn::File {
         Input::Own(FlowRole::Repartition(stage)) => flow.again(stage.0),
         _ => None,
     });
-    let subtotals = (0..flow.processor.flow.len()).filter_map(|stage| flow.subtotal_function(stage));
+    let subtotals = (0..flow.processor.flow.len()).filter(|stage| !flow.emits_changes(*stage));
+    let subtotals = subtotals.filter_map(|stage| flow.subtotal_function(stage));
     let functions: Vec<TokenStream> = stages.chain(subtotals).chain(again).chain(flow.ticks()).collect();
     let uses = |word: &str| functions.iter().any(|function| mentions(function, word));
     let own = ["events", "expressions", "state", "topics"].into_iter().filter(|word| {
@@ -291,11 +314,17 @@ impl Flow<'_> {
         let doc = format!(" The records of stage `{name}` again, in the partitions of their keys.");
         let function = self.stages.reader(FlowRole::Repartition(StageId(stage)));
         // It belongs to the part of those that read there.
-        if self.gives[stage] != Gives::Records {
+        if self.emits_changes(stage) {
             let (key, change) = (self.names.borrowed(self.processor.flow[stage].key), self.change_type(stage));
             let onward = self.change_calls(stage, readers, &quote!(key), &quote!(change));
             let head = quote!(pub(crate) fn #function);
-            return Some(self.signature(&head, &doc, &key, ("change", &quote!(&#change)), first, &onward));
+            // The topic may still hold subtotals from before the aggregate applied retractions.
+            let (name, (event, body)) =
+                match self.or_subtotals(stage, (change.clone(), quote!(let change = event; #onward))) {
+                    Some(subtotals) => ("event", subtotals),
+                    None => ("change", (change, onward)),
+                };
+            return Some(self.signature(&head, &doc, &key, (name, &quote!(&#event)), first, &body));
         }
         let onward = self.calls(stage, readers, &quote!(key), &quote!(event));
         if let Some((event, body)) = self.subtotals(stage, &onward) {
@@ -394,8 +423,19 @@ impl Flow<'_> {
     }
 
     /// The call of one stage.
-    fn call(&self, Reader { stage, position }: Reader, key: &TokenStream, event: &TokenStream) -> TokenStream {
-        let name = self.stages.input(stage, position);
+    fn call(
+        &self,
+        Reader { stage, position, subscription }: Reader,
+        key: &TokenStream,
+        event: &TokenStream,
+    ) -> TokenStream {
+        let name = match subscription {
+            Some(store) => {
+                let (module, function) = (self.stages.pair(stage), self.stages.stage(store));
+                quote!(#module::#function)
+            }
+            None => self.stages.input(stage, position).into_token_stream(),
+        };
         let state = self.facts[stage].state.as_ref().map(|_| quote!(state,));
         quote!(#name(#key, #event, #state output))
     }

@@ -6,7 +6,7 @@ use std::path::Path;
 use schema::avro::{File, parse};
 use schema::{Document, Format, Source, Strictness};
 
-use super::{Rule, compiler, rules};
+use super::{Rule, compiler, retired, rules};
 use crate::diagnostic::Severity;
 use crate::testing::load_section;
 
@@ -85,7 +85,7 @@ fn texts_are_sentences() {
 #[test]
 fn every_code_in_the_sources_is_explained() {
     let here = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let mut written = BTreeSet::new();
+    let mut written: BTreeSet<_> = retired::RULES.iter().map(|rule| rule.code.to_owned()).collect();
     for folder in ["src", "../schema/src", "../codegen/src"] {
         collect(&here.join(folder), &mut written);
     }

@@ -19,16 +19,16 @@ use crate::name::TopicName;
 /// Stages that records pass without a topic in between.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Part {
-    /// The topics that it reads.
+    /// The topics that it reads. Those that update a table come before those whose records look it up.
     pub inputs: Vec<Input>,
-    /// Its stages, in the order of the flow.
+    /// Its stages, each after its inputs.
     pub stages: Vec<StageId>,
 }
 
 /// A topic that a part reads.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Input {
-    /// A declared one, and the sources that read it.
+    /// A declared one, and the sources that read it, in the order in which they receive a record.
     Topic(TopicId, Vec<StageId>),
     /// One through which the flow hands something on to itself.
     Own(FlowRole),
@@ -202,7 +202,26 @@ impl Processor {
                 }
             }
         }
-        found.into_values().collect()
+        self.scheduled(found.into_values().collect())
+    }
+
+    /// Puts parts, their stages and their inputs into the order of the [`Schedule`](super::Schedule).
+    fn scheduled(&self, mut parts: Vec<Part>) -> Vec<Part> {
+        let schedule = self.schedule();
+        for part in &mut parts {
+            part.stages.sort_by_key(|stage| schedule.rank(*stage));
+            for input in &mut part.inputs {
+                if let Input::Topic(_, sources) = input {
+                    schedule.sort(sources, |source| *source);
+                }
+            }
+            schedule.sort(&mut part.inputs, |input| match input {
+                Input::Topic(_, sources) => sources[0],
+                Input::Own(role) => role.stage(),
+            });
+        }
+        parts.sort_by_key(|part| schedule.rank(part.stages[0]));
+        parts
     }
 }
 

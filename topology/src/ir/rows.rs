@@ -1,45 +1,36 @@
-//! Which stages of a flow give the rows of a table, where others give one record after the other.
-//!
-//! A record says something new. A row takes the place of the one that its key had before, so whoever reads rows has to know what
-//! that was: a row that no longer passes a filter is gone behind it, and a total has to be rid of the old value.
+//! Questions about tables and their rows, answered from the changelog modes.
 
-use super::{Join, Operation, Processor, Sink, Stage, StageId};
+use super::{ChangelogMode, Operation, Processor, RowKey, Sink, Stage, StageId};
 
-/// What the records of a stage are.
+/// Whether the output of a stage is a declared table. [`ChangelogMode`] also describes the updates of aggregates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Gives {
-    /// Each says something new.
+    /// It is not.
     Records,
-    /// What a key has from then on, or that it has nothing any more.
+    /// One row per key.
     Rows,
-    /// Rows by new keys, of which each can have several.
+    /// The rows of a table under new keys, which several rows can share.
     Groups,
 }
 
-impl Processor {
-    /// What each stage gives.
-    pub fn gives(&self) -> Vec<Gives> {
-        let mut all: Vec<Gives> = Vec::with_capacity(self.flow.len());
-        for stage in &self.flow {
-            let input = |position: usize| stage.inputs.get(position).map_or(Gives::Records, |input| all[input.value.0]);
-            let gives = match &stage.operation {
-                Operation::Table { .. } | Operation::Global { .. } => Gives::Rows,
-                Operation::Filter { .. } | Operation::Else | Operation::Peek { .. } | Operation::Map { .. } => input(0),
-                Operation::KeyBy { .. } if input(0) != Gives::Records => Gives::Groups,
-                Operation::Join(Join { within: None, is_global: false, .. })
-                    if [input(0), input(1)] == [Gives::Rows; 2] =>
-                {
-                    Gives::Rows
-                }
-                _ => Gives::Records,
-            };
-            all.push(gives);
+impl From<ChangelogMode> for Gives {
+    fn from(mode: ChangelogMode) -> Self {
+        match mode.updates().filter(|updates| updates.is_table) {
+            None => Self::Records,
+            Some(updates) if updates.row_key == RowKey::Key => Self::Rows,
+            Some(_) => Self::Groups,
         }
-        all
+    }
+}
+
+impl Processor {
+    /// For each stage, whether its output is a declared table.
+    pub fn gives(&self) -> Vec<Gives> {
+        self.changelog_modes().into_iter().map(Gives::from).collect()
     }
 
-    /// Whether a record that a sink writes takes the place of the one before it with the same key. Where several sinks write a
-    /// topic, or the partition is not that of the key, the one before may say something else.
+    /// Whether a record that a sink writes replaces the previous record with the same key. That does not hold if several sinks
+    /// write the topic, or if the sink chooses the partition.
     pub fn writes_updates(&self, sink: StageId) -> bool {
         let Stage { operation: Operation::Sink(Sink { topics, partition: None, .. }), inputs, .. } = self.stage(sink)
         else {
@@ -48,43 +39,23 @@ impl Processor {
         let written = self.flow.iter().flat_map(|stage| stage.operation.sinks());
         let is_alone =
             written.filter(|other| topics.iter().any(|own| own.value == other.value)).count() == topics.len();
-        is_alone && inputs.first().is_some_and(|input| self.gives_updates(input.value))
+        let updates = || self.changelog_modes()[inputs.first()?.value.0].retractable();
+        is_alone && updates().is_some_and(|updates| updates.row_key == RowKey::Key)
     }
 
-    /// Whether what a stage gives for a key is its new value.
-    fn gives_updates(&self, stage: StageId) -> bool {
-        let Stage { operation, inputs, .. } = self.stage(stage);
-        match operation {
-            Operation::Table { .. } => true,
-            Operation::Aggregate(aggregate) => aggregate.window.is_none(),
-            Operation::Filter { .. }
-            | Operation::Else
-            | Operation::Peek { .. }
-            | Operation::Map { .. }
-            | Operation::Suppress { .. } => inputs.first().is_some_and(|input| self.gives_updates(input.value)),
-            Operation::Join(Join { within: None, .. }) => self.gives()[stage.0] == Gives::Rows,
-            _ => false,
-        }
-    }
-
-    /// Whether a stage is an aggregate that takes back what a row was when it changes.
+    /// Whether a stage is an aggregate that retracts the previous version of a row when the row changes.
     pub fn adds_up_rows(&self, stage: StageId) -> bool {
-        matches!(self.stage(stage).operation, Operation::Aggregate(_)) && self.follows_rows(stage, &self.gives())
+        self.applies_retractions(stage, &self.changelog_modes())
     }
 
-    /// Whether a stage has to know what a row was before: `gives` is what those give that it reads `from`.
+    /// Whether a stage reads the previous versions of the rows of a declared table.
+    /// [`Retractions::are_consumed_by`](super::Retractions::are_consumed_by) covers all updates.
     pub fn follows_rows(&self, stage: StageId, gives: &[Gives]) -> bool {
         let Stage { operation, inputs, .. } = self.stage(stage);
-        let reads = inputs.first().map_or(Gives::Records, |input| gives[input.value.0]);
         match operation {
-            Operation::Filter { .. }
-            | Operation::Else
-            | Operation::Peek { .. }
-            | Operation::Map { .. }
-            | Operation::KeyBy { .. }
-            | Operation::Aggregate(_) => reads != Gives::Records,
-            Operation::Join(_) => gives[stage.0] == Gives::Rows,
-            _ => false,
+            Operation::Table { .. } | Operation::Global { .. } => false,
+            Operation::Aggregate(_) => inputs.first().is_some_and(|input| gives[input.value.0] != Gives::Records),
+            _ => gives[stage.0] != Gives::Records,
         }
     }
 }

@@ -133,12 +133,16 @@ pub(super) const RULES: &[Rule] = &[NO_TIME, TABLE_TIME, GROUPS, REFERENCE, GLOB
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     for (_, processor) in topology.processors() {
-        let gives = processor.gives();
-        for stage in &processor.flow {
+        let (modes, gives) = (processor.changelog_modes(), processor.gives());
+        for (stage, mode) in processor.flow.iter().zip(&modes) {
             findings.extend(global(processor, stage, &gives));
             let Operation::Join(join) = &stage.operation else { continue };
             let [left, right] = &stage.inputs[..] else { continue };
-            let sides = [left, right].map(|input| (processor.stage(input.value), gives[input.value.0]));
+            // Without `within`, an aggregate is joined as the table of its results.
+            let is_table = [mode.is_queryable(), join.within.is_none() && modes[right.value.0].is_queryable()];
+            let sides = [(left, is_table[0]), (right, is_table[1])].map(|(input, is_table)| {
+                (processor.stage(input.value), if is_table { Gives::Rows } else { gives[input.value.0] })
+            });
             let [(left, _), (right, _)] = sides;
             let finding = groups(stage, sides).or_else(|| reference(stage, join, sides));
             let finding = finding.or_else(|| time(stage, join, sides));
@@ -158,9 +162,7 @@ fn groups(stage: &Stage, sides: [(&Stage, Gives); 2]) -> Option<Diagnostic> {
             .label(stage.declared, "this stage joins them")
             .label(side.declared, "several rows can have the same key here")
             .note("A join needs one row for each key.")
-            .help(
-                "put the rows of a key together with an `aggregate` and a `to_table`, or read the topic with `source`",
-            ),
+            .help("put the rows of a key together with an `aggregate`, or read the topic with `source`"),
     )
 }
 
@@ -265,6 +267,6 @@ fn partitions(topology: &Topology, processor: &Processor, part: &Part) -> Option
             .label(few.1.partitions.location, format!("{} partitions", few.0))
             .label(many.1.partitions.location, format!("{} partitions", many.0))
             .note("A key is in the same partition of both only if they have the same number of them.")
-            .help("give both the same number of partitions, or hand the stream on with a `key_by: key`"),
+            .help("give both the same number of partitions, or hand the stream on with a `key_by: key`; numeric keys also need `into: int` or `into: long`"),
     )
 }

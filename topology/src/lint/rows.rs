@@ -1,10 +1,8 @@
 //! Stages over the rows of tables: a row that changes has to be taken out of what it was counted in, so they must know what it was.
 
-use std::collections::BTreeSet;
-
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;
-use crate::ir::{Aggregate, Emit, Function, Gives, Join, Operation, Outcome, Processor, Stage, StageId, Topology};
+use crate::ir::{Aggregate, Emit, Function, Gives, Operation, Outcome, Processor, Stage, Topology};
 
 /// A manifest that puts together what is in the stores of a country.
 macro_rules! stores {
@@ -61,27 +59,6 @@ macro_rules! prices {
     };
 }
 
-const ITSELF: Rule = Rule {
-    code: "flow::join-with-itself",
-    severity: Severity::Warning,
-    summary: "A join of two tables that one record changes at once, because they are made of the same one.",
-    why: "A join is told of each side by itself, and finds the other side changed already, so it does not know what its row was. A row \
-          that is deleted on both sides stays, and an aggregate behind the join counts a change twice. Two tables that keep their own \
-          rows change one after the other.",
-    example: prices!(
-        "high: { from: prices, filter: event > 9 }",
-        "both: { from: prices, join: high, map: event + other, into: long }",
-        "count: { from: both, aggregate: count(), into: long }"
-    ),
-    fix: prices!(
-        "high: { from: prices, filter: event > 9 }",
-        "left: { to_table: prices }",
-        "right: { to_table: high }",
-        "both: { from: left, join: right, map: event + other, into: long }",
-        "count: { from: both, aggregate: count(), into: long }"
-    ),
-};
-
 const SEVERAL: Rule = Rule {
     code: "flow::table-of-several",
     severity: Severity::Warning,
@@ -96,46 +73,24 @@ const SEVERAL: Rule = Rule {
     ),
 };
 
-pub(super) const RULES: &[Rule] = &[FUNCTION, WINDOW, ITSELF, SEVERAL];
+pub(super) const RULES: &[Rule] = &[FUNCTION, WINDOW, SEVERAL];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     for (_, processor) in topology.processors() {
         let gives = processor.gives();
-        for (stage, own) in processor.flow.iter().zip(&gives) {
+        for stage in &processor.flow {
             let Some(input) = stage.inputs.first() else { continue };
             let (from, read) = (processor.stage(input.value), gives[input.value.0]);
             findings.extend(match &stage.operation {
                 Operation::Aggregate(aggregate) if read != Gives::Records && !stage.is_cogroup() => {
                     window(stage, aggregate, from).or_else(|| function(stage, aggregate, from))
                 }
-                Operation::Join(Join { on: None, .. }) if *own == Gives::Rows => itself(processor, stage),
                 Operation::Table { .. } if read == Gives::Groups => Some(of_groups(stage, from)),
                 Operation::Table { .. } => of_windows(processor, stage),
                 _ => None,
             });
         }
     }
-}
-
-/// A join that is told of one side when a record has changed the other one too.
-fn itself(processor: &Processor, stage: &Stage) -> Option<Diagnostic> {
-    let [left, right] = &stage.inputs[..] else { return None };
-    // The stages that have the rows of a side, and all that lead to it within its partition.
-    let keepers = |side: StageId| -> BTreeSet<StageId> {
-        let found = processor.walk_back(side, |stage| !stage.operation.has_state());
-        found.into_iter().filter(|id| processor.stage(*id).operation.has_state()).collect()
-    };
-    let before = |side| processor.walk_back(side, |stage| !matches!(stage.operation, Operation::KeyBy { .. }));
-    let shared = |[one, other]: [StageId; 2]| keepers(one).intersection(&before(other)).next().copied();
-    let table = processor.stage(shared([left.value, right.value]).or_else(|| shared([right.value, left.value]))?);
-    Some(
-        ITSELF
-            .finding(format!("both sides of the join of stage `{}` change with `{}`", stage.name, table.name))
-            .label(stage.declared, "this stage is told of one side after the other")
-            .label(table.declared, "a change here is in both at once")
-            .note("A deleted row can stay in the result, and an aggregate behind it counts a change twice.")
-            .help("give each side a `to_table` of its own, or make the row with a `map`"),
-    )
 }
 
 fn of_groups(stage: &Stage, from: &Stage) -> Diagnostic {

@@ -14,7 +14,14 @@ impl Flow<'_> {
         let (stage, store) = (&self.processor.flow[index], self.stages.stage(index));
         let doc = format!(" Stage `{}`: passes on the last value of each key that came within {wait:?}.", stage.name);
         let kept = self.held(stage.value, self.facts[index].tombstones);
-        let put = if self.processor.windows_before(stage).is_some() {
+        let is_windowed = self.processor.windows_before(stage).is_some();
+        let put = if self.follows_rows(index) {
+            let window = if is_windowed { quote!(output.window()) } else { quote!(()) };
+            let updates = self.retractions.modes[index].updates();
+            let is_session = updates.is_some_and(|updates| self.processor.merges_sessions(updates));
+            let put = if is_session { quote!(put_session) } else { quote!(put_change) };
+            quote!(#put(key, #window, stream::Change { time: output.time(), ..change.clone() }))
+        } else if is_windowed {
             quote!(put_in(key, output.window(), output.time(), #kept))
         } else {
             quote!(put(key, output.time(), #kept))
@@ -30,6 +37,17 @@ impl Flow<'_> {
 
     /// Passes on what a `suppress` has held back for long enough. `note` comes before each.
     pub(super) fn held_long_enough(&self, index: usize, from: StageId, note: &TokenStream) -> TokenStream {
+        if self.follows_rows(index) {
+            let (store, key) = (self.stages.stage(index), self.borrow_key(from, &quote!(key)));
+            let onward = self.onward_change(index, &quote!(key));
+            return quote! {
+                while let Some((key, change)) = state.#store.next_change() {
+                    #note
+                    let key = #key;
+                    output.at(change.time, |output| { #onward })?;
+                }
+            };
+        }
         let event = self.lend_on(self.processor.flow[index].value, &quote!(due.value));
         let event = if self.facts[index].tombstones {
             quote!(let event = #event;)

@@ -3,7 +3,7 @@
 use proc_macro2::TokenStream;
 use quote::quote;
 use schema::Format;
-use topology::ir::{Gives, Join, JoinKind, Operation, Payload, StageId};
+use topology::ir::{Join, JoinKind, Operation, Payload, StageId};
 
 use super::Flow;
 use crate::services::names::Names;
@@ -115,7 +115,7 @@ impl Flow<'_> {
             self.pairs(index, [from, with], join)
         } else if join.on.is_some() {
             self.refer(index, [from, with], join)
-        } else if self.gives[index] == Gives::Rows {
+        } else if self.follows_rows(index) {
             self.join_rows(index, [from, with], join)
         } else {
             self.look_up(index, from, with, join)

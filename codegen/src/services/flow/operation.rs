@@ -66,6 +66,7 @@ impl Flow<'_> {
                 };
                 Some(self.stage_function(index, &doc, &onward))
             }
+            (Operation::Merge, Some(_)) if self.subscribes(index) => self.subscriber(index),
             (Operation::Merge | Operation::ToStream, Some(_)) => {
                 let what =
                     if stage.operation.is_merge() { "the records of several stages" } else { "each change of a row" };
@@ -211,6 +212,9 @@ impl Flow<'_> {
             Payload::String | Payload::Bytes => quote!(event.as_ref()),
             _ => quote!(&event),
         };
+        if self.follows_rows(index) {
+            return self.stage_function(index, doc, &self.flat_map_rows(index, from, into, &event));
+        }
         let onward = self.onward(index, &quote!(key), &event);
         let body = quote! {
             for event in #call {

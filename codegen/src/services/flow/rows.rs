@@ -1,19 +1,23 @@
-//! Stages over the rows of tables: they get what a row was as well as what it is.
+//! Stages that read retractions: they get the previous version of a row with the new one.
 //!
 //! Whoever looks up a row of a stage that keeps none has it made again from the table that it comes from.
 
 use proc_macro2::TokenStream;
 use quote::quote;
-use topology::ir::{Aggregate, FlowRole, Gives, Join, JoinKind, Mapping, Operation, Payload, Stage, StageId};
+use topology::ir::{FlowRole, Join, JoinKind, Mapping, Operation, Payload, Stage, StageId};
 
 use super::operation::argument;
 use super::{Flow, Reader};
-use crate::services::aggregate::Result;
 
 impl Flow<'_> {
     /// Whether a stage gets changes of rows.
     pub(super) fn follows_rows(&self, stage: usize) -> bool {
-        self.processor.follows_rows(StageId(stage), &self.gives)
+        self.retractions.are_consumed_by(StageId(stage))
+    }
+
+    /// Whether a stage emits changes, each with the row that it retracts.
+    pub(super) fn emits_changes(&self, stage: usize) -> bool {
+        self.retractions.are_emitted_by(StageId(stage))
     }
 
     /// The type of a change of the rows that a stage gives.
@@ -45,25 +49,31 @@ impl Flow<'_> {
         key: &TokenStream,
         change: &TokenStream,
     ) -> TokenStream {
-        let (following, others): (Vec<Reader>, Vec<Reader>) =
-            readers.iter().partition(|reader| self.follows_rows(reader.stage));
-        let following = following.iter().map(|reader| self.call(*reader, key, change));
-        let following: Vec<TokenStream> = following.collect();
-        if others.is_empty() {
-            return match following.split_last() {
-                None => quote!(Ok(())),
-                Some((last, first)) => quote!(#(#first?;)* #last),
-            };
+        let origin = self.retractions.modes[index].updates().map(|updates| self.processor.stage(updates.origin));
+        let is_aggregated = origin.is_some_and(|origin| matches!(origin.operation, Operation::Aggregate(_)));
+        let calls = readers.iter().map(|reader| {
+            if self.follows_rows(reader.stage) {
+                return self.call(*reader, key, change);
+            }
+            let call = self.calls(index, &[*reader], key, &quote!(event));
+            if !self.facts[index].tombstones {
+                quote!(event.map_or(Ok(()), |event| #call))
+            } else if is_aggregated && !self.retractions.stores_deletions(StageId(reader.stage)) {
+                // What a `process` receives from an aggregate must not depend on whether another reader needs deletions.
+                quote!(event.map_or(Ok(()), |_| #call))
+            } else {
+                call
+            }
+        });
+        let calls: Vec<TokenStream> = calls.collect();
+        let event = readers.iter().any(|reader| !self.follows_rows(reader.stage)).then(|| {
+            let event = self.lend_on(self.processor.flow[index].value, &quote!(change.new));
+            quote!(let event = #event;)
+        });
+        match calls.split_last() {
+            None => quote!(Ok(())),
+            Some((last, others)) => quote!(#event #(#others?;)* #last),
         }
-        let event = self.lend_on(self.processor.flow[index].value, &quote!(change.new));
-        let calls = self.calls(index, &others, key, &quote!(event));
-        // What leaves a group is not the end of the group.
-        let calls = if self.facts[index].tombstones {
-            quote!(let event = #event; #calls)
-        } else {
-            quote!(let Some(event) = #event else { return Ok(()) }; #calls)
-        };
-        quote!(#(#following?;)* #calls)
     }
 
     /// A row of a stage as expressions get it, from the variable `event`.
@@ -77,7 +87,7 @@ impl Flow<'_> {
     }
 
     /// A value that was made, as a store has it.
-    fn stored(&self, payload: Payload, made: &TokenStream) -> TokenStream {
+    pub(super) fn stored(&self, payload: Payload, made: &TokenStream) -> TokenStream {
         if self.is_whole(payload) { quote!(stream::Whole(#made)) } else { made.clone() }
     }
 
@@ -101,7 +111,7 @@ impl Flow<'_> {
     }
 
     /// What a stage makes of the row `event` that it reads.
-    fn then(&self, index: usize, from: StageId) -> Option<TokenStream> {
+    pub(super) fn then(&self, index: usize, from: StageId) -> Option<TokenStream> {
         let Stage { operation, inputs, .. } = &self.processor.flow[index];
         match operation {
             Operation::Filter { .. } => Some(self.passed(from, &self.call_expression(index, from))),
@@ -137,30 +147,36 @@ impl Flow<'_> {
         self.stage_function(index, doc, &body)
     }
 
-    /// The function of an aggregate over rows: it is rid of the old one before it gets the new one.
-    pub(super) fn aggregate_rows(&self, index: usize, from: StageId, aggregate: &Aggregate) -> TokenStream {
-        let store = self.stages.stage(index);
-        let results = Result::all(self.names, aggregate, self.stages, index);
-        let (arguments, lent) = (self.arguments(from), self.lent(self.processor.stage(from).value));
-        let removes: Vec<TokenStream> = results.iter().filter_map(|result| result.remove(&arguments)).collect();
-        let adds: Vec<TokenStream> = results.iter().filter_map(|result| result.add(&arguments)).collect();
-        let pass_on = self.pass_on(index, aggregate);
-        let name = self.name(index);
-        let body = quote! {
-            let updated = state.#store.update_by(key, output.time(), change, |kept| {
-                if let Some(event) = &change.old { #lent #(#removes)* }
-                if let Some(event) = &change.new { #lent #(#adds)* }
-            });
-            let Some((kept, time)) = updated else { return Err(stream::unknown_row(#name)) };
-            #pass_on
-        };
-        let doc = format!(" Stage `{}`: puts the rows of each key together.", self.processor.flow[index].name);
-        let (function, made) = (self.stage_function(index, &doc, &body), self.made(index, from, aggregate, &results));
-        quote!(#function #made)
+    /// The body of a `flat_map` over rows: it retracts the items of the old row, then inserts those of the new row.
+    pub(super) fn flat_map_rows(&self, index: usize, from: StageId, into: Payload, item: &TokenStream) -> TokenStream {
+        let (lent, call) = (self.lent(self.processor.stage(from).value), self.call_expression(index, from));
+        let (borrowed, row) = (self.names.borrowed(into), self.keep(into, &quote!(event)));
+        let onward = self.onward_change(index, &quote!(key));
+        quote! {
+            for (row, is_retracted) in [(&change.old, true), (&change.new, false)] {
+                let Some(event) = row else { continue };
+                #lent
+                for event in #call {
+                    let event: #borrowed = #item;
+                    let (row, time) = (Some(#row), change.time);
+                    let change = if is_retracted {
+                        stream::Change { old: row, new: None, time }
+                    } else {
+                        stream::Change { old: None, new: row, time }
+                    };
+                    #onward?;
+                }
+            }
+            Ok(())
+        }
     }
 
     /// Joins two tables: a function for the changes of each, and one for what two rows make.
     pub(super) fn join_rows(&self, index: usize, sides: [StageId; 2], join: &Join) -> TokenStream {
+        if self.subscribes(index) {
+            let (subscriber, both) = (self.subscriber(index), self.both_rows(index, sides, join));
+            return quote!(#subscriber #both);
+        }
         let both = self.stages.pair(index);
         let names = [self.stages.stage(index), self.stages.other(index)];
         let onward = self.onward_change(index, &quote!(key));
@@ -227,36 +243,44 @@ impl Flow<'_> {
     /// The functions that find the rows of stages which others look up.
     pub(super) fn row_functions(&self) -> Vec<TokenStream> {
         let mut wanted = vec![false; self.processor.flow.len()];
-        for (index, stage) in self.processor.flow.iter().enumerate().rev() {
-            let Operation::Join(Join { within: None, .. }) = &stage.operation else {
-                if let (true, Some(from)) = (wanted[index], self.seen_rows(index)) {
-                    wanted[from.0] = true;
-                }
-                continue;
-            };
-            let is_needed = stage.operation.refers() || wanted[index] || self.leads_somewhere(index);
-            let is_of_rows = self.gives[index] == Gives::Rows && is_needed;
-            for (position, input) in stage.inputs.iter().enumerate() {
-                wanted[input.value.0] |= is_of_rows || (position == 1 && !self.is_plain_table(input.value));
+        for index in (0..wanted.len()).rev() {
+            let inputs = if wanted[index] { self.row_inputs(index) } else { Vec::new() };
+            for stage in inputs.into_iter().chain(self.looked_up_by(index)) {
+                wanted[stage.0] = true;
             }
         }
         (0..wanted.len()).filter(|index| wanted[*index]).filter_map(|index| self.row_function(index)).collect()
     }
 
-    /// The stage whose rows a stage looks at: those that a filter leaves out are not among its own, and a table has its own.
-    fn seen_rows(&self, index: usize) -> Option<StageId> {
+    /// The stages whose row functions a stage calls when it receives a record.
+    fn looked_up_by(&self, index: usize) -> Vec<StageId> {
         let Stage { operation, inputs, .. } = &self.processor.flow[index];
-        let from = inputs.first()?.value;
+        let inputs = inputs.iter().map(|input| input.value);
         match operation {
-            Operation::Else => self.seen_rows(from.0),
-            Operation::Table { .. } => None,
-            _ => Some(from),
+            Operation::Join(Join { within: None, .. }) if !self.follows_rows(index) => {
+                inputs.skip(1).filter(|table| !self.is_plain_table(*table)).collect()
+            }
+            _ if operation.refers() => inputs.collect(),
+            _ if !self.leads_somewhere(index) => Vec::new(),
+            _ if self.subscribes(index) => self.looked_up_by_subscriber(index),
+            Operation::Join(Join { within: None, .. }) => inputs.collect(),
+            _ => Vec::new(),
+        }
+    }
+
+    /// The stages from whose rows those of a stage are computed. An `else` tests the input of its filter.
+    pub(super) fn row_inputs(&self, index: usize) -> Vec<StageId> {
+        let stage = &self.processor.flow[index];
+        match (&stage.operation, stage.inputs.first()) {
+            (Operation::Else, Some(filter)) => self.row_inputs(filter.value.0),
+            _ if stage.is_view() => stage.inputs.iter().map(|input| input.value).collect(),
+            _ => Vec::new(),
         }
     }
 
     fn row_function(&self, index: usize) -> Option<TokenStream> {
         let stage = &self.processor.flow[index];
-        let from = self.seen_rows(index);
+        let from = self.row_inputs(index).first().copied();
         let body = match (&stage.operation, from) {
             (Operation::Peek { .. }, Some(from)) => self.look_up_row(from, &quote!(time)),
             (Operation::Table { history, .. }, _) => {
@@ -264,6 +288,11 @@ impl Flow<'_> {
                 let row = if history.is_some() { quote!(row_at(key, time)) } else { quote!(row(key)) };
                 let own = own(stage.value);
                 quote!(state.#store.#row.map(|(row, time)| (#own, time)))
+            }
+            (Operation::Aggregate(_), _) => {
+                let (store, made) = (self.stages.stage(index), self.stages.made(index));
+                let row = self.stored(stage.value, &quote!(#made(key, kept)));
+                quote!(state.#store.row(key).map(|(kept, time)| (#row, time)))
             }
             (Operation::Join(Join { on: Some(_), .. }), _) => {
                 let (store, own) = (self.stages.stage(index), own(stage.value));

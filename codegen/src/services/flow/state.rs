@@ -100,6 +100,9 @@ impl Flow<'_> {
         let value = if self.gives[stage.0] != Gives::Records {
             let change = self.change_type(stage.0);
             quote!(format::Plain<#change>)
+        } else if self.emits_changes(stage.0) {
+            let row = self.kept_type(topic.value);
+            quote!(format::Changes<#value, #row>)
         } else if self.facts[stage.0].tombstones {
             quote!(format::Nullable<#value>)
         } else {

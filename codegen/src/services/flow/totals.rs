@@ -1,19 +1,17 @@
 //! What the records of a key come to, over all time or in windows, and those that come too late for that.
 
 use proc_macro2::TokenStream;
-use quote::quote;
-use topology::ir::{Aggregate, Emit, Lateness, Operation, Payload, Stage, StageId, WindowShape};
+use quote::{ToTokens, quote};
+use topology::ir::{Aggregate, Emit, Lateness, Operation, Payload, Stage, StageId, Window, WindowShape};
 
 use super::operation::argument;
+use super::state::milliseconds;
 use super::{Facts, Flow};
 use crate::services::aggregate::Result;
 use crate::services::made::Value;
 
 impl Flow<'_> {
     pub(super) fn aggregate(&self, index: usize, from: StageId, aggregate: &Aggregate) -> TokenStream {
-        if self.follows_rows(index) {
-            return self.aggregate_rows(index, from, aggregate);
-        }
         let results = Result::all(self.names, aggregate, self.stages, index);
         let positions = 0..self.processor.flow[index].inputs.len();
         let functions = positions.map(|position| self.adding((index, position), aggregate, &results));
@@ -24,10 +22,7 @@ impl Flow<'_> {
     /// The function for the records of one of the stages that an aggregate reads.
     fn adding(&self, (index, position): (usize, usize), aggregate: &Aggregate, results: &[Result<'_>]) -> TokenStream {
         let (store, from) = (self.stages.stage(index), self.processor.flow[index].inputs[position].value);
-        let arguments = self.arguments(from);
-        let own = results.iter().filter(|result| result.outcome.input() == Some(position));
-        let adds: Vec<TokenStream> = own.filter_map(|result| result.add(&arguments)).collect();
-        let change = quote!(|kept| { #(#adds)* });
+        let change = self.accumulate((index, position), results);
         let pass_on = self.pass_on(index, aggregate);
         let windows = aggregate.window.as_ref().map(|window| match window.shape {
             WindowShape::Regular { .. } => quote!(state.#store.of(time)),
@@ -38,8 +33,10 @@ impl Flow<'_> {
             }
         });
         let windows = windows.zip(aggregate.window.as_ref()).map(|(windows, window)| {
-            let late = self.when_late(index, window.late.value);
+            let (previous, late) =
+                (self.previous_results(index, window), self.when_late(index, from, window.late.value));
             quote! {
+                #previous
                 let mut windows = #windows.peekable();
                 if windows.peek().is_none() {
                     #late
@@ -47,6 +44,18 @@ impl Flow<'_> {
             }
         });
         let (what, body) = match aggregate.window.as_ref().map(|window| window.emit) {
+            None if self.follows_rows(index) => {
+                let name = self.name(index);
+                (
+                    "retracts the old version of a row from the result of its key, and adds the new version",
+                    quote! {
+                        let time = output.time();
+                        let updated = state.#store.update_by(key, time, change, #change);
+                        let Some((kept, time)) = updated else { return Err(stream::unknown_row(#name)) };
+                        #pass_on
+                    },
+                )
+            }
             None => (
                 "puts the records of each key together",
                 quote! {
@@ -84,20 +93,57 @@ impl Flow<'_> {
             }
         };
         let doc = format!(" Stage `{}`: {what}.", self.processor.flow[index].name);
-        self.reading(&self.stages.input(index, position), index, from, &doc, &self.with_value(from, &body))
+        let body = if self.follows_rows(index) { body } else { self.with_value(from, &body) };
+        self.reading(&self.stages.input(index, position), index, from, &doc, &body)
+    }
+
+    /// A closure that applies a record or a change from one input to the state of a key.
+    fn accumulate(&self, (index, position): (usize, usize), results: &[Result<'_>]) -> TokenStream {
+        let from = self.processor.flow[index].inputs[position].value;
+        let arguments = self.arguments(from);
+        let own = results.iter().filter(|result| result.outcome.input() == Some(position));
+        let adds = own.clone().filter_map(|result| result.add(&arguments));
+        if !self.follows_rows(index) {
+            return quote!(|kept| { #(#adds)* });
+        }
+        let removes = own.filter_map(|result| result.remove(&arguments));
+        let lent = self.lent(self.processor.stage(from).value);
+        quote! {
+            |kept| {
+                if let Some(event) = &change.old { #lent #(#removes)* }
+                if let Some(event) = &change.new { #lent #(#adds)* }
+            }
+        }
+    }
+
+    /// Saves the results of the windows that a record can change, if they have to be retracted.
+    fn previous_results(&self, index: usize, window: &Window) -> Option<TokenStream> {
+        self.emits_changes(index).then_some(())?;
+        let margin = match window.shape {
+            WindowShape::Regular { .. } => quote!(0),
+            // A record also creates the window that starts right after it.
+            WindowShape::Sliding(_) => quote!(1),
+            WindowShape::Session(gap) => milliseconds(gap).into_token_stream(),
+        };
+        let (store, made) = (self.stages.stage(index), self.stages.made(index));
+        let row = self.stored(self.processor.flow[index].value, &quote!(#made(key, window, kept)));
+        Some(
+            quote!(let mut previous = stream::WindowResults::around(&state.#store, key, (time, #margin), |window, kept| #row);),
+        )
     }
 
     /// What an aggregate does with a record that no window takes.
-    fn when_late(&self, index: usize, lateness: Lateness) -> TokenStream {
+    fn when_late(&self, index: usize, from: StageId, lateness: Lateness) -> TokenStream {
         let name = self.processor.flow[index].name.as_str();
         match lateness {
             Lateness::Drop => {
-                let readers =
-                    self.facts[index].left_out.iter().map(|reader| self.call(*reader, &quote!(key), &quote!(event)));
-                quote! {
-                    output.late(#name);
-                    #(#readers?;)*
+                let left_out = &self.facts[index].left_out;
+                let readers = left_out.iter().map(|reader| self.call(*reader, &quote!(key), &quote!(event)));
+                if self.follows_rows(index) && !left_out.is_empty() {
+                    let lent = self.lent(self.processor.stage(from).value);
+                    return quote!(output.late(#name); if let Some(event) = &change.new { #lent #(#readers?;)* });
                 }
+                quote!(output.late(#name); #(#readers?;)*)
             }
             Lateness::DeadLetter => {
                 let reason = format!("it comes too late for the windows of stage `{name}`");
@@ -122,18 +168,47 @@ impl Flow<'_> {
         if readers.is_empty() && apart.is_empty() {
             return quote!(Ok::<(), HandlerError>(()));
         }
-        let made = self.stages.made(index);
+        let (store, made) = (self.stages.stage(index), self.stages.made(index));
         let window = aggregate.window.is_some().then(|| quote!(window,));
-        let onward = self.onward(index, &quote!(key), &quote!(&event));
+        let result = quote!(#made(key, #window kept));
+        if !self.emits_changes(index) {
+            let emit = self.emit(index, &self.onward(index, &quote!(key), &quote!(&event)));
+            return quote!(let event = #result; #emit);
+        }
+        let row = self.stored(aggregate.into.value, &result);
+        let emit = self.emit(index, &self.onward_change(index, &quote!(key)));
+        match aggregate.window.as_ref().map(|window| window.shape) {
+            None => quote! {
+                let change = stream::Change { new: Some(#row), old: state.#store.previous().map(|kept| #row), time };
+                #emit
+            },
+            Some(WindowShape::Session(_)) => quote! {
+                let change = stream::Change { new: Some(#row), old: previous.take(window), time };
+                while let Some(window) = state.#store.next_merged() {
+                    let Some(row) = previous.take(window) else { continue };
+                    let change = stream::Change { old: Some(row), new: None, time };
+                    #emit?;
+                }
+                #emit
+            },
+            Some(_) => quote! {
+                let change = stream::Change { new: Some(#row), old: previous.take(window), time };
+                #emit
+            },
+        }
+    }
+
+    /// Runs `onward` with the variable `time` as event time and, if a `suppress` needs it, with the variable `window`.
+    fn emit(&self, index: usize, onward: &TokenStream) -> TokenStream {
         let is_held = |stage: &Stage| {
             matches!(stage.operation, Operation::Suppress { .. })
                 && self.processor.windows_before(stage).is_some_and(|(aggregate, _)| aggregate.0 == index)
         };
-        let told = self.processor.flow.iter().any(is_held).then(|| quote!(output.set_window(window);));
-        quote! {
-            let event = #made(key, #window kept);
-            #told
-            output.at(time, |output| { #onward })
+        let timed = quote!(output.at(time, |output| { #onward }));
+        if self.processor.flow.iter().any(is_held) {
+            quote!(stream::in_window(output, window, |output| #timed))
+        } else {
+            timed
         }
     }
 

@@ -1,0 +1,13 @@
+//! Codes that no check reports any more. They stay known, so that a manifest that allows one still loads.
+
+use super::Rule;
+use crate::diagnostic::Severity;
+
+pub(super) const RULES: &[Rule] = &[Rule {
+    code: "flow::join-with-itself",
+    severity: Severity::Warning,
+    summary: "No longer reported: a join of two tables that derive from the same table.",
+    why: "Such a join gives the same result as in SQL. Remove the code from `allow`.",
+    example: "",
+    fix: "",
+}];

@@ -1,0 +1,359 @@
+//! Stages that read updates and cannot produce the result that SQL would.
+//!
+//! Wherever the existing state allows it, generated code retracts the previous version of a row. These rules report the
+//! remaining cases, which need another state store or another flow. They are warnings because such flows run as documented.
+
+use crate::diagnostic::{Diagnostic, Severity};
+use crate::explain::Rule;
+use crate::expression::Expression;
+use crate::ir::{
+    Aggregate, ChangelogMode, Deletion, Function, Join, Mapping, Operation, Outcome, Processor, Retractions, RowKey,
+    Stage, StageId, Topology, Updates,
+};
+use crate::source::Spanned;
+
+/// A manifest whose processor has these stages downstream of a stream of sales.
+macro_rules! sales {
+    ($($stage:literal),*) => {
+        concat!(
+            "topics:\n  sales: { key: string, value: long }\n  report: { key: string, value: long, cleanup: compact }\n",
+            "producers: { till: { topics: [sales] } }\nconsumers: { board: { topics: [report] } }\n",
+            "processors:\n  report:\n    idle: 1m\n    flow:\n      sales: { source: sales }\n",
+            $("      ", $stage, "\n",)*
+            "      out: { from: result, sink: report }\n",
+        )
+    };
+}
+
+const AS_RECORDS: Rule = Rule {
+    code: "flow::updates-as-records",
+    severity: Severity::Warning,
+    summary: "An aggregate or a join that treats every update of a row as a new record.",
+    why: "The output of a table, of an aggregate and of an eager window is updating: each value replaces an earlier one. A stage \
+          that cannot retract the earlier value includes all intermediate values in its result. `to_stream` states that this is \
+          intended.",
+    example: sales!(
+        "minutes: { from: sales, window: { tumbling: 1m }, aggregate: count(), into: long }",
+        "result: { from: minutes, window: { tumbling: 1h, emit: final }, aggregate: min(event), into: long }"
+    ),
+    fix: sales!(
+        "minutes: { from: sales, window: { tumbling: 1m, emit: final }, aggregate: count(), into: long }",
+        "result: { from: minutes, window: { tumbling: 1h, emit: final }, aggregate: min(event), into: long }"
+    ),
+};
+
+const DELETION: Rule = Rule {
+    code: "flow::wrong-deletion",
+    severity: Severity::Warning,
+    summary: "A stage that leaves a deleted row in a compacted topic or a table, or deletes a row that still exists.",
+    why: "A filter deletes a row that no longer passes only if it knows the previous version of the row, and a merge deletes a key \
+          correctly only if it knows the rows of its other inputs. A `to_table` stores them.",
+    example: sales!(
+        "sums: { from: sales, aggregate: sum(event), into: long }",
+        "hourly: { from: sums, dedupe: 1h }",
+        "calm: { from: hourly, suppress: 1m }",
+        "result: { from: calm, filter: event < 0 }"
+    ),
+    fix: sales!(
+        "sums: { from: sales, aggregate: sum(event), into: long }",
+        "hourly: { from: sums, dedupe: 1h }",
+        "calm: { from: hourly, suppress: 1m }",
+        "calm-table: { to_table: calm }",
+        "result: { from: calm-table, filter: event < 0 }"
+    ),
+};
+
+const SUPPRESS: Rule = Rule {
+    code: "flow::suppress-of-several",
+    severity: Severity::Warning,
+    summary: "A `suppress` whose input can have several rows or windows for a key.",
+    why: "`suppress` emits the last value of each key. It tells windows apart only if nothing but filters and maps lie between it and \
+          the aggregate. Otherwise one window or row replaces the others.",
+    example: sales!(
+        "minutes: { from: sales, window: { tumbling: 1m }, aggregate: count(), into: long }",
+        "shops: { from: minutes, key_by: \"&key[..2]\" }",
+        "result: { from: shops, suppress: 5m }"
+    ),
+    fix: sales!(
+        "minutes: { from: sales, window: { tumbling: 1m }, aggregate: count(), into: long }",
+        "calm: { from: minutes, suppress: 5m }",
+        "result: { from: calm, key_by: \"&key[..2]\" }"
+    ),
+};
+
+pub(super) const RULES: &[Rule] = &[AS_RECORDS, DELETION, SUPPRESS];
+
+pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
+    for (_, processor) in topology.processors() {
+        let retractions = topology.retractions(processor);
+        for (index, stage) in processor.flow.iter().enumerate() {
+            let site = Site { processor, retractions: &retractions, id: StageId(index), stage };
+            findings.extend(match &stage.operation {
+                Operation::Aggregate(aggregate) => {
+                    site.updating_inputs().find_map(|input| site.aggregate(aggregate, &input))
+                }
+                Operation::Join(Join { within: Some(_), .. }) => {
+                    site.updating_inputs().find_map(|input| site.stream_join(&input))
+                }
+                Operation::Join(join) => site.lookup(join),
+                Operation::Filter { .. } => site.filter(),
+                Operation::Merge => site.merge(),
+                Operation::Suppress { .. } => site.suppress(),
+                _ => None,
+            });
+        }
+    }
+}
+
+/// The stage that is checked.
+struct Site<'p> {
+    processor: &'p Processor,
+    retractions: &'p Retractions,
+    id: StageId,
+    stage: &'p Stage,
+}
+
+/// An input with updates.
+struct UpdatingInput<'p> {
+    position: usize,
+    id: Spanned<StageId>,
+    stage: &'p Stage,
+    updates: Updates,
+    origin: &'p Stage,
+}
+
+impl<'p> Site<'p> {
+    fn mode(&self, stage: StageId) -> ChangelogMode {
+        self.retractions.modes[stage.0]
+    }
+
+    fn updating_inputs(&self) -> impl Iterator<Item = UpdatingInput<'p>> {
+        self.stage.inputs.iter().enumerate().filter_map(|(position, id)| {
+            let updates = self.mode(id.value).updates()?;
+            let [stage, origin] = [id.value, updates.origin].map(|stage| self.processor.stage(stage));
+            Some(UpdatingInput { position, id: Spanned::new(id.value, id.location), stage, updates, origin })
+        })
+    }
+
+    fn first_input(&self) -> Option<UpdatingInput<'p>> {
+        self.updating_inputs().next().filter(|input| input.position == 0)
+    }
+
+    fn aggregate(&self, aggregate: &Aggregate, input: &UpdatingInput<'_>) -> Option<Diagnostic> {
+        // Other rules report these as errors.
+        if input.updates.is_table {
+            return None;
+        }
+        let retracts = self.retractions.are_consumed_by(self.id);
+        let function = aggregate.results.iter().find_map(|(_, outcome)| {
+            let Outcome::Function { function, argument, .. } = outcome else { return None };
+            let is_right =
+                (retracts && outcome.can_forget()) || self.ignores_earlier(*function, argument.as_ref(), input);
+            (outcome.input() == Some(input.position) && !is_right).then_some(*function)
+        })?;
+        let is_windowed = aggregate.window.as_ref().is_some_and(|window| !input.updates.stay_within(window));
+        let fix = match function {
+            _ if input.is_of_windows() => input.emit_final(),
+            _ if self.stage.is_cogroup() => "aggregate each input by itself, and `join` the results".to_owned(),
+            _ if is_windowed => format!("put the `window` and the functions on the input of `{}`", input.origin.name),
+            _ if input.updates.retractions_lost_in.is_some() => self.restore_retractions(input),
+            Function::Fold => "add `remove = ...` to the `fold`, such as `remove = before - amount`".to_owned(),
+            _ => format!("use `collect`, and compute `{}` from the list in a `map`", function.name()),
+        };
+        let (function, name) = (function.name(), &self.stage.name);
+        let message =
+            format!("`{function}` of stage `{name}` includes every intermediate value of `{}`", input.origin.name);
+        Some(self.as_records(message, input, &fix).note("It cannot retract a value when an update replaces it."))
+    }
+
+    /// Whether a function has the same result with the earlier versions of each row as without them.
+    fn ignores_earlier(&self, function: Function, argument: Option<&Expression>, input: &UpdatingInput<'_>) -> bool {
+        let Operation::Aggregate(upstream) = &input.origin.operation else { return false };
+        let functions = upstream.results.iter().filter_map(|(field, outcome)| match outcome {
+            Outcome::Function { function, .. } => {
+                Some((field.map_or("event", |field| field.value.as_str()), *function))
+            }
+            Outcome::Shared(_) => None,
+        });
+        let functions: Vec<(&str, Function)> = functions.collect();
+        let is_constant = |key: &Expression| {
+            let mut words = key.text.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
+            words.all(|word| word != "event" && functions.iter().all(|(name, _)| *name != word))
+        };
+        let between = std::iter::once((input.id.value, input.stage)).chain(self.processor.upstream(input.stage));
+        let is_unchanged =
+            between.take_while(|(id, _)| *id != input.updates.origin).all(|(_, stage)| match &stage.operation {
+                Operation::Peek { .. } | Operation::Suppress { .. } => true,
+                Operation::KeyBy { key: Mapping::Expression(key), .. } => is_constant(key),
+                Operation::KeyBy { key: Mapping::Fields(fields), .. } => {
+                    fields.iter().all(|field| is_constant(&field.expression))
+                }
+                Operation::Map { .. } => function == Function::Last && input.updates.row_key != RowKey::Regrouped,
+                _ => false,
+            });
+        let argument = argument.map(Expression::words).unwrap_or_default();
+        let argument = argument.strip_prefix("event.").unwrap_or(&argument);
+        let source = functions.iter().find(|(name, _)| *name == argument).map(|(_, function)| *function);
+        is_unchanged
+            && matches!(
+                (function, source),
+                (Function::Last, _)
+                    | (Function::Max, Some(Function::Count | Function::CountDistinct | Function::Max))
+                    | (Function::Min, Some(Function::Min))
+            )
+    }
+
+    fn stream_join(&self, input: &UpdatingInput<'_>) -> Option<Diagnostic> {
+        // `within` with a table on the `join` side is an error.
+        if input.updates.is_table && (input.position == 1 || input.updates.row_key != RowKey::Key) {
+            return None;
+        }
+        let fix = match input.position {
+            _ if input.is_of_windows() => input.emit_final(),
+            1 if input.updates.is_queryable => "remove `within` to join the current row".to_owned(),
+            _ => "make both inputs tables with `to_table`, and remove `within`".to_owned(),
+        };
+        let message = format!("stage `{}` joins every intermediate value of `{}`", self.stage.name, input.origin.name);
+        Some(self.as_records(message, input, &fix).note("A stream-stream join never retracts a result."))
+    }
+
+    fn lookup(&self, join: &Join) -> Option<Diagnostic> {
+        let input = self.first_input().filter(|input| !input.updates.is_table)?;
+        let table = self.stage.inputs.get(1).filter(|table| self.mode(table.value).is_queryable())?;
+        if self.mode(self.id).retractable().is_some() {
+            return None;
+        }
+        let (name, table) = (&self.stage.name, &self.processor.stage(table.value).name);
+        // A lookup is what is meant with a global or versioned table, and for windows.
+        if join.is_global || input.updates.is_queryable || input.is_of_windows() {
+            let is_lost = input.updates.deletion == Deletion::Tombstone && self.retractions.stores_deletions(self.id);
+            return is_lost.then(|| {
+                self.deletion(format!("stage `{name}` drops the deletions of `{}`", input.stage.name), &input)
+                    .note("A deleted row stays in the compacted topic or the table downstream.")
+                    .help("join first, then add a `to_table`, and filter after that")
+            });
+        }
+        let fix = match input.updates.row_key {
+            RowKey::Regrouped => "join before the `key_by`, and give the join its expression as `on`".to_owned(),
+            _ => to_table(input.stage),
+        };
+        let message = format!("stage `{name}` misses the changes of table `{table}`");
+        let note =
+            format!("It looks `{table}` up only when `{}` changes, so its result becomes stale.", input.stage.name);
+        Some(self.as_records(message, &input, &fix).note(note))
+    }
+
+    fn filter(&self) -> Option<Diagnostic> {
+        let input = self.first_input().filter(|input| input.updates.retractions_lost_in.is_some())?;
+        self.retractions.stores_deletions(self.id).then(|| {
+            let fix = if input.is_of_windows() { input.emit_final() } else { self.restore_retractions(&input) };
+            self.deletion(format!("stage `{}` does not delete a row that no longer passes", self.stage.name), &input)
+                .note("The last value that passed stays in the compacted topic or the table downstream.")
+                .help(format!("{fix}{}", or_to_stream(input.stage)))
+        })
+    }
+
+    /// Branches of one table that the merge can neither recompute together nor look up.
+    fn merge(&self) -> Option<Diagnostic> {
+        let own = self.mode(self.id).updates().filter(|_| self.retractions.stores_deletions(self.id))?;
+        let inputs: Vec<UpdatingInput<'_>> = self.updating_inputs().collect();
+        let is_ordered = |one: &UpdatingInput<'_>, other: &UpdatingInput<'_>| match own.retractions_lost_in {
+            None => {
+                (one.updates.is_queryable && other.updates.is_queryable)
+                    || self.processor.stores_of(one.id.value) == self.processor.stores_of(other.id.value)
+            }
+            Some(_) => [(one, other), (other, one)].iter().any(|(branch, filter)| {
+                matches!(branch.stage.operation, Operation::Else) && branch.stage.inputs[0].value == filter.id.value
+            }),
+        };
+        let mut deleting = inputs.iter().filter(|input| input.updates.deletion == Deletion::Tombstone);
+        let (one, other) = deleting.find_map(|one| {
+            let mut others = inputs.iter().filter(|other| other.position != one.position);
+            Some((one, others.find(|other| other.updates.origin == one.updates.origin && !is_ordered(one, other))?))
+        })?;
+        let (first, second) = (&one.stage.name, &other.stage.name);
+        let fix = if one.updates.is_queryable && other.updates.is_queryable {
+            format!(
+                "merge them first, as in `rows: {{ merge: [{first}, {second}] }}`, and merge that stage with the others"
+            )
+        } else {
+            format!("put a `to_table` between each of `{first}` and `{second}` and this stage")
+        };
+        Some(
+            self.deletion(
+                format!("stage `{}` can delete a row that moves from `{first}` to `{second}`", self.stage.name),
+                one,
+            )
+            .note("The tombstone from one input can arrive after the new value from the other.")
+            .help(fix),
+        )
+    }
+
+    fn suppress(&self) -> Option<Diagnostic> {
+        let input = self.stage.inputs.first().filter(|_| self.processor.windows_before(self.stage).is_none())?;
+        let upstream = self.processor.walk_back(input.value, |stage| !stage.operation.has_state());
+        let windows = upstream.into_iter().map(|id| self.processor.stage(id)).find(|stage| has_windows(stage));
+        let rows = self.first_input().filter(|input| input.updates.row_key == RowKey::Regrouped);
+        let (what, origin) = windows.map(|stage| ("windows", stage)).or(rows.map(|input| ("rows", input.origin)))?;
+        Some(
+            SUPPRESS
+                .finding(format!("stage `{}` emits only one of the {what} that share a key", self.stage.name))
+                .label(self.stage.declared, "one value for each key")
+                .label(origin.declared, format!("several {what} of this stage can have the same key there"))
+                .note("The others are lost.")
+                .help(format!("move the `suppress` upstream, so that it has `from: {}`", origin.name)),
+        )
+    }
+
+    /// How an input gets back the retractions that a stage upstream has lost.
+    fn restore_retractions(&self, input: &UpdatingInput<'_>) -> String {
+        let lost_in = input.updates.retractions_lost_in.unwrap_or(input.id.value);
+        let stage = self.processor.stage(lost_in);
+        match self.mode(lost_in).updates().map(|updates| updates.row_key) {
+            Some(RowKey::Regrouped) => {
+                format!("move `{}` upstream of the `key_by` or `flat_map`, and add a `to_table` after it", stage.name)
+            }
+            _ => to_table(stage),
+        }
+    }
+
+    fn as_records(&self, message: String, input: &UpdatingInput<'_>, fix: &str) -> Diagnostic {
+        self.labelled(AS_RECORDS.finding(message), input).help(format!("{fix}{}", or_to_stream(input.stage)))
+    }
+
+    fn deletion(&self, message: String, input: &UpdatingInput<'_>) -> Diagnostic {
+        self.labelled(DELETION.finding(message), input)
+    }
+
+    fn labelled(&self, finding: Diagnostic, input: &UpdatingInput<'_>) -> Diagnostic {
+        let finding = finding
+            .label(input.id.location, "this input is updating")
+            .label(input.origin.declared, "each value of this stage replaces an earlier one");
+        match input.updates.retractions_lost_in {
+            Some(stage) => finding.label(self.processor.stage(stage).declared, "this stage emits no retractions"),
+            None => finding,
+        }
+    }
+}
+
+impl UpdatingInput<'_> {
+    fn is_of_windows(&self) -> bool {
+        has_windows(self.origin)
+    }
+
+    fn emit_final(&self) -> String {
+        format!("add `emit: final` to the `window` of `{}`", self.origin.name)
+    }
+}
+
+fn has_windows(stage: &Stage) -> bool {
+    matches!(stage.operation, Operation::Aggregate(Aggregate { window: Some(_), .. }))
+}
+
+fn to_table(Stage { name, .. }: &Stage) -> String {
+    format!("add `{name}-table: {{ to_table: {name} }}` and read that instead of `{name}`")
+}
+
+fn or_to_stream(Stage { name, .. }: &Stage) -> String {
+    format!("; if each update is meant as a record, read `{name}-updates: {{ to_stream: {name} }}`")
+}
