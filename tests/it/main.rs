@@ -23,6 +23,7 @@ mod rename;
 mod replicas;
 mod schema;
 mod silence;
+mod sql;
 mod state;
 mod up;
 mod users;

@@ -240,7 +240,7 @@ impl<'a> Result<'a> {
     }
 
     /// The value for its field; none if it is the whole value.
-    pub(crate) fn field_value(&self, _: &Stage, shared: &TokenStream) -> Option<Value<'_>> {
+    pub(crate) fn field_value(&self, shared: &TokenStream) -> Option<Value<'_>> {
         let Target::Field(field) = &self.target else { return None };
         let (name, expression) = (self.name(), &self.functions.own);
         let is_optional = self.is_nullable();

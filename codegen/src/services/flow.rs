@@ -10,6 +10,7 @@
 //! * `operation`: the function of each operation.
 //! * `totals`: those of stages `aggregate` and `late`; `held`: that of `suppress`.
 //! * `join`: those of tables and joins with them; `stream_join`: those of stream-stream joins.
+//! * `range`: checks that sums and counts fit their types.
 //! * `keys`: keys that expressions compute.
 //! * `rows`: those of stages that read retractions; `diamond`: joins and merges whose inputs change together.
 //! * `process`: what a person has written, with a value and a timer for each key.
@@ -33,6 +34,7 @@ mod join;
 mod keys;
 mod operation;
 mod process;
+mod range;
 mod references;
 mod rows;
 mod sink;
@@ -309,7 +311,9 @@ impl Flow<'_> {
     /// The function that reads what a stage has handed on through a topic.
     fn again(&self, stage: usize) -> Option<TokenStream> {
         let readers = &self.facts[stage].apart;
-        let first = readers.first()?.stage;
+        // The topic is read even if its readers lead nowhere, and so have no functions.
+        let first = self.processor.repartitions().get(&StageId(stage))?.first()?.0;
+        let first = readers.first().map_or(first, |reader| reader.stage);
         let name = &self.processor.flow[stage].name;
         let doc = format!(" The records of stage `{name}` again, in the partitions of their keys.");
         let function = self.stages.reader(FlowRole::Repartition(StageId(stage)));

@@ -292,7 +292,8 @@ impl Flow<'_> {
             (Operation::Aggregate(_), _) => {
                 let (store, made) = (self.stages.stage(index), self.stages.made(index));
                 let row = self.stored(stage.value, &quote!(#made(key, kept)));
-                quote!(state.#store.row(key).map(|(kept, time)| (#row, time)))
+                let in_range = self.stored_range(index).map(|range| quote!(.filter(|(kept, _)| #range.is_ok())));
+                quote!(state.#store.row(key) #in_range .map(|(kept, time)| (#row, time)))
             }
             (Operation::Join(Join { on: Some(_), .. }), _) => {
                 let (store, own) = (self.stages.stage(index), own(stage.value));

@@ -78,13 +78,18 @@ impl Flow<'_> {
             ),
             Some(Emit::Final) => {
                 let finals = self.finals((index, from), aggregate, &TokenStream::new());
+                let update = quote!(state.#store.update(key, window, time, #change););
+                let update = match self.reject_out_of_range(index) {
+                    Some(check) => quote!(let (kept, _) = #update #check),
+                    None => update,
+                };
                 (
                     "puts the records of each key and window together, and passes on what that is when the window is over",
                     quote! {
                         let time = output.time();
                         #windows
                         for window in windows {
-                            state.#store.update(key, window, time, #change);
+                            #update
                         }
                         #finals
                         Ok(())
@@ -164,20 +169,36 @@ impl Flow<'_> {
 
     /// Passes on what an aggregate has come to: `kept`, at a `time`.
     pub(super) fn pass_on(&self, index: usize, aggregate: &Aggregate) -> TokenStream {
+        let (check, emit) = (self.reject_out_of_range(index), self.emit_result(index, aggregate));
+        quote!(#check #emit)
+    }
+
+    fn emit_result(&self, index: usize, aggregate: &Aggregate) -> TokenStream {
+        let range = self.stored_range(index);
+        let fits = range.as_ref().map(|range| quote!(#range.inspect_err(stream::aggregate::OutOfRange::log).is_ok()));
+        let skip = fits.as_ref().map(|fits| quote!(let fits = #fits; if !fits { return Ok(()); }));
         let Facts { readers, apart, .. } = &self.facts[index];
         if readers.is_empty() && apart.is_empty() {
-            return quote!(Ok::<(), HandlerError>(()));
+            return quote!(#skip Ok::<(), HandlerError>(()));
         }
         let (store, made) = (self.stages.stage(index), self.stages.made(index));
         let window = aggregate.window.is_some().then(|| quote!(window,));
         let result = quote!(#made(key, #window kept));
         if !self.emits_changes(index) {
             let emit = self.emit(index, &self.onward(index, &quote!(key), &quote!(&event)));
-            return quote!(let event = #result; #emit);
+            return quote!(#skip let event = #result; #emit);
         }
         let row = self.stored(aggregate.into.value, &result);
         let emit = self.emit(index, &self.onward_change(index, &quote!(key)));
         match aggregate.window.as_ref().map(|window| window.shape) {
+            None if range.is_some() => quote! {
+                let (new, previous) = (if #fits { Some(#row) } else { None }, state.#store.previous());
+                let change = stream::Change { new, old: previous.filter(|kept| #range.is_ok()).map(|kept| #row), time };
+                if change.old.is_none() && change.new.is_none() {
+                    return Ok(());
+                }
+                #emit
+            },
             None => quote! {
                 let change = stream::Change { new: Some(#row), old: state.#store.previous().map(|kept| #row), time };
                 #emit
@@ -224,8 +245,7 @@ impl Flow<'_> {
         let (key, other) =
             (argument("key", from), if aggregate.window.is_some() { quote!(window) } else { quote!(&()) });
         let shared = quote!(#key, #other);
-        let stage = &self.processor.flow[index];
-        let values: Vec<Value<'_>> = results.iter().filter_map(|result| result.field_value(stage, &shared)).collect();
+        let values: Vec<Value<'_>> = results.iter().filter_map(|result| result.field_value(&shared)).collect();
         let value = match into {
             Payload::Schema(schema) if !values.is_empty() => self.names.made(schema, &values),
             _ => {
