@@ -81,7 +81,32 @@ const SUPPRESS: Rule = Rule {
     ),
 };
 
-pub(super) const RULES: &[Rule] = &[AS_RECORDS, DELETION, SUPPRESS];
+const EMPTY_GROUPS: Rule = Rule {
+    code: "flow::empty-groups",
+    severity: Severity::Warning,
+    summary: "An aggregate that includes the empty groups of another aggregate.",
+    why: "When all rows of a group are retracted, the group keeps a result, such as a count of 0. In SQL it would have none. A \
+          count, an average or a list of such groups includes the empty ones, unless a filter removes them.",
+    example: sales!(
+        "counts: { from: sales, aggregate: count(), into: long }",
+        "by-count: { from: counts, key_by: event }",
+        "sizes: { from: by-count, aggregate: count(), into: long }",
+        "all: { from: sizes, key_by: '\"all\"' }",
+        "number: { from: all, aggregate: count(), into: long }",
+        "result: { from: number, suppress: 1m }"
+    ),
+    fix: sales!(
+        "counts: { from: sales, aggregate: count(), into: long }",
+        "by-count: { from: counts, key_by: event }",
+        "sizes: { from: by-count, aggregate: count(), into: long }",
+        "used: { from: sizes, filter: event > 0 }",
+        "all: { from: used, key_by: '\"all\"' }",
+        "number: { from: all, aggregate: count(), into: long }",
+        "result: { from: number, suppress: 1m }"
+    ),
+};
+
+pub(super) const RULES: &[Rule] = &[AS_RECORDS, DELETION, SUPPRESS, EMPTY_GROUPS];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     for (_, processor) in topology.processors() {
@@ -89,9 +114,9 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
         for (index, stage) in processor.flow.iter().enumerate() {
             let site = Site { processor, retractions: &retractions, id: StageId(index), stage };
             findings.extend(match &stage.operation {
-                Operation::Aggregate(aggregate) => {
-                    site.updating_inputs().find_map(|input| site.aggregate(aggregate, &input))
-                }
+                Operation::Aggregate(aggregate) => site.updating_inputs().find_map(|input| {
+                    site.aggregate(aggregate, &input).or_else(|| site.empty_groups(aggregate, &input))
+                }),
                 Operation::Join(Join { within: Some(_), .. }) => {
                     site.updating_inputs().find_map(|input| site.stream_join(&input))
                 }
@@ -139,7 +164,7 @@ impl<'p> Site<'p> {
         self.updating_inputs().next().filter(|input| input.position == 0)
     }
 
-    fn aggregate(&self, aggregate: &Aggregate, input: &UpdatingInput<'_>) -> Option<Diagnostic> {
+    fn aggregate(&self, aggregate: &Aggregate, input: &UpdatingInput<'p>) -> Option<Diagnostic> {
         // Other rules report these as errors.
         if input.updates.is_table {
             return None;
@@ -167,40 +192,57 @@ impl<'p> Site<'p> {
     }
 
     /// Whether a function has the same result with the earlier versions of each row as without them.
-    fn ignores_earlier(&self, function: Function, argument: Option<&Expression>, input: &UpdatingInput<'_>) -> bool {
-        let Operation::Aggregate(upstream) = &input.origin.operation else { return false };
-        let functions = upstream.results.iter().filter_map(|(field, outcome)| match outcome {
-            Outcome::Function { function, .. } => {
-                Some((field.map_or("event", |field| field.value.as_str()), *function))
-            }
-            Outcome::Shared(_) => None,
+    fn ignores_earlier(&self, function: Function, argument: Option<&Expression>, input: &UpdatingInput<'p>) -> bool {
+        let is_unchanged = self.path(input).all(|stage| match stage.operation {
+            Operation::Map { .. } => function == Function::Last && input.updates.row_key != RowKey::Regrouped,
+            _ => input.keeps_rows(stage),
         });
-        let functions: Vec<(&str, Function)> = functions.collect();
-        let is_constant = |key: &Expression| {
-            let mut words = key.text.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
-            words.all(|word| word != "event" && functions.iter().all(|(name, _)| *name != word))
-        };
-        let between = std::iter::once((input.id.value, input.stage)).chain(self.processor.upstream(input.stage));
-        let is_unchanged =
-            between.take_while(|(id, _)| *id != input.updates.origin).all(|(_, stage)| match &stage.operation {
-                Operation::Peek { .. } | Operation::Suppress { .. } => true,
-                Operation::KeyBy { key: Mapping::Expression(key), .. } => is_constant(key),
-                Operation::KeyBy { key: Mapping::Fields(fields), .. } => {
-                    fields.iter().all(|field| is_constant(&field.expression))
-                }
-                Operation::Map { .. } => function == Function::Last && input.updates.row_key != RowKey::Regrouped,
-                _ => false,
-            });
         let argument = argument.map(Expression::words).unwrap_or_default();
         let argument = argument.strip_prefix("event.").unwrap_or(&argument);
-        let source = functions.iter().find(|(name, _)| *name == argument).map(|(_, function)| *function);
+        let source = input.results().find(|(name, _)| *name == argument).map(|(_, function)| function);
+        let is_monotonic = matches!(
+            (function, source),
+            (Function::Max, Some(Function::Count | Function::CountDistinct | Function::Max))
+                | (Function::Min, Some(Function::Min))
+        );
+        // The results of an aggregate that retracts can move in both directions.
+        let only_adds = || !self.retractions.are_consumed_by(input.updates.origin);
         is_unchanged
-            && matches!(
-                (function, source),
-                (Function::Last, _)
-                    | (Function::Max, Some(Function::Count | Function::CountDistinct | Function::Max))
-                    | (Function::Min, Some(Function::Min))
-            )
+            && input.updates.deletion == Deletion::Never
+            && (function == Function::Last || (is_monotonic && only_adds()))
+    }
+
+    /// The stages from an input up to the origin of its updates, without the origin.
+    fn path(&self, input: &UpdatingInput<'p>) -> impl Iterator<Item = &'p Stage> {
+        let stages = std::iter::once((input.id.value, input.stage)).chain(self.processor.upstream(input.stage));
+        let origin = input.updates.origin;
+        stages.take_while(move |(id, _)| *id != origin).map(|(_, stage)| stage)
+    }
+
+    fn empty_groups(&self, aggregate: &Aggregate, input: &UpdatingInput<'p>) -> Option<Diagnostic> {
+        let upstream = Site { id: input.updates.origin, stage: input.origin, ..*self };
+        let rows = upstream.first_input().filter(|_| self.retractions.are_consumed_by(upstream.id))?;
+        let can_be_empty = rows.updates.deletion != Deletion::Never
+            || upstream
+                .path(&rows)
+                .any(|stage| matches!(stage.operation, Operation::KeyBy { .. }) && !rows.keeps_rows(stage));
+        let is_filtered =
+            self.path(input).any(|stage| matches!(stage.operation, Operation::Filter { .. } | Operation::Else));
+        let function = aggregate.results.iter().find_map(|(_, outcome)| match outcome {
+            Outcome::Function { function, .. } if *function != Function::Sum => Some(function.name()),
+            _ => None,
+        })?;
+        let (name, origin) = (&self.stage.name, &input.origin.name);
+        let count = input.results().find(|(_, function)| *function == Function::Count).map(|(field, _)| field);
+        let (add, field) = count
+            .map_or((format!("give `{origin}` a field `rows: count()`, "), "rows"), |field| (String::new(), field));
+        (can_be_empty && !is_filtered).then(|| {
+            EMPTY_GROUPS
+                .finding(format!("`{function}` of stage `{name}` includes the empty groups of `{origin}`"))
+                .label(input.id.location, "this input has a row for every group that ever existed")
+                .label(input.origin.declared, "a group keeps a result when all its rows are retracted")
+                .help(format!("{add}add `{origin}-used: {{ from: {origin}, filter: {field} > 0 }}` and read that instead of `{origin}`"))
+        })
     }
 
     fn stream_join(&self, input: &UpdatingInput<'_>) -> Option<Diagnostic> {
@@ -337,6 +379,36 @@ impl<'p> Site<'p> {
 }
 
 impl UpdatingInput<'_> {
+    /// The values of the origin that change, by their names in expressions, if it is an aggregate.
+    fn results(&self) -> impl Iterator<Item = (&str, Function)> {
+        let aggregate =
+            if let Operation::Aggregate(aggregate) = &self.origin.operation { Some(aggregate) } else { None };
+        aggregate.into_iter().flat_map(|aggregate| aggregate.results.iter()).filter_map(
+            |(field, outcome)| match outcome {
+                Outcome::Function { function, .. } => {
+                    Some((field.map_or("event", |field| field.value.as_str()), *function))
+                }
+                Outcome::Shared(_) => None,
+            },
+        )
+    }
+
+    /// Whether a stage emits every row of an aggregate unchanged, and all its versions with the same key.
+    fn keeps_rows(&self, stage: &Stage) -> bool {
+        let is_constant = |key: &Expression| {
+            let mut words = key.text.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
+            words.all(|word| word != "event" && self.results().all(|(name, _)| name != word))
+        };
+        match &stage.operation {
+            Operation::Peek { .. } | Operation::Suppress { .. } => true,
+            Operation::KeyBy { key: Mapping::Expression(key), .. } => is_constant(key),
+            Operation::KeyBy { key: Mapping::Fields(fields), .. } => {
+                fields.iter().all(|field| is_constant(&field.expression))
+            }
+            _ => false,
+        }
+    }
+
     fn is_of_windows(&self) -> bool {
         has_windows(self.origin)
     }

@@ -1,0 +1,108 @@
+//! Claims about stages that read updates.
+
+use super::{codes, narrate};
+
+/// A processor with these stages, the last of which is called `result`, downstream of some aggregates and a table.
+fn flow(stages: &[&str]) -> String {
+    format!(
+        "\
+topics:
+  sales: {{ key: string, value: long }}
+  stock: {{ key: string, value: long, cleanup: compact }}
+  report: {{ key: string, value: long, cleanup: compact }}
+producers: {{ till: {{ topics: [sales, stock] }} }}
+consumers: {{ board: {{ topics: [report] }} }}
+processors:
+  report:
+    flow:
+      sales: {{ source: sales }}
+      stock: {{ table: stock }}
+      counts: {{ from: sales, aggregate: count(), into: long }}
+      sums: {{ from: sales, aggregate: sum(event), into: long }}
+      minutes: {{ from: sales, window: {{ tumbling: 1m }}, aggregate: count(), into: long }}
+      {}
+      out: {{ from: result, sink: report }}
+",
+        stages.join("\n      ")
+    )
+}
+
+fn findings(stages: &[&str]) -> Vec<&'static str> {
+    codes(&flow(stages)).into_iter().filter(|code| *code != "flow::waits-for-records").collect()
+}
+
+#[test]
+fn a_stage_that_cannot_retract_is_a_warning() {
+    let as_records: &[&[&str]] = &[
+        &["result: { from: sums, aggregate: max(event), into: long }"],
+        &["tiers: { from: counts, key_by: event % 2 }", "result: { from: tiers, aggregate: max(event), into: long }"],
+        &["result: { from: sums, window: { tumbling: 1h }, aggregate: sum(event), into: long }"],
+        &["result: { from: minutes, window: { tumbling: 90s }, aggregate: sum(event), into: long }"],
+        &["once: { from: sums, dedupe: 1m }", "result: { from: once, aggregate: sum(event), into: long }"],
+        &["all: { merge: [sums, sales] }", "result: { from: all, aggregate: sum(event), into: long }"],
+        &["result: { from: sales, join: sums, within: 1m, map: other, into: long }"],
+        &["calm: { from: sums, suppress: 1m }", "result: { from: calm, join: stock, map: other, into: long }"],
+    ];
+    for stages in as_records {
+        assert_eq!(findings(stages), ["flow::updates-as-records"], "{stages:?}");
+    }
+    let branches = [
+        "many: { from: stock, filter: event > 9 }",
+        "few: { from: stock, filter: event <= 9 }",
+        "result: { merge: [many, few, sales] }",
+    ];
+    assert_eq!(findings(&branches), ["flow::wrong-deletion"]);
+    let shops = ["shops: { from: stock, key_by: \"&key[..2]\" }", "result: { from: shops, suppress: 1m }"];
+    assert_eq!(findings(&shops), ["flow::suppress-of-several"]);
+}
+
+#[test]
+fn a_result_that_earlier_versions_cannot_change_is_no_finding() {
+    let sound: &[&[&str]] = &[
+        &[
+            "shops: { from: counts, key_by: \"&key[..2]\" }",
+            "result: { from: shops, aggregate: max(event), into: long }",
+        ],
+        &["result: { from: minutes, window: { tumbling: 1h }, aggregate: last(event), into: long }"],
+        &["result: { from: minutes, window: { hopping: 10m, every: 5m }, aggregate: sum(event), into: long }"],
+        &["result: { from: minutes, join: stock, map: other, into: long }"],
+        &["updates: { to_stream: sums }", "result: { from: updates, aggregate: max(event), into: long }"],
+    ];
+    for stages in sound {
+        assert_eq!(findings(stages), [""; 0], "{stages:?}");
+    }
+}
+
+#[test]
+fn counting_groups_that_can_become_empty_needs_a_filter() {
+    let groups = |key: &str| format!("keyed: {{ from: counts, key_by: \"{key}\" }}");
+    let sizes = "sizes: { from: keyed, aggregate: count(), into: long }";
+    let count = |from: &str| format!("result: {{ from: {from}, aggregate: count(), into: long }}");
+    assert_eq!(findings(&[&groups("event"), sizes, &count("sizes")]), ["flow::empty-groups"]);
+    assert_eq!(
+        findings(&[&groups("event"), sizes, "used: { from: sizes, filter: event > 0 }", &count("used")]),
+        [""; 0]
+    );
+    assert_eq!(findings(&[&groups("&key[..2]"), sizes, &count("sizes")]), [""; 0]);
+}
+
+#[test]
+fn a_warning_names_the_stage_to_add() {
+    let text = narrate(&flow(&[
+        "once: { from: sums, dedupe: 1m }",
+        "result: { from: once, aggregate: sum(event), into: long }",
+    ]));
+    assert!(text.contains("add `once-table: { to_table: once }` and read that instead of `once`"), "{text}");
+    let fixed = [
+        "once: { from: sums, dedupe: 1m }",
+        "once-table: { to_table: once }",
+        "result: { from: once-table, aggregate: sum(event), into: long }",
+    ];
+    assert_eq!(findings(&fixed), [""; 0]);
+}
+
+#[test]
+fn a_manifest_that_allows_a_retired_code_still_loads() {
+    let join = flow(&["result: { from: stock, join: stock, map: other, into: long }"]);
+    assert_eq!(narrate(&format!("allow: {{ flow::join-with-itself: known }}\n{join}")), "");
+}
