@@ -132,8 +132,22 @@ pub struct Store<'t> {
     pub stage: &'t Stage,
     /// The topic that has it.
     pub changelog: TopicName,
-    /// The number before each value there. A processor does not start with values that have another.
+    /// The number before each value there. A processor does not start with values that it [cannot read](Self::can_read).
     pub form: u32,
+    /// Whether the stage is an aggregate that retracts the results of another stage.
+    retracts_results: bool,
+}
+
+impl Store<'_> {
+    /// Whether the stage can read a value of its changelog.
+    pub fn can_read(&self, value: &[u8]) -> bool {
+        [self.form, self.form ^ flow::state::RETRACTING].iter().any(|form| value.starts_with(&form.to_be_bytes()))
+    }
+
+    /// Whether a value of its changelog was accumulated without the retractions that the stage applies now.
+    pub fn lacks_retractions(&self, value: &[u8]) -> bool {
+        self.retracts_results && value.starts_with(&(self.form ^ flow::state::RETRACTING).to_be_bytes())
+    }
 }
 
 /// What all processors keep.
@@ -146,7 +160,8 @@ pub fn stores(topology: &Topology) -> Vec<Store<'_>> {
         let flow = flow::Flow::new(&names, service, processor, &stages);
         stores.extend(topology.flow_topics(service).into_iter().filter_map(|topic| {
             let FlowRole::Changelog(id) = topic.role else { return None };
-            Some(Store { service, stage: processor.stage(id), changelog: topic.name, form: flow.form(id)? })
+            let (form, retracts_results) = (flow.fingerprint(id)?, flow.retracts_results(id));
+            Some(Store { service, stage: processor.stage(id), changelog: topic.name, form, retracts_results })
         }));
     }
     stores

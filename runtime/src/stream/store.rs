@@ -158,6 +158,10 @@ pub type Tell<'a> = &'a mut dyn FnMut(&[u8], Option<&[u8]>, i64);
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Form(pub(super) u32);
 
+/// Generated code inverts this bit of the fingerprint of an aggregate that retracts the results of another stage. The state is
+/// readable either way; `plan` uses the bit to find results that were accumulated without retractions.
+const RETRACTING: u32 = 1 << 31;
+
 impl Form {
     /// Tells the changes of values as bytes.
     pub(super) fn told<'a, V: Encode>(
@@ -181,7 +185,8 @@ impl Form {
     }
 
     pub(super) fn read<V: Decode>(self, bytes: &[u8]) -> Result<V, Foreign> {
-        let body = bytes.strip_prefix(&self.0.to_be_bytes()).ok_or(Foreign)?;
+        let forms = [self.0, self.0 ^ RETRACTING];
+        let body = forms.iter().find_map(|form| bytes.strip_prefix(&form.to_be_bytes())).ok_or(Foreign)?;
         let mut cursor = Cursor::new(body);
         let value = V::decode(&mut cursor).map_err(|_| Foreign)?;
         cursor.finish().map_err(|_| Foreign)?;

@@ -281,6 +281,14 @@ mod tests {
     }
 
     #[test]
+    fn an_aggregate_that_now_retracts_restores_the_state_that_it_wrote_before() {
+        let mut table = Table::<Utf8, i64>::new(0x8000_0007);
+        table.restore(b"tea", Some(b"\0\0\0\x07\x06"), 0).expect("the fingerprints differ only in the retraction bit");
+        assert_eq!(table.get("tea"), Some(&3));
+        assert!(table.restore(b"tea", Some(b"\0\0\0\x06\x06"), 0).is_err());
+    }
+
+    #[test]
     fn what_is_on_disk_is_what_would_be_in_memory() {
         let (mut memory, mut disk) = (Table::<Utf8, i64>::new(1), Table { most: 3, ..Table::new(1).on_disk() });
         let path = std::env::temp_dir().join("table");

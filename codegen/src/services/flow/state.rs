@@ -20,6 +20,9 @@ use super::rows::own;
 use crate::services::aggregate::Result;
 use crate::services::names::{Names, StageNames, ident};
 
+/// The bit in which the fingerprint of an aggregate differs when it retracts results. The runtime reads both fingerprints.
+pub(in crate::services) const RETRACTING: u32 = 1 << 31;
+
 /// What the types of state are called.
 #[derive(Default)]
 pub(super) struct StateNames {
@@ -263,11 +266,25 @@ impl Flow<'_> {
         quote!(query.stage(#name, &self.#store).gives::<#format>(#value);)
     }
 
+    /// The number before each value in the changelog of a stage.
+    pub(in crate::services) fn fingerprint(&self, id: StageId) -> Option<u32> {
+        Some(self.form(id)? ^ if self.retracts_results(id) { RETRACTING } else { 0 })
+    }
+
+    /// Whether a stage is an aggregate that retracts updates which are not those of a declared table. Earlier releases
+    /// added each of them.
+    pub(in crate::services) fn retracts_results(&self, id: StageId) -> bool {
+        let stage = self.processor.stage(id);
+        matches!(stage.operation, Operation::Aggregate(_))
+            && self.follows_rows(id.0)
+            && stage.inputs.iter().all(|input| self.gives[input.value.0] == Gives::Records)
+    }
+
     /// The type of a stage's store, and an empty one.
     fn store(&self, id: StageId) -> Option<(TokenStream, TokenStream)> {
         let stage = self.processor.stage(id);
         let (key, value) = (self.names.format(stage.key), self.kept_type(stage.value));
-        let form = Literal::u32_unsuffixed(self.form(id)?);
+        let form = Literal::u32_unsuffixed(self.fingerprint(id)?);
         Some(match &stage.operation {
             Operation::Table { history: Some(history), .. } => {
                 let history = milliseconds(*history);
