@@ -51,7 +51,10 @@ pub use service::{
     Start, Then,
 };
 pub use setting::{Setting, SettingKind};
-pub use test::{Datum, DatumKind, DeadLetter, Expected, ExpectedRecord, FAILED, GivenRecord, MISFIT, Step, Test};
+pub use test::{
+    Datum, DatumKind, DeadLetter, Expected, ExpectedRecord, FAILED, GivenRecord, MISFIT, NEEDS_ONE_PARTITION, Step,
+    Test, TestPartitions,
+};
 pub use traffic::{Budget, Traffic};
 pub use user::{Credentials, PasswordSource, ScramMechanism, User};
 

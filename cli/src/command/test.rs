@@ -5,6 +5,7 @@
 //!
 //! * [`formats`]: keys and values of tests to bytes, and back.
 //! * [`misfits`]: values that have no bytes.
+//! * [`script`]: the steps of a test as the lines that a process reads.
 //! * [`play`]: a test as a process, or several where it crashes.
 //! * [`compare`]: what was expected beside what came.
 //! * [`report`]: that for people and programs.
@@ -14,6 +15,7 @@ mod formats;
 mod misfits;
 mod play;
 mod report;
+mod script;
 
 use std::path::{Path, PathBuf};
 
@@ -21,7 +23,7 @@ use codegen::crates::service_crates;
 use launch::proc::identity::RunId;
 use schema::near::nearest;
 use topology::Topology;
-use topology::ir::{Service, ServiceKind, Test};
+use topology::ir::{Service, ServiceKind, Test, TestPartitions};
 
 use self::formats::Formats;
 use self::play::Player;
@@ -51,10 +53,8 @@ pub(crate) fn run(args: &TestArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     let mut verdicts = Vec::new();
     for (service, test) in chosen {
         let program = program(&built, topology, service)?;
-        let player = Player { program, root: &project.root, service, environment, run: &run };
-        let played = interrupt::block_on(player.play(test, &mut formats))?;
-        let failures = compare::failures(service, test, &played, &mut formats);
-        let verdict = Verdict { service, test, failures, said: played.said };
+        let player = Player { program, root: &project.root, topology, service, environment, run: &run };
+        let verdict = judge(&player, test, &mut formats)?;
         if args.format == Format::Human {
             report::tell(&verdict, &project.sources, scope.terminal);
         }
@@ -63,6 +63,26 @@ pub(crate) fn run(args: &TestArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     report::sum_up(&verdicts, &project.sources, args.format, scope.terminal);
     let has_failed = verdicts.iter().any(|verdict| !verdict.failures.is_empty());
     Ok(if has_failed { ExitStatus::Findings } else { ExitStatus::Clean })
+}
+
+/// Runs a test. One that says nothing about partitions and fails on the declared ones passes with a warning if it passes on one.
+fn judge<'t>(player: &Player<'t>, test: &'t Test, formats: &mut Formats) -> Result<Verdict<'t>, Failure> {
+    let service = player.service;
+    let mut run = |partitions| {
+        let played = interrupt::block_on(player.play(test, partitions, formats))?;
+        let failures = compare::failures(service, test, &played, formats);
+        Ok::<_, Failure>(Verdict { service, test, failures, on_declared_partitions: Vec::new(), said: played.said })
+    };
+    let verdict = run(test.partitions.unwrap_or(TestPartitions::Declared))?;
+    if verdict.failures.is_empty() || !test.ignores_partitions() {
+        return Ok(verdict);
+    }
+    let on_one = run(TestPartitions::One)?;
+    Ok(if on_one.failures.is_empty() {
+        Verdict { on_declared_partitions: verdict.failures, ..on_one }
+    } else {
+        verdict
+    })
 }
 
 /// The executable of a service.

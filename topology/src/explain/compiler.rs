@@ -53,6 +53,28 @@ macro_rules! test {
     };
 }
 
+/// A manifest whose one test has these settings, and relies on one key to advance event time for another.
+macro_rules! partitioned_test {
+    ($settings:literal) => {
+        concat!(
+            "topics: { clicks: { key: string, value: string, partitions: 6 }, counts: { key: string, value: long } }\n",
+            "producers: { site: { topics: [clicks] } }\n",
+            "processors:\n",
+            "  count:\n",
+            "    flow:\n",
+            "      clicks: { source: clicks }\n",
+            "      minutes: { from: clicks, window: { tumbling: 1m, emit: final }, aggregate: count(), into: long }\n",
+            "      out: { from: minutes, sink: counts }\n",
+            "    tests:\n",
+            "      a window closes:\n",
+            $settings,
+            "        given: [{ in: clicks, key: tea, value: a }, { in: clicks, key: rice, value: a, at: 2m }]\n",
+            "        expect: { counts: [{ key: tea, value: 1 }] }\n",
+            "consumers: { board: { topics: [counts] } }\n",
+        )
+    };
+}
+
 pub(super) const RULES: &[Rule] = &[
     Rule {
         code: "expression::rejected",
@@ -78,5 +100,14 @@ pub(super) const RULES: &[Rule] = &[
         why: "Either the flow is wrong or what the test expects of it. Both are shown beside each other.",
         example: test!("{ customer: ada }", "grace"),
         fix: test!("{ customer: ada }", "ada"),
+    },
+    Rule {
+        code: ir::NEEDS_ONE_PARTITION,
+        severity: Severity::Warning,
+        summary: "A test that passes on one partition, and fails on the partitions that the manifest declares.",
+        why: "Each partition has its own state and watermark. The test relies on records with different keys sharing a \
+          partition, which a cluster does not guarantee.",
+        example: partitioned_test!(""),
+        fix: partitioned_test!("        partitions: 1\n"),
     },
 ];

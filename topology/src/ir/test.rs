@@ -16,6 +16,9 @@ pub const MISFIT: &str = "test::value";
 /// The code of findings about tests that fail.
 pub const FAILED: &str = "test::failed";
 
+/// The code of findings about tests that pass only if every topic has one partition.
+pub const NEEDS_ONE_PARTITION: &str = "test::needs-one-partition";
+
 /// One test of a processor.
 #[derive(Clone, Debug)]
 pub struct Test {
@@ -29,6 +32,19 @@ pub struct Test {
     pub dead_letters: Option<Spanned<Vec<DeadLetter>>>,
     /// All commands that the aggregate is to refuse, where the test says anything about them.
     pub rejected: Option<Spanned<Vec<DeadLetter>>>,
+    /// How many partitions topics have, where the test says so. Default: as declared.
+    pub partitions: Option<TestPartitions>,
+    /// Whether the records up to each `wait` or `crash` are all in their topics before the first of them is processed.
+    pub is_backlog: bool,
+}
+
+/// How many partitions topics have in a test.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TestPartitions {
+    /// One each, so that all keys share one task.
+    One,
+    /// As many as on a cluster.
+    Declared,
 }
 
 /// Something that happens in a test.
@@ -47,8 +63,10 @@ pub enum Step {
 pub struct GivenRecord {
     /// Its topic, which the processor reads.
     pub topic: Spanned<TopicId>,
-    /// Its partition. Default: 0.
+    /// The partition that the test names for it, or 0.
     pub partition: i32,
+    /// Whether the test names its partition. Otherwise its key decides, as it does for a producer.
+    pub names_partition: bool,
     /// Its time, in milliseconds since 1970. Default: that of the test by then.
     pub at: i64,
     /// Its key; none where the topic has no keys.
@@ -125,6 +143,13 @@ impl Test {
     /// When tests begin: 2026-01-01T00:00:00Z, in milliseconds since 1970. Windows of every length that divides a week begin
     /// then too.
     pub const START: i64 = 1_767_225_600_000;
+
+    /// Whether it says nothing about partitions, and so may have been written when tests ran on one.
+    pub fn ignores_partitions(&self) -> bool {
+        let names_partition =
+            |step: &Spanned<Step>| matches!(&step.value, Step::Record(record) if record.names_partition);
+        self.partitions.is_none() && !self.is_backlog && !self.given.iter().any(names_partition)
+    }
 }
 
 impl Datum {

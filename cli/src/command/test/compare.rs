@@ -63,9 +63,11 @@ struct Wanted<'t> {
 
 /// Everything that a test did not find as it should be.
 pub(super) fn failures(service: &Service, test: &Test, played: &Played, formats: &mut Formats) -> Vec<Unmet> {
+    // The records of a backlog are answered together.
+    let place = |step: &Option<usize>| step.map_or(test.name.location, |step| test.given[step].location);
     if let Some((step, Mishap::Stopped(reason))) = played.mishaps.last() {
         // What else is missing follows from this.
-        let places = vec![(test.given[*step].location, reason.lines().next().unwrap_or_default().to_owned())];
+        let places = vec![(place(step), reason.lines().next().unwrap_or_default().to_owned())];
         return vec![Unmet { what: format!("a record has stopped `{}`", service.name), places, pairs: Vec::new() }];
     }
     let mut unmet = Vec::new();
@@ -99,7 +101,7 @@ pub(super) fn failures(service: &Service, test: &Test, played: &Played, formats:
                 Mishap::Skipped => "skipped".to_owned(),
                 Mishap::GivenUp(reason) | Mishap::Stopped(reason) => format!("given up: {reason}"),
             };
-            (test.given[*step].location, what)
+            (place(step), what)
         }));
     }
     unmet
@@ -340,7 +342,7 @@ impl<'t> Wanted<'t> {
 }
 
 impl Written {
-    fn header(&self, name: &str) -> &str {
+    pub(super) fn header(&self, name: &str) -> &str {
         self.headers.iter().find(|(known, _)| known == name).map_or("", |(_, value)| value)
     }
 }

@@ -46,7 +46,12 @@ impl Schemas for Declared {
 impl Formats {
     pub(super) fn of(topology: &Topology) -> Result<Self, Failure> {
         let subjects = topology.subjects();
-        let ids: BTreeMap<String, u32> = subjects.iter().map(|subject| subject.name.clone()).zip(1..).collect();
+        // A registry gives a schema one id in all its subjects, so that equal keys have equal bytes and the same partition.
+        let mut first_ids = BTreeMap::new();
+        let ids = subjects.iter().zip(1..).map(|(subject, id)| {
+            (subject.name.clone(), subject.schema.map_or(id, |schema| *first_ids.entry(schema).or_insert(id)))
+        });
+        let ids: BTreeMap<String, u32> = ids.collect();
         let documents = subjects
             .iter()
             .filter_map(|subject| Some((ids[&subject.name], Document::clone(&topology[subject.schema?].document))));

@@ -10,9 +10,11 @@ use base64::engine::general_purpose::STANDARD as BASE64;
 use launch::command::{Helper, Stream};
 use launch::proc::identity::RunId;
 use serde_json::{Value, json};
-use topology::ir::{Environment, FailureRole, Service, Side, Step, Test};
+use topology::Topology;
+use topology::ir::{Environment, FailureRole, Service, Test, TestPartitions};
 
 use super::formats::Formats;
+use super::script::{Line, PartitionCounts, STEP_HEADER, Script};
 use crate::failure::Failure;
 use crate::local::services::known_settings;
 
@@ -23,6 +25,7 @@ const PATIENCE: Duration = Duration::from_mins(1);
 pub(super) struct Player<'a> {
     pub(super) program: &'a Path,
     pub(super) root: &'a Path,
+    pub(super) topology: &'a Topology,
     pub(super) service: &'a Service,
     pub(super) environment: &'a Environment,
     pub(super) run: &'a RunId,
@@ -35,8 +38,8 @@ pub(super) struct Played {
     pub(super) written: Vec<Written>,
     /// The commands that an aggregate has refused, each with the reason.
     pub(super) rejected: Vec<(Written, String)>,
-    /// What went wrong, each with the step that it happened at.
-    pub(super) mishaps: Vec<(usize, Mishap)>,
+    /// What went wrong, each with the step that it happened at; none while a backlog was processed.
+    pub(super) mishaps: Vec<(Option<usize>, Mishap)>,
     /// What expressions have printed and logged.
     pub(super) said: Vec<String>,
 }
@@ -61,58 +64,17 @@ pub(super) enum Mishap {
 
 impl Player<'_> {
     /// Runs a test to its end, or to the record that stops the processor.
-    pub(super) async fn play(&self, test: &Test, formats: &mut Formats) -> Result<Played, Failure> {
+    pub(super) async fn play(
+        &self,
+        test: &Test,
+        partitions: TestPartitions,
+        formats: &Formats,
+    ) -> Result<Played, Failure> {
+        let script = Script::of(test, self.service, &self.partition_counts(partitions), formats)?;
         let mut played = Played::default();
         let mut kept = Value::Null;
-        let mut clock = Test::START;
-        let mut steps = test.given.iter().enumerate().peekable();
-        while steps.peek().is_some() {
-            let mut lines = vec![json!({ "ids": formats.ids })];
-            if !kept.is_null() {
-                lines.push(json!({ "kept": kept }));
-            }
-            // The step of each line that is answered.
-            let mut asked = Vec::new();
-            for (number, step) in steps.by_ref() {
-                match &step.value {
-                    Step::Crash => {
-                        lines.push(json!({ "crash": true }));
-                        break;
-                    }
-                    Step::Wait(time) => {
-                        let time = i64::try_from(time.as_millis()).unwrap_or(i64::MAX);
-                        clock = clock.saturating_add(time);
-                        lines.push(json!({ "wait": time }));
-                    }
-                    Step::Record(record) => {
-                        if record.at > clock {
-                            lines.push(json!({ "wait": record.at - clock }));
-                            asked.push(number);
-                            clock = record.at;
-                        }
-                        let bytes = |side, datum: Option<&_>| {
-                            let value =
-                                datum.map_or(Value::Null, |datum| formats.value(record.topic.value, side, datum));
-                            formats
-                                .write(record.topic.value, side, &value)
-                                .map(|bytes| bytes.map(|bytes| BASE64.encode(bytes)))
-                        };
-                        let misfit = |misfit| Failure::findings("a value does not fit its topic").because(&misfit);
-                        let headers =
-                            record.headers.iter().map(|(name, text)| [name, text].map(|part| BASE64.encode(part)));
-                        lines.push(json!({
-                            "topic": formats.name(record.topic.value),
-                            "partition": record.partition,
-                            "timestamp": record.at,
-                            "key": bytes(Side::Key, record.key.as_ref()).map_err(misfit)?,
-                            "value": bytes(Side::Value, Some(&record.value)).map_err(misfit)?,
-                            "headers": headers.collect::<Vec<_>>(),
-                        }));
-                    }
-                }
-                asked.push(number);
-            }
-            kept = self.process(&lines, &asked, &mut played).await?;
+        for lines in &script.processes {
+            kept = self.process(&script, lines, &kept, &mut played).await?;
             if matches!(played.mishaps.last(), Some((_, Mishap::Stopped(_)))) {
                 break;
             }
@@ -120,9 +82,27 @@ impl Player<'_> {
         Ok(played)
     }
 
-    /// Runs one process to its end, and says what it has left.
-    async fn process(&self, lines: &[Value], asked: &[usize], played: &mut Played) -> Result<Value, Failure> {
-        let input: String = lines.iter().map(|line| format!("{line}\n")).collect();
+    /// How many partitions the declared topics and the processor's internal ones have. A topic that is not listed has one.
+    fn partition_counts(&self, partitions: TestPartitions) -> PartitionCounts {
+        if partitions == TestPartitions::One {
+            return PartitionCounts::new();
+        }
+        let declared = self.topology.topics.iter().map(|topic| (topic.name.to_string(), topic.partitions.value.get()));
+        let internal = self.topology.flow_topics(self.service).into_iter();
+        declared.chain(internal.map(|topic| (topic.name.to_string(), topic.partitions.get()))).collect()
+    }
+
+    /// Runs one process to its end. It starts from what the one before has left, and says what it has left itself.
+    async fn process(
+        &self,
+        script: &Script,
+        lines: &[Line],
+        left: &Value,
+        played: &mut Played,
+    ) -> Result<Value, Failure> {
+        let resumed = (!left.is_null()).then(|| json!({ "kept": left }));
+        let input = [&script.head].into_iter().chain(&resumed).chain(lines.iter().map(|line| &line.document));
+        let input: String = input.map(|line| format!("{line}\n")).collect();
         let mut helper = Helper::new(self.program, self.run).current_dir(self.root).input(input);
         // A service that does not know of tests must not reach any cluster.
         helper = helper.env("TOPOLOGY_TEST", "stdin").env("TOPOLOGY_BOOTSTRAP_SERVERS", "");
@@ -131,14 +111,13 @@ impl Player<'_> {
             helper = helper.env(name, value);
         }
         let (mut kept, mut answered) = (Value::Null, 0);
-        let steps: Vec<&Value> = lines.iter().filter(|line| line.get("topic").or(line.get("wait")).is_some()).collect();
         let ended = helper.run(|stream, line| {
             let answer = serde_json::from_str::<Value>(line).ok();
             let Some(answer) = answer.filter(|answer| stream == Stream::Out && answer.is_object()) else {
                 return played.said.push(line.to_owned());
             };
+            let step = lines.get(answered).and_then(|line| line.step);
             if let Some(outcomes) = answer["outcomes"].as_array() {
-                let step = asked.get(answered).copied().unwrap_or_default();
                 played.mishaps.extend(outcomes.iter().filter_map(mishap).map(|mishap| (step, mishap)));
                 answered += 1;
             } else if let Some(command) = answer.get("rejected") {
@@ -146,8 +125,9 @@ impl Player<'_> {
                 played.rejected.extend(written(command).map(|command| (command, reason)));
             } else if let Some(left) = answer.get("kept") {
                 kept = left.clone();
+                answered += 1;
             } else {
-                played.written.extend(written(&answer).map(|record| as_given(record, steps.get(answered).copied())));
+                played.written.extend(written(&answer).map(|record| as_given(record, step, script)));
             }
         });
         let name = &self.service.name;
@@ -157,7 +137,7 @@ impl Player<'_> {
         })?;
         let ended = ended.map_err(|error| Failure::world(format!("`{name}` did not start")).because(&error))?;
         let has_stopped = matches!(played.mishaps.last(), Some((_, Mishap::Stopped(_))));
-        if ended.status.success() && (answered == asked.len() || has_stopped) {
+        if ended.status.success() && (answered == lines.len() || has_stopped) {
             return Ok(kept);
         }
         let said = ended.lines.iter().filter(|line| !line.starts_with('{')).cloned().collect::<Vec<_>>().join("\n");
@@ -166,11 +146,12 @@ impl Player<'_> {
     }
 }
 
-/// A record that is given up behind a `key_by` comes from a topic of the flow's own, which no test can name. So it stands for the
-/// record that was given. Anything else stays as it is.
-fn as_given(record: Written, step: Option<&Value>) -> Written {
+/// A record that is dead-lettered downstream of a `key_by` comes from an internal topic, which no test can name. So it stands for
+/// the given record whose mark it has, or else for that of the current `step`. Anything else stays as it is.
+fn as_given(record: Written, step: Option<usize>, script: &Script) -> Written {
     let is_letter = record.topic.ends_with(&FailureRole::DeadLetters.suffix());
-    let Some(given) = step.filter(|_| is_letter).and_then(written) else { return record };
+    let step = record.header(STEP_HEADER).parse().ok().or(step).filter(|_| is_letter);
+    let Some(given) = step.and_then(|step| script.record(step)).and_then(written) else { return record };
     let origin = |(name, text): (String, String)| {
         let text = if name == "topology-topic" { given.topic.clone() } else { text };
         (name, text)

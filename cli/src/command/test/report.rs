@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use topology::Diagnostic;
-use topology::ir::{FAILED, Service, Test};
+use topology::ir::{FAILED, NEEDS_ONE_PARTITION, Service, Test};
 use topology::source::Sources;
 
 use super::compare::{Pair, Unmet};
@@ -21,14 +21,39 @@ pub(super) struct Verdict<'t> {
     pub(super) service: &'t Service,
     pub(super) test: &'t Test,
     pub(super) failures: Vec<Unmet>,
+    /// How it has failed on the declared partitions, if it has passed only on one.
+    pub(super) on_declared_partitions: Vec<Unmet>,
     /// What expressions have printed and logged.
     pub(super) said: Vec<String>,
+}
+
+impl Verdict<'_> {
+    /// The warning about a test that has passed only on one partition.
+    fn warning(&self) -> Option<Diagnostic> {
+        let unmet = self.on_declared_partitions.first()?;
+        let name = &self.test.name;
+        let message = format!("test `{}` passes only if every topic has one partition", harmless(&name.value));
+        let finding = Diagnostic::warning(NEEDS_ONE_PARTITION, message)
+            .label(name.location, format!("on the declared partitions, {}", unmet.what))
+            .note(
+                "Each partition has its own state and watermark, so a record does not advance event time for the keys of \
+                 other partitions, nor meet their records. A cluster would not give the results that the test expects.",
+            )
+            .help(
+                "add `partitions: declared` to the test and adapt it to the results that it then shows, or add \
+                 `partitions: 1` to keep it on one partition",
+            );
+        Some(finding)
+    }
 }
 
 /// Says how a test ended.
 pub(super) fn tell(verdict: &Verdict<'_>, sources: &Sources, terminal: Terminal) {
     let name = format!("{}: {}", verdict.service.name, harmless(&verdict.test.name.value));
     terminal.step(if verdict.failures.is_empty() { "Passed" } else { "Failed" }, &name);
+    if let Some(warning) = verdict.warning() {
+        terminal.findings(sources, &[warning]);
+    }
     for unmet in &verdict.failures {
         let message = format!("test `{}` fails: {}", harmless(&verdict.test.name.value), unmet.what);
         let finding = unmet
@@ -110,6 +135,10 @@ fn document(verdict: &Verdict<'_>, sources: &Sources) -> Value {
             "records": records.collect::<Vec<_>>(),
         })
     };
+    let warnings = verdict.warning().map(|warning| {
+        let failures: Vec<Value> = verdict.on_declared_partitions.iter().map(failure).collect();
+        json!({ "code": warning.code, "message": warning.message, "failures": failures })
+    });
     json!({
         "processor": verdict.service.name.as_str(),
         "name": name.value,
@@ -118,5 +147,6 @@ fn document(verdict: &Verdict<'_>, sources: &Sources) -> Value {
         "passed": verdict.failures.is_empty(),
         "output": verdict.said,
         "failures": verdict.failures.iter().map(failure).collect::<Vec<_>>(),
+        "warnings": warnings.as_slice(),
     })
 }

@@ -12,12 +12,16 @@ use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::ir::{
     Datum, DatumKind, DeadLetter, Expected, ExpectedRecord, GivenRecord, Operation, Payload, Reading, Stage, Step,
-    Test, Then, TopicId,
+    Test, TestPartitions, Then, TopicId,
 };
 use crate::source::Spanned;
 use crate::syntax::{Kind, Value};
 
-const TEST: Shape = Shape { noun: "test", keys: &["given", "expect", "dead_letters", "rejected"], later: &["tables"] };
+const TEST: Shape = Shape {
+    noun: "test",
+    keys: &["given", "expect", "dead_letters", "rejected", "partitions", "backlog"],
+    later: &["tables"],
+};
 const GIVEN: Shape =
     Shape { noun: "a record of test", keys: &["in", "key", "value", "at", "partition", "headers"], later: &[] };
 const WAIT: Shape = Shape { noun: "a step of test", keys: &["wait"], later: &[] };
@@ -35,6 +39,18 @@ struct Crash;
 impl Word for Crash {
     const NOUN: &'static str = "a step of a test";
     const WORDS: &'static [(&'static str, Self)] = &[("crash", Self)];
+}
+
+impl Word for TestPartitions {
+    const NOUN: &'static str = "a partitioning of a test";
+    const WORDS: &'static [(&'static str, Self)] = &[("1", Self::One), ("declared", Self::Declared)];
+}
+
+/// What the steps of a test depend on.
+struct Setting {
+    /// The latest time so far.
+    clock: i64,
+    partitions: Option<TestPartitions>,
 }
 
 /// What the tests of a processor can name.
@@ -55,7 +71,9 @@ impl<'t> Subject<'_, 't> {
     fn test(&self, entry: &Field<'t>, findings: &mut Findings) -> Option<Test> {
         let fields = Fields::of_named(&TEST, entry.key, entry.value, findings)?;
         let given = fields.require("given", "[{ in: TOPIC, key: KEY, value: VALUE }]", findings);
-        let given = given.and_then(|field| self.given(&field, findings));
+        let partitions = fields.get("partitions").and_then(|field| field.word(findings)).map(|word| word.value);
+        let is_backlog = fields.get("backlog").and_then(|field| field.flag(findings)).unwrap_or_default();
+        let given = given.and_then(|field| self.given(&field, partitions, findings));
         let letters = fields.get("dead_letters");
         let rejected = fields.get("rejected");
         let expected = match (fields.get("expect"), letters.as_ref().or(rejected.as_ref())) {
@@ -75,14 +93,19 @@ impl<'t> Subject<'_, 't> {
             Some(field) => Some(Spanned::new(self.rejected(&field, findings)?, field.key.location())),
         };
         let name = Spanned::new(entry.key.text().to_owned(), entry.key.location());
-        Some(Test { name, given: given?, expected: expected?, dead_letters, rejected })
+        Some(Test { name, given: given?, expected: expected?, dead_letters, rejected, partitions, is_backlog })
     }
 
-    fn given(&self, field: &Field<'t>, findings: &mut Findings) -> Option<Vec<Spanned<Step>>> {
+    fn given(
+        &self,
+        field: &Field<'t>,
+        partitions: Option<TestPartitions>,
+        findings: &mut Findings,
+    ) -> Option<Vec<Spanned<Step>>> {
         let items = field.items("a list of records and of `crash`", findings)?;
-        let mut clock = Test::START;
+        let mut setting = Setting { clock: Test::START, partitions };
         // Each is read, so that all mistakes are reported.
-        let steps: Vec<_> = items.iter().map(|item| self.step(field, item, &mut clock, findings)).collect();
+        let steps: Vec<_> = items.iter().map(|item| self.step(field, item, &mut setting, findings)).collect();
         steps.into_iter().collect()
     }
 
@@ -90,7 +113,7 @@ impl<'t> Subject<'_, 't> {
         &self,
         list: &Field<'t>,
         item: Value<'t>,
-        clock: &mut i64,
+        setting: &mut Setting,
         findings: &mut Findings,
     ) -> Option<Spanned<Step>> {
         let first = place(item);
@@ -102,31 +125,35 @@ impl<'t> Subject<'_, 't> {
             Kind::Mapping(entries) if entries.iter().any(|(key, _)| key.text() == "wait") => {
                 let fields = Fields::read(&WAIT, list.subject.name, first, item, findings)?;
                 let time = time::length(&fields.get("wait")?, findings)?;
-                *clock = clock.saturating_add(millis(time));
+                setting.clock = setting.clock.saturating_add(millis(time));
                 Step::Wait(time)
             }
             Kind::Mapping(_) => {
                 let fields = Fields::read(&GIVEN, list.subject.name, first, item, findings)?;
-                Step::Record(self.record(&fields, clock, findings)?)
+                Step::Record(self.record(&fields, setting, findings)?)
             }
             _ => return Field { value: item, ..*list }.mismatch(A_STEP, findings),
         };
         Some(Spanned::new(step, first.location()))
     }
 
-    fn record(&self, fields: &Fields<'t>, clock: &mut i64, findings: &mut Findings) -> Option<GivenRecord> {
+    fn record(&self, fields: &Fields<'t>, setting: &mut Setting, findings: &mut Findings) -> Option<GivenRecord> {
         let topic = fields.require("in", "TOPIC", findings).and_then(|field| self.read_topic(&field, findings));
         let at = fields.get("at").map(|field| time(&field, findings));
         let value = fields.require("value", "VALUE", findings).and_then(|field| datum_of(&field));
         let headers = headers(fields, findings);
         let topic = topic?;
         let key = self.key(fields, topic.value, findings);
-        let last = self.scope.topics[topic.value.index()].partitions.value.get() - 1;
+        let last = match setting.partitions {
+            Some(TestPartitions::One) => 0,
+            Some(TestPartitions::Declared) | None => self.scope.topics[topic.value.index()].partitions.value.get() - 1,
+        };
         let partition = fields.get("partition").map(|field| field.number(0..=last, findings));
+        let names_partition = partition.is_some();
         let partition = partition.map_or(Some(0), |number| i32::try_from(number?.value).ok());
-        let at = at.map_or(Some(*clock), |at| Some(at?.value))?;
-        *clock = at.max(*clock);
-        Some(GivenRecord { topic, partition: partition?, at, key: key?, value: value?, headers })
+        let at = at.map_or(Some(setting.clock), |at| Some(at?.value))?;
+        setting.clock = at.max(setting.clock);
+        Some(GivenRecord { topic, partition: partition?, names_partition, at, key: key?, value: value?, headers })
     }
 
     /// The key of a record, which it has exactly if its topic has keys.
