@@ -58,6 +58,10 @@ groups:
         expr: increase(topology_records_dead_total[5m]) > 0
         labels: { severity: warning }
         annotations: { summary: "Records of {{ $labels.topic }} have become dead letters: `topology dlq list` says why" }
+      - alert: RecordsLate
+        expr: increase(topology_records_late_total[5m]) > 0
+        labels: { severity: warning }
+        annotations: { summary: "Stage {{ $labels.stage }} of {{ $labels.instance }} has dropped late records, so its results are incomplete: an input is out of order by more than `grace`" }
       - alert: RecordsNotWritten
         expr: increase(topology_records_unproduced_total[5m]) > 0
         labels: { severity: critical }

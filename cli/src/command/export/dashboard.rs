@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 /// A picture over time: its title, the unit of its values, what is asked, and what a line is called.
 type Panel = (&'static str, &'static str, &'static str, &'static str);
 
-const PANELS: [Panel; 16] = [
+const PANELS: [Panel; 19] = [
     (
         "Records that wait, by group",
         "short",
@@ -40,6 +40,19 @@ const PANELS: [Panel; 16] = [
         "{{topic}}",
     ),
     ("Keys that processors keep", "short", "sum by (changelog) (topology_state_keys)", "{{changelog}}"),
+    (
+        "Late records, by stage",
+        "short",
+        "sum by (stage) (increase(topology_records_late_total[$__rate_interval]))",
+        "{{stage}}",
+    ),
+    ("Watermark lag, by stage", "s", "time() - min by (stage) (topology_watermark_seconds)", "{{stage}}"),
+    (
+        "Partitions whose watermark an input holds back",
+        "short",
+        "sum by (stage, topic, topic_partition) (topology_watermark_held_by)",
+        "{{stage}}: {{topic}}[{{topic_partition}}]",
+    ),
     ("Processes that are not ready", "short", "topology_process_ready == 0", "{{process}}"),
     ("Brokers that answer", "short", "topology_broker_up", "broker {{broker_id}}"),
     ("Whether the schema registry answers", "short", "topology_registry_up", "registry"),
