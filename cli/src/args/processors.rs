@@ -13,7 +13,7 @@ pub(crate) struct ProcessorsArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ProcessorsCommand {
-    /// Show what a processor keeps, and the topics that it has for itself
+    /// Show the internal topics of a processor, and the watermarks of its stages while it runs
     Describe(ProcessorsDescribeArgs),
     /// Let a processor forget everything that it keeps, and begin anew
     Reset(ProcessorsResetArgs),
@@ -26,6 +26,9 @@ pub(crate) struct ProcessorsDescribeArgs {
     pub(crate) processor: String,
     #[arg(long, value_enum, default_value_t = FlowFormat::Human)]
     pub(crate) format: FlowFormat,
+    /// Ask the instance with this HTTP port for its watermarks; repeat it for each instance. Default: those that `up` runs.
+    #[arg(long, value_name = "HOST:PORT")]
+    pub(crate) at: Vec<String>,
     #[command(flatten)]
     pub(crate) endpoints: Endpoints,
 }

@@ -2,6 +2,7 @@
 
 mod describe;
 mod reset;
+mod watermarks;
 
 use topology::Topology;
 use topology::ir::{FlowTopic, Service};

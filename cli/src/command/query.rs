@@ -84,11 +84,16 @@ fn instance(args: &QueryArgs, scope: &Scope) -> Result<String, Failure> {
 
 /// Where an instance of a service that `up` runs answers.
 pub(crate) fn address(state: &State, service: &str) -> Option<String> {
+    addresses(state, service).into_iter().next()
+}
+
+/// Where all its instances answer, the ready ones first.
+pub(crate) fn addresses(state: &State, service: &str) -> Vec<String> {
     let instances = state.processes.values().filter(|process| process.service.as_deref() == Some(service));
     let mut running: Vec<_> = instances.filter(|process| process.identity.is_some_and(Identity::is_alive)).collect();
     running.sort_by_key(|process| process.phase != Phase::Ready);
-    let port = running.first()?.ports.iter().find(|port| port.label == "http")?;
-    Some(format!("127.0.0.1:{}", port.number))
+    let ports = running.iter().filter_map(|process| process.ports.iter().find(|port| port.label == "http"));
+    ports.map(|port| format!("127.0.0.1:{}", port.number)).collect()
 }
 
 pub(super) fn ask(args: &QueryArgs, address: &str) -> Result<Value, Failure> {

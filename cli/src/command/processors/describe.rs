@@ -1,9 +1,10 @@
-//! `processors describe`: what a processor keeps, and where.
+//! `processors describe`: the internal topics of a processor, and its watermarks.
 
 use serde_json::json;
 use topology::ir::{FlowRole, FlowTopic};
 
 use super::Keeper;
+use super::watermarks::{self, Watermark};
 use crate::args::{FlowFormat, ProcessorsDescribeArgs};
 use crate::command::Scope;
 use crate::exit::ExitStatus;
@@ -25,9 +26,10 @@ pub(crate) fn run(args: &ProcessorsDescribeArgs, scope: &Scope) -> Result<ExitSt
     let site = Site::find(scope, &args.endpoints)?;
     let keeper = Keeper::find(&site, &args.processor)?;
     let own = own(&site, &keeper)?;
+    let watermarks = || watermarks::observe(&site, &keeper, args, scope);
     scope.terminal.result(&match args.format {
-        FlowFormat::Json => document(&keeper, &own),
-        FlowFormat::Human => text(&keeper, &own),
+        FlowFormat::Json => document(&keeper, &own, &watermarks()?),
+        FlowFormat::Human => text(&keeper, &own) + &watermarks::text(&watermarks()?),
         FlowFormat::Mermaid => picture(&keeper, &own),
     });
     Ok(ExitStatus::Clean)
@@ -69,7 +71,7 @@ fn text(keeper: &Keeper<'_>, own: &[Own]) -> String {
     table.to_string()
 }
 
-fn document(keeper: &Keeper<'_>, own: &[Own]) -> String {
+fn document(keeper: &Keeper<'_>, own: &[Own], watermarks: &[Watermark]) -> String {
     let topics = own.iter().map(|one| {
         json!({
             "topic": one.topic, "stage": one.stage, "role": word(one.role),
@@ -77,7 +79,7 @@ fn document(keeper: &Keeper<'_>, own: &[Own]) -> String {
         })
     });
     let topics: Vec<_> = topics.collect();
-    let document = json!({ "format_version": 1, "processor": keeper.service.name.as_str(), "topics": topics });
+    let document = json!({ "format_version": 1, "processor": keeper.service.name.as_str(), "topics": topics, "watermarks": watermarks });
     format!("{document:#}\n")
 }
 
