@@ -305,9 +305,9 @@ impl Flow<'_> {
                 let [left, right] = [left, right].map(|side| self.look_up_row(side, &quote!(time)));
                 quote! {
                     let (left, right) = (#left, #right);
-                    let times = [left.as_ref(), right.as_ref()].map(|row| row.map_or(i64::MIN, |(_, time)| *time));
+                    let time = left.as_ref().map(|(_, time)| *time).max(right.as_ref().map(|(_, time)| *time))?;
                     let row = #both(key, left.as_ref().map(|(row, _)| row), right.as_ref().map(|(row, _)| row))?;
-                    Some((row, times[0].max(times[1])))
+                    Some((row, time))
                 }
             }
             (_, Some(from)) => {
