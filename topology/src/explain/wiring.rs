@@ -140,6 +140,24 @@ topics: { areas: { value: order } }
         fix: "",
     },
     Rule {
+        code: crate::compatibility::TOPIC_ABANDONED,
+        severity: Severity::Warning,
+        summary: "A repartition, questions or answers topic that a flow read at an earlier revision and no longer reads.",
+        why: "Internal topics are named after stages. Records that are unread when the old flow stops are never processed, because \
+              their source offsets are already committed. `was: OLD-NAME` continues with the old topic.",
+        example: "",
+        fix: "",
+    },
+    Rule {
+        code: crate::compatibility::KEYS_MOVE,
+        severity: Severity::Warning,
+        summary: "A change after which keys with a schema go to other partitions than their state is in.",
+        why: "Producers of a declared topic hash the schema id with the key, and any change of the schema, even of a `doc`, makes a \
+              new id. Internal topics are not affected, so a `key_by: key` upstream of the stateful stage avoids this.",
+        example: "",
+        fix: "",
+    },
+    Rule {
         code: crate::compatibility::AGGREGATES_MOVED,
         severity: Severity::Error,
         summary: "An aggregate with more or fewer partitions than in the revision that it is compared with.",

@@ -59,7 +59,7 @@ pub(in crate::services) fn module(flow: &Flow<'_>, service: &Service) -> Option<
         return None;
     }
     let topics = flow.names.topology.flow_topics(service);
-    let constants = topics.iter().filter_map(|topic| flow.own_topic(topic));
+    let constants = topics.iter().filter_map(|topic| flow.own_topic(service, topic));
     let kept = flow.processor.flow.iter().enumerate().filter_map(|(index, stage)| match &stage.operation {
         Operation::Aggregate(aggregate) => flow.kept(index, aggregate),
         _ => None,
@@ -87,15 +87,17 @@ pub(in crate::services) fn module(flow: &Flow<'_>, service: &Service) -> Option<
 
 impl Flow<'_> {
     /// The constant of a topic through which the flow hands something on to itself.
-    fn own_topic(&self, topic: &FlowTopic) -> Option<TokenStream> {
+    fn own_topic(&self, service: &Service, topic: &FlowTopic) -> Option<TokenStream> {
         let (constant, name) = (self.stages.constant(topic.role), topic.name.as_str());
+        let pins = self.names.topology.partitioning_subjects(service, topic).into_iter().map(|(_, subject)| subject);
+        let pins = (pins.len() > 0).then(|| quote!(.with_partitioning_subjects(&[#(#pins),*])));
         let FlowRole::Repartition(stage) = topic.role else {
             let (doc, key) = (self.reference_doc(topic.role)?, self.names.format(topic.key));
             let value = self.reference_type(topic.role);
             return Some(quote! {
                 #[doc = #doc]
                 pub(crate) const #constant: topology_runtime::Topic<#key, format::Plain<#value>> =
-                    topology_runtime::Topic::new(#name);
+                    topology_runtime::Topic::new(#name) #pins;
             });
         };
         let doc = format!(" The records of stage `{}` by their new keys.", self.processor.stage(stage).name);
@@ -120,7 +122,7 @@ impl Flow<'_> {
         Some(quote! {
             #[doc = #doc]
             pub(crate) const #constant: topology_runtime::Topic<#key, #value> =
-                topology_runtime::Topic::new(#name) #(#subjects)*;
+                topology_runtime::Topic::new(#name) #(#subjects)* #pins;
         })
     }
 
