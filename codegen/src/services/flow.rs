@@ -214,8 +214,8 @@ pub(super) fn module(flow: &Flow<'_>, service: &Service) -> syn::File {
     let unused = flow.processor.has_state().then(
         || quote! {
             #![allow(
-                unused_variables, clippy::clone_on_copy,
-                reason = "stages get what their part keeps, whether they need it or not, and keep a number as they keep a record"
+                unused_variables, clippy::clone_on_copy, clippy::collapsible_if,
+                reason = "every stage gets the state, and is generated in the same way for any type and any number of functions"
             )]
         },
     );
