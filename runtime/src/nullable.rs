@@ -34,6 +34,14 @@ impl<T> Nullable<T> {
             Self::Optional(value) => value,
         }
     }
+
+    /// Calls a function with the value, unless it is null.
+    #[inline]
+    pub fn unless_null(self, call: impl FnOnce(T)) {
+        if let Some(value) = self.into_option() {
+            call(value);
+        }
+    }
 }
 
 impl<T> Evaluated<Option<T>> {

@@ -33,7 +33,9 @@ use crate::name::ServiceName;
 
 /// What an aggregate is called, in the crate that has the trait for its rules beside it.
 pub fn aggregate(name: &ServiceName) -> String {
-    let taken = ["Aggregate", "Rejection"].map(str::to_owned).into();
+    let of_rules = ["Aggregate", "Option", "Rejection", "Result", "Rules", "Vec"];
+    let of_library = ["Duration", "ExitCode", "OnError", "Processor", "ServiceInfo", "Start", "Then"];
+    let taken = of_rules.into_iter().chain(of_library).map(str::to_owned).collect();
     ident::allocate(&[name.as_str()], ident::upper_camel_case, &taken).remove(0)
 }
 

@@ -199,11 +199,11 @@ impl<'a> Result<'a> {
         let time = matches!(function, Function::First | Function::Last).then(|| quote!(time,));
         Some(match function {
             Function::Count if argument.is_none() => quote!(kept.#name.#method();),
-            Function::Count => quote!(if #value.into_option().is_some() { kept.#name.#method(); }),
+            Function::Count => quote!(#value.unless_null(|_| kept.#name.#method());),
             Function::CountDistinct => quote!(kept.#name.#nullable(#value);),
             Function::Sum if self.is_nullable() => quote!(kept.#name.#nullable(#value);),
             _ if self.skips_nulls() => {
-                quote!(if let Some(value) = #value.into_option() { kept.#name.#method(#time value); })
+                quote!(#value.unless_null(|value| kept.#name.#method(#time value));)
             }
             _ => quote!(kept.#name.#method(#time #value);),
         })

@@ -123,7 +123,10 @@ impl<'n> Draw<'n> {
             ("enrich", read) => matches!(read, "source" | "filter" | "else"),
             (_, read) => read != "global",
         };
-        let from = self.pick(&inputs.iter().filter(reads).copied().collect::<Vec<_>>())?;
+        let candidates: Vec<Input<'_>> = inputs.iter().filter(reads).copied().collect();
+        // Reading a recent stage makes long chains.
+        let first = if self.one_in(2) { candidates.len().saturating_sub(4) } else { 0 };
+        let from = self.pick(&candidates[first..])?;
         let (name, into) = (&from.stage.name, self.pick(&VALUES)?);
         let alike = |is_alike: &dyn Fn(&Stage) -> bool| -> Vec<Input<'_>> {
             inputs.iter().filter(|other| other.stage.key == from.stage.key && is_alike(other.stage)).copied().collect()
@@ -143,7 +146,9 @@ impl<'n> Draw<'n> {
             "join" if self.one_in(2) => {
                 let tables: Vec<_> = inputs
                     .iter()
-                    .filter(|other| matches!(other.stage.operation.word(), "table" | "to_table" | "global"))
+                    .filter(|other| {
+                        matches!(other.stage.operation.word(), "table" | "to_table" | "global" | "join" | "aggregate")
+                    })
                     .copied()
                     .collect();
                 let table = self.pick(&tables)?;

@@ -223,6 +223,8 @@ processors:
       lengths: { from: words, join: left, into: string, map: "format!(\"{event}{other}\")" }
       again: { from: lengths, join: change, kind: left, into: string, map: "format!(\"{event}{other:?}\")" }
       texts: { from: again, sink: texts }
+      looked-up: { from: words, join: sides, into: string, map: other }
+      looked-up-out: { from: looked-up, sink: texts }
       call: { from: left, process: "{ *kept = event; stage.wake_at(stage.time()); Ok(()) }", keeps: long, into: long }
       kept: { from: call, process: "if event.is_none() { stage.send(key) }", keeps: message, into: string }
       stage: { from: kept, sink: texts }
@@ -283,6 +285,8 @@ processors:
       back: { from: type, sink: self, headers: { key: key } }
       smalls: { source: smalls }
       whole: { from: smalls, enrich: {}, into: small }
+      clone: { from: smalls, enrich: {}, into: small }
+      updated: { from: clone, sink: a-b-small }
       some: { from: whole, sink: a-b-small, headers: { name: name } }
       by-length: { from: long, key_by: event.len() }
       passes: { from: by-length, window: { sliding: 1m, emit: final }, aggregate: count(), into: int }
