@@ -83,12 +83,12 @@ pub(super) fn converts(made: &Made, wanted: &RustType) -> Option<bool> {
 fn same(made: &RustType, wanted: &RustType) -> Option<bool> {
     use RustType as R;
     match (made, wanted) {
-        (R::Boxed(made), R::Boxed(wanted)) => same(made, wanted),
-        // A box is not told apart from what is in it.
-        (R::Boxed(boxed), other) | (other, R::Boxed(boxed)) => same(boxed, other).filter(|is_same| !is_same),
         (R::Option(made, _), R::Option(wanted, _))
         | (R::Vec(made), R::Vec(wanted))
+        | (R::Boxed(made), R::Boxed(wanted))
         | (R::Map(made), R::Map(wanted)) => same(made, wanted),
+        // A box is not told apart from what is in it.
+        (R::Boxed(boxed), other) | (other, R::Boxed(boxed)) => same(boxed, other).filter(|is_same| !is_same),
         _ => Some(made == wanted),
     }
 }

@@ -100,9 +100,10 @@ fn is_key(value: &Made, key: Payload, types: &Types<'_>) -> bool {
 fn is_displayed(made: &Made, types: &Types<'_>) -> bool {
     use RustType as R;
     match made {
-        Made::Nothing | Made::Something(_) => false,
         Made::Rust(R::Named(id)) => !matches!(types.topology.avro.get(*id).kind, NamedKind::Record(_)),
-        Made::Rust(R::Unit | R::Bytes | R::Option(..) | R::Vec(_) | R::Map(_) | R::Boxed(_) | R::Union(_)) => false,
+        Made::Nothing
+        | Made::Something(_)
+        | Made::Rust(R::Unit | R::Bytes | R::Option(..) | R::Vec(_) | R::Map(_) | R::Boxed(_) | R::Union(_)) => false,
         _ => true,
     }
 }
