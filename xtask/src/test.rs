@@ -99,7 +99,9 @@ fn schedule(runner: &Runner, suites: &[Suite]) {
     thread::scope(|scope| {
         let background = scope.spawn(|| {
             cargo_checks(runner);
-            others.iter().for_each(|suite| runner.test(suite, &[COMPILING], Priority::Low));
+            for suite in &others {
+                runner.test(suite, &[COMPILING], Priority::Low);
+            }
         });
         with_servers.iter().for_each(test);
         scope.spawn(|| without_servers.iter().for_each(test));

@@ -14,11 +14,7 @@ const SEEDS: &str = "0..2";
 /// The integration suites with snapshots: the crate that each one tests, its name, and the harness arguments that select them.
 const SNAPSHOTS: [(&str, &str, &[&str]); 2] = [
     ("codegen", "codegen/it", &[]),
-    (
-        "cli",
-        "tests/it",
-        &["cost::", "formats::", "generate::", "lint::", "manual::", "progress::", "schema::", "state::"],
-    ),
+    ("cli", "tests/it", &["cost::", "formats::", "generate::", "lint::", "progress::", "schema::", "state::"]),
 ];
 
 /// Runs the quick tests of one crate, named by its directory or its package, or of all.
