@@ -379,6 +379,11 @@ impl Display for Notice {
              `topology replay {processor}` makes its state anew, with `--restart` where `up` runs it; with another name, the stage begins \
              with nothing"
         ),
+        Notice::RetractionsMissing { processor, stage } => format!(
+            "Processor {processor} needs a replay: stage {stage} now retracts the previous value of each updated row, but its state \
+             includes every intermediate value. Stop all instances before the first new one starts, and run `topology replay {processor}` \
+             to correct the state. To keep counting each update, put a `to_stream` upstream of the stage"
+        ),
         Notice::KeysElsewhere { processor, topic } => format!(
             "Processor {processor} will miss records of topic {topic} that belong to others: the last ones are not in the partitions of their \
              keys. Their producer has another partitioner than Java's (in librdkafka: `partitioner=murmur2_random`), or the topic has got \

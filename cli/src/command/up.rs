@@ -135,6 +135,7 @@ impl Job<'_> {
                 Notice::ProgressLeftBehind { .. }
                     | Notice::StateOutdated { .. }
                     | Notice::StageOutdated { .. }
+                    | Notice::RetractionsMissing { .. }
                     | Notice::KeysElsewhere { .. }
                     | Notice::KeysMove { .. }
                     | Notice::AbandonedTopicNotChecked { .. }

@@ -151,6 +151,13 @@ pub enum Notice {
         /// The stage.
         stage: String,
     },
+    /// An aggregate retracts the updates of its input, and its state was accumulated without retractions.
+    RetractionsMissing {
+        /// The processor.
+        processor: String,
+        /// The stage.
+        stage: String,
+    },
     /// Records of a topic are in other partitions than those of the same keys in a topic that is read together with it.
     KeysElsewhere {
         /// The processor that reads both.

@@ -11,12 +11,16 @@ use super::latest;
 pub(super) async fn outdated(topology: &Topology, observed: &Observed, connection: &Connection) -> Vec<Notice> {
     let stores = codegen::services::stores(topology);
     let latest = latest::records(stores.iter().map(|store| store.changelog.as_str()), observed, connection).await;
-    let is_outdated = |store: &&Store<'_>| {
+    let check = |store: &Store<'_>| {
         let partitions = latest.get(store.changelog.as_str()).into_iter().flat_map(|partitions| partitions.values());
         let mut last = partitions.filter_map(|records| records.iter().rev().find_map(|record| record.value.as_ref()));
-        last.any(|kept| !kept.starts_with(&store.form.to_be_bytes()))
+        if last.clone().any(|value| !store.can_read(value)) {
+            return Some(notice(store));
+        }
+        let (processor, stage) = (store.service.name.to_string(), store.stage.name.to_string());
+        last.any(|value| store.lacks_retractions(value)).then_some(Notice::RetractionsMissing { processor, stage })
     };
-    stores.iter().filter(is_outdated).map(notice).collect()
+    stores.iter().filter_map(check).collect()
 }
 
 fn notice(Store { service, stage, .. }: &Store<'_>) -> Notice {
