@@ -297,6 +297,7 @@ fn write_problem(text: &mut String, problem: &Problem, paint: Paint) {
 }
 
 impl Display for Notice {
+    #[expect(clippy::too_many_lines, reason = "it is a table with the text of each notice")]
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(&match self {
         Notice::TopicsNotInManifest { topics } => {

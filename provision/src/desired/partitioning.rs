@@ -51,10 +51,10 @@ impl Partitioning {
                 }
             }
             for part in processor.parts() {
-                for store in internal.iter().filter(|topic| matches!(topic.role, FlowRole::Changelog(_))) {
-                    if part.has(store.role, processor) {
-                        let sources = topology.sources_keyed_by(&part, processor.stage(store.role.stage()).key);
-                        sources.into_iter().for_each(|topic| partitioning.add_source(topology, service, topic, store));
+                let stores = internal.iter().filter(|topic| matches!(topic.role, FlowRole::Changelog(_)));
+                for store in stores.filter(|store| part.has(store.role, processor)) {
+                    for topic in topology.sources_keyed_by(&part, processor.stage(store.role.stage()).key) {
+                        partitioning.add_source(topology, service, topic, store);
                     }
                 }
             }
