@@ -81,6 +81,36 @@ pub(crate) trait Handle: Send + Sync + 'static {
         ready(Ok(()))
     }
 
+    /// Combines the inputs of a task whose state is restored.
+    fn open(&self, _scratch: &mut Self::Scratch, _partition: i32, inputs: Vec<Supply>) -> Supply {
+        inputs.into_iter().next().unwrap_or_else(Supply::closed)
+    }
+
+    /// Whether its tasks have to be told where their partitions end.
+    fn needs_ends(&self) -> bool {
+        false
+    }
+
+    /// A record is done with, whether it succeeded or not.
+    fn consume(&self, _raw: &Raw<'_>, _scratch: &mut Self::Scratch) {}
+
+    /// Whether [`finish`](Self::finish) has something to write although no record was processed.
+    fn owes_commit(&self, _scratch: &mut Self::Scratch) -> bool {
+        false
+    }
+
+    /// Emits what is due up to the watermarks of another task of this partition, which `reached` gives by changelog. Returns whether
+    /// anything was due.
+    #[cfg(feature = "streams")]
+    fn catch_up(
+        &self,
+        _reached: bench::Reached<'_>,
+        _scratch: &mut Self::Scratch,
+        _tally: &mut Tally,
+    ) -> impl Future<Output = Result<bool, Failure>> + Send {
+        ready(Ok(false))
+    }
+
     /// Has as much as possible of a state outside any group on disk. Called before the first record.
     #[cfg(feature = "streams")]
     fn move_out(&self, _scratch: &mut Self::Scratch, _partition: i32, _room: &bench::Room) {}
@@ -184,6 +214,9 @@ pub(crate) trait Route: Send + Sync {
         false
     }
 
+    /// Whether its tasks have to be told where their partitions end.
+    fn needs_ends(&self) -> bool;
+
     /// Handles one record that was read elsewhere.
     fn handle_once<'a>(
         &'a self,
@@ -213,6 +246,10 @@ impl<H: Handle> Route for H {
 
     fn delay(&self) -> Duration {
         Handle::delay(self)
+    }
+
+    fn needs_ends(&self) -> bool {
+        Handle::needs_ends(self)
     }
 
     fn handle_once<'a>(

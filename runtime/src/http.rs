@@ -56,12 +56,17 @@ async fn ready(State((readiness, metrics)): State<(Arc<Readiness>, Arc<Metrics>)
             json!({ "topic": topic, "partition": partition, "offset": offset, "seconds": since.elapsed().as_secs() })
         })
         .collect();
+    #[cfg(feature = "streams")]
+    let watermarks = metrics.watermarks.to_json();
+    #[cfg(not(feature = "streams"))]
+    let watermarks = json!([]);
     let body = json!({
         "ready": reasons.is_empty(),
         "reasons": reasons,
         "last_error": last_error,
         "lag": metrics.lag(),
         "stuck": stuck,
+        "watermarks": watermarks,
     });
     (status, [(header::CONTENT_TYPE, "application/json")], format!("{body}\n")).into_response()
 }

@@ -122,7 +122,7 @@ impl Intake {
             return;
         }
         self.ahead.clear();
-        for raw in (0..records.len()).filter_map(|index| records.get(index)?.ok()) {
+        for raw in (0..records.len()).filter_map(|index| records.get(index)?.ok()).filter(Raw::is_record) {
             let schemas = schemas(raw.input);
             for (number, enricher) in self.wishes.of(schemas.topic) {
                 self.ahead.extend(self.wishes.call(enricher, &raw, schemas).map(|call| ((number, raw.offset), call)));

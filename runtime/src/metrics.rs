@@ -27,6 +27,9 @@ pub(crate) struct Metrics {
     /// By the stage of a flow that left records out.
     #[cfg(feature = "streams")]
     late: Series<&'static str, AtomicU64>,
+    /// The watermarks of the tasks that this instance runs.
+    #[cfg(feature = "streams")]
+    pub(crate) watermarks: crate::stream::watermark::report::Reports,
     /// Commands that an aggregate has refused.
     #[cfg(feature = "streams")]
     refused: AtomicU64,
@@ -122,6 +125,12 @@ impl Metrics {
         self.late.get(stage).fetch_add(1, Relaxed) == 0
     }
 
+    /// Exposes the late-record counter of a stage before its first record, so that an alert sees it rise.
+    #[cfg(feature = "streams")]
+    pub(crate) fn expect_late(&self, stage: &'static str) {
+        self.late.get(stage);
+    }
+
     /// How many keys a store has in a partition; none when that is gone.
     #[cfg(feature = "streams")]
     pub(crate) fn set_keys(&self, changelog: &'static str, partition: i32, keys: Option<usize>) {
@@ -200,10 +209,11 @@ impl Metrics {
         write_single(out, "topology_commands_refused_total", "Commands that an aggregate has refused.", &self.refused)?;
         const LATE: &str = "topology_records_late_total";
         const KEYS: &str = "topology_state_keys";
-        header(out, LATE, "counter", "Records that came too late for every window of a stage.")?;
+        header(out, LATE, "counter", "Records that a window or a stream join dropped as late.")?;
         for (stage, late) in self.late.all() {
             writeln!(out, "{LATE}{{stage=\"{stage}\"}} {}", late.load(Relaxed))?;
         }
+        self.watermarks.write(out)?;
         header(out, KEYS, "gauge", "Keys that a stage keeps something for.")?;
         self.keys.all().iter().try_for_each(|((changelog, partition), keys)| {
             writeln!(out, "{KEYS}{{changelog=\"{changelog}\",partition=\"{partition}\"}} {}", keys.load(Relaxed))
@@ -352,7 +362,7 @@ fn seconds(micros: u64) -> f64 {
     Duration::from_micros(micros).as_secs_f64()
 }
 
-fn header(out: &mut String, name: &str, kind: &str, help: &str) -> fmt::Result {
+pub(crate) fn header(out: &mut String, name: &str, kind: &str, help: &str) -> fmt::Result {
     writeln!(out, "# HELP {name} {help}\n# TYPE {name} {kind}")
 }
 

@@ -1,6 +1,7 @@
 //! What a handler or a flow writes for one record.
 
 use std::fmt;
+use std::ops::Range;
 #[cfg(feature = "streams")]
 use std::sync::Arc;
 
@@ -27,8 +28,10 @@ pub(crate) const EXPECTS: &str = "topology-expects";
 pub(crate) const COMMAND: &str = "topology-command";
 /// The header of an event that says how many its aggregate has had with it.
 pub(crate) const VERSION: &str = "topology-version";
+/// The header of a record in an internal topic that identifies the upstream task and its progress.
+pub(crate) const STAMP: &str = "topology-origin";
 /// What is said of one record, and is not true of those that follow from it.
-const OWN_HEADERS: [&str; 4] = [CALL, EXPECTS, COMMAND, VERSION];
+const OWN_HEADERS: [&str; 5] = [CALL, EXPECTS, COMMAND, VERSION, STAMP];
 
 /// Collects what is written for one record.
 ///
@@ -73,6 +76,8 @@ pub struct Staged {
     timestamp: Option<i64>,
     headers: Vec<(String, Option<Vec<u8>>)>,
     earlier: Earlier,
+    /// Where the value of its header [`STAMP`] is.
+    stamp: Option<Range<usize>>,
 }
 
 impl Staged {
@@ -220,8 +225,16 @@ impl Output {
         #[cfg(not(feature = "streams"))]
         let headers = None.into_iter();
         let headers = headers.collect();
-        let staged =
-            Staged { topic, key, value, partition: None, timestamp: self.time, headers, earlier: Earlier::Stays };
+        let staged = Staged {
+            topic,
+            key,
+            value,
+            partition: None,
+            timestamp: self.time,
+            headers,
+            earlier: Earlier::Stays,
+            stamp: None,
+        };
         Ok(self.records.push_mut(staged))
     }
 
@@ -283,6 +296,31 @@ impl Output {
     #[cfg(feature = "streams")]
     pub fn window(&self) -> i64 {
         self.window
+    }
+
+    /// Gives the collected records that have no timestamp that of the record which they follow from.
+    #[cfg(feature = "streams")]
+    pub(crate) fn inherit_timestamp(&mut self, raw: &Raw<'_>) {
+        self.records.iter_mut().for_each(|record| record.timestamp = record.timestamp.or(raw.timestamp));
+    }
+
+    /// How many records are collected.
+    #[cfg(feature = "streams")]
+    pub(crate) fn staged(&self) -> usize {
+        self.records.len()
+    }
+
+    /// Stamps the records for `topic`, from number `first` on. Returns their latest timestamp.
+    #[cfg(feature = "streams")]
+    pub(crate) fn stamp(&mut self, first: usize, topic: &'static str, write: impl FnOnce(&mut Vec<u8>)) -> Option<i64> {
+        let records = self.records.get_mut(first..).filter(|records| !records.is_empty())?;
+        let (topic, start) = (self.producer.as_ref()?.number(topic).ok()?, self.bytes.len());
+        write(&mut self.bytes);
+        let stamp = |record: &mut Staged| {
+            record.stamp = Some(start..self.bytes.len());
+            record.timestamp
+        };
+        records.iter_mut().filter(|record| record.topic == topic).filter_map(stamp).max()
     }
 
     /// Forgets what the last record has led to.
@@ -409,12 +447,15 @@ impl Output {
         let (inherited, before) = (raw.map(|raw| self.inherited(raw)).unwrap_or_default(), tally.mark());
         for staged in &self.records {
             let own = staged.headers.iter().map(|(name, value)| (name.as_bytes(), value.as_deref()));
+            let stamp = staged.stamp.clone().map(|range| (STAMP.as_bytes(), self.bytes.get(range)));
             let all: Vec<Header<'_>>;
-            let headers = if staged.headers.is_empty() {
-                &inherited
-            } else {
-                all = inherited.iter().copied().chain(own).collect();
-                &all
+            let headers = match (staged.headers.is_empty(), &stamp) {
+                (true, None) => &inherited,
+                (true, Some(_)) if inherited.is_empty() => stamp.as_slice(),
+                _ => {
+                    all = inherited.iter().copied().chain(own).chain(stamp).collect();
+                    &all
+                }
             };
             let record = Outgoing {
                 topic: staged.topic,

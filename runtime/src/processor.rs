@@ -23,6 +23,8 @@ use crate::reader::{Fittings, Reader, common_settings};
 use crate::schemas::TopicSchemas;
 #[cfg(feature = "streams")]
 use crate::stream::global::GlobalTable;
+#[cfg(feature = "streams")]
+use crate::stream::watermark::{EventTime, forwarding::Forwarding};
 use crate::testing::script;
 use crate::topic::Topic;
 
@@ -155,6 +157,39 @@ impl Processor {
         self.sink(topic)
     }
 
+    /// Lets an internal topic carry watermarks, so that its readers process it in event-time order.
+    #[cfg(feature = "streams")]
+    #[must_use]
+    pub fn shuffle(mut self, shuffle: crate::stream::Shuffle) -> Self {
+        self.reader.event_time.shuffles.push(shuffle);
+        self
+    }
+
+    /// Takes the event time of a topic's records from their content. Default: their Kafka timestamps.
+    #[cfg(feature = "streams")]
+    #[must_use]
+    pub fn event_time<K: Format, V: Format>(mut self, topic: Topic<K, V>, time: EventTime<K, V>) -> Self {
+        self.reader.event_time.extract(topic, time);
+        self
+    }
+
+    /// Names an input that updates a table: its records precede those of other inputs with the same event time.
+    #[cfg(feature = "streams")]
+    #[must_use]
+    pub fn table_input(mut self, topic: &'static str) -> Self {
+        self.reader.event_time.tables.push(topic);
+        self
+    }
+
+    /// Names the inputs that must have reached the event time of a record of `topic` before it is processed. Default: all inputs of
+    /// its part. That would deadlock where one of them is computed from `topic`.
+    #[cfg(feature = "streams")]
+    #[must_use]
+    pub fn waits_for(mut self, topic: &'static str, inputs: &'static [&'static str]) -> Self {
+        self.reader.event_time.waits.push((topic, inputs));
+        self
+    }
+
     /// Names a topic that the flow functions write to.
     #[must_use]
     pub fn sink<K: Format, V: Format>(mut self, topic: Topic<K, V>) -> Self {
@@ -184,7 +219,15 @@ impl Processor {
     fn pass<K: Format, V: Format>(&mut self, topic: Topic<K, V>, pass: impl Pass) {
         let schemas = TopicSchemas::of(topic);
         let own = schemas.clone();
-        self.reader.source(schemas, move |fittings| Arc::new(Source { schemas: own, pass, fittings }));
+        self.reader.source(schemas, move |fittings| {
+            let source = Source { schemas: own, pass, fittings };
+            #[cfg(feature = "streams")]
+            let source = match Forwarding::of(source) {
+                Ok(forwarding) => return Arc::new(forwarding),
+                Err(source) => source,
+            };
+            Arc::new(source)
+        });
     }
 
     pub(crate) fn into_reader(self) -> Reader {
@@ -193,7 +236,7 @@ impl Processor {
 }
 
 /// Reads a record and gives it to the flow; the inner result is the flow's.
-trait Pass:
+pub(crate) trait Pass:
     Fn(&Raw<'_>, &TopicSchemas, &mut Output) -> Result<Result<(), HandlerError>, Failure> + Send + Sync + 'static
 {
 }
@@ -203,10 +246,24 @@ impl<F> Pass for F where
 {
 }
 
-struct Source<P> {
-    schemas: TopicSchemas,
+/// A stateless sub-topology.
+pub(crate) struct Source<P> {
+    pub(crate) schemas: TopicSchemas,
     pass: P,
-    fittings: Fittings,
+    pub(crate) fittings: Fittings,
+}
+
+impl<P: Pass> Source<P> {
+    /// Passes a record through the stages, and leaves their output to be written.
+    #[inline]
+    pub(crate) async fn process(&self, raw: &Raw<'_>, output: &mut Output) -> Result<(), Failure> {
+        output.intake.take(raw, &self.schemas).await?;
+        output.clear();
+        match catch_unwind(AssertUnwindSafe(|| (self.pass)(raw, &self.schemas, output))) {
+            Ok(passed) => passed?.map_err(Failure::Handler),
+            Err(payload) => Err(Failure::Handler(HandlerError::reject(panics::message(&*payload)))),
+        }
+    }
 }
 
 impl<P: Pass> Handle for Source<P> {
@@ -233,12 +290,7 @@ impl<P: Pass> Handle for Source<P> {
     }
 
     async fn handle(&self, raw: &Raw<'_>, _: &Context, output: &mut Output, tally: &mut Tally) -> Result<(), Failure> {
-        output.intake.take(raw, &self.schemas).await?;
-        output.clear();
-        match catch_unwind(AssertUnwindSafe(|| (self.pass)(raw, &self.schemas, output))) {
-            Ok(passed) => passed?.map_err(Failure::Handler)?,
-            Err(payload) => return Err(Failure::Handler(HandlerError::reject(panics::message(&*payload)))),
-        }
+        self.process(raw, output).await?;
         output.write(Some(raw), tally).await
     }
 }

@@ -9,6 +9,7 @@
 //! * `delivery`: what becomes of a record that was handed to the client.
 //! * `tally`, `lost`: the acknowledgements of records that nobody waits for one by one.
 //! * `transactions`, with `kept`: exactly once, if a service wants that.
+//! * `broadcast`: control records that end a transaction.
 //! * `atomic`: transactions that somebody waits for one by one.
 //! * `transactor`: what both are written with.
 //! * `target`: a cluster, or the memory of a test.
@@ -20,6 +21,7 @@
 mod asking;
 #[cfg(any(feature = "streams", feature = "outbox"))]
 mod atomic;
+mod broadcast;
 mod client;
 mod delivery;
 mod kept;
@@ -59,6 +61,7 @@ pub(crate) use asking::Owners;
 pub use asking::{Asking, CommandError};
 #[cfg(feature = "streams")]
 pub(crate) use atomic::Atomic;
+pub(crate) use broadcast::Broadcast;
 use client::Client;
 pub use delivery::Delivery;
 use delivery::Ticket;

@@ -41,6 +41,10 @@ use crate::stream::queries::{Kept, Queries};
 use crate::stream::restore::{Cluster, reading_whole};
 #[cfg(feature = "streams")]
 use crate::stream::snapshot::Snapshots;
+#[cfg(feature = "streams")]
+use crate::stream::watermark::{ends::Ends, plan::Declared, poller};
+#[cfg(feature = "streams")]
+use crate::time::Horizon;
 use crate::topic::Topic;
 
 /// What a route is made with.
@@ -58,6 +62,12 @@ pub(crate) struct Fittings {
     /// Where state comes back from.
     #[cfg(feature = "streams")]
     pub(crate) changelogs: Changelogs,
+    /// What tasks share about event time.
+    #[cfg(feature = "streams")]
+    pub(crate) ends: Arc<Ends>,
+    /// Limits event time on a cluster. A test has the times that it likes.
+    #[cfg(feature = "streams")]
+    pub(crate) horizon: Horizon,
     /// The tables that all tasks share.
     #[cfg(feature = "streams")]
     pub(crate) globals: Arc<Globals>,
@@ -118,6 +128,21 @@ pub(crate) use common_settings;
 /// Makes the route of a topic once everything exists that it needs.
 type Plumb = Box<dyn FnOnce(Fittings) -> Arc<dyn Route> + Send>;
 
+/// What differs between a test, a replay and a simulation.
+#[cfg(feature = "streams")]
+pub(crate) struct Setting {
+    /// None for changelogs in memory.
+    pub(crate) changelogs: Option<Changelogs>,
+    pub(crate) horizon: Horizon,
+    /// How many bytes a task buffers for each partition of a shuffle.
+    pub(crate) buffer: usize,
+}
+
+#[cfg(feature = "streams")]
+impl Setting {
+    pub(crate) const OFFLINE: Self = Self { changelogs: None, horizon: Horizon::ENDLESS, buffer: usize::MAX };
+}
+
 /// What a service is made of, apart from the cluster.
 pub(crate) struct Parts {
     /// What is left of state between records.
@@ -131,6 +156,8 @@ pub(crate) struct Parts {
     pub(crate) past: Option<Past>,
     #[cfg(feature = "streams")]
     pub(crate) calls: Arc<Calls>,
+    #[cfg(feature = "streams")]
+    pub(crate) ends: Arc<Ends>,
     pub(crate) info: ServiceInfo,
     pub(crate) on_error: OnError,
     pub(crate) failure_topics: FailureTopics,
@@ -163,6 +190,9 @@ pub(crate) struct Reader {
     /// What its parts keep.
     #[cfg(feature = "streams")]
     pub(crate) kept: Vec<Kept>,
+    /// What it declares about event time.
+    #[cfg(feature = "streams")]
+    pub(crate) event_time: Declared,
     /// Whether it follows what other instances keep.
     #[cfg(feature = "streams")]
     pub(crate) stands_by: bool,
@@ -197,6 +227,8 @@ impl Reader {
             changelogs: Vec::new(),
             #[cfg(feature = "streams")]
             kept: Vec::new(),
+            #[cfg(feature = "streams")]
+            event_time: Declared::default(),
             #[cfg(feature = "streams")]
             stands_by: false,
             #[cfg(feature = "streams")]
@@ -248,7 +280,7 @@ impl Reader {
     pub(crate) fn without_a_cluster(self) -> Parts {
         #[cfg(feature = "streams")]
         {
-            self.into_parts(Producer::in_memory, None)
+            self.into_parts(Producer::in_memory, Setting::OFFLINE)
         }
         #[cfg(not(feature = "streams"))]
         {
@@ -256,18 +288,19 @@ impl Reader {
         }
     }
 
-    /// The same with a producer that `connect` makes for the topics that the service writes, and state that comes back from
-    /// changelogs, if there are any.
+    /// The same with a producer that `connect` makes for the topics that the service writes.
     pub(crate) fn into_parts(
         self,
         connect: impl FnOnce(&[TopicSchemas]) -> Producer,
-        #[cfg(feature = "streams")] changelogs: Option<Changelogs>,
+        #[cfg(feature = "streams")] setting: Setting,
     ) -> Parts {
         let (sources, plumbs): (Vec<TopicSchemas>, Vec<Plumb>) = self.sources.into_iter().unzip();
         let written: Vec<TopicSchemas> = self.sinks.into_iter().chain(self.failure_topics.schemas(&sources)).collect();
         let producer = connect(&written);
         #[cfg(feature = "streams")]
         let (kept, globals, calls) = (Memory::default(), Arc::new(Globals(self.globals)), Arc::new(Calls::of_test()));
+        #[cfg(feature = "streams")]
+        let ends = Arc::new(Ends::new(self.event_time, setting.buffer));
         let fittings = Fittings {
             producer: Some(producer.clone()),
             deadline: self.deadline,
@@ -275,7 +308,11 @@ impl Reader {
             stages: self.stages,
             wishes: Arc::new(self.wishes),
             #[cfg(feature = "streams")]
-            changelogs: changelogs.unwrap_or_else(|| Changelogs::Memory(kept.clone())),
+            changelogs: setting.changelogs.unwrap_or_else(|| Changelogs::Memory(kept.clone())),
+            #[cfg(feature = "streams")]
+            ends: Arc::clone(&ends),
+            #[cfg(feature = "streams")]
+            horizon: setting.horizon,
             #[cfg(feature = "streams")]
             globals: Arc::clone(&globals),
             #[cfg(feature = "streams")]
@@ -300,6 +337,8 @@ impl Reader {
             past: self.past,
             #[cfg(feature = "streams")]
             calls,
+            #[cfg(feature = "streams")]
+            ends,
             info: self.info,
             on_error: self.on_error,
             failure_topics: self.failure_topics,
@@ -352,7 +391,9 @@ impl Reader {
         #[cfg(feature = "streams")]
         let snapshots = service.settings().state_folder().map(|folder| Arc::new(Snapshots::of(folder.to_owned())));
         #[cfg(feature = "streams")]
-        let cluster = Cluster::new(config, snapshots.clone(), Arc::clone(service.readiness()));
+        let ends = Arc::new(Ends::new(self.event_time, Ends::BUFFER));
+        #[cfg(feature = "streams")]
+        let cluster = Cluster::new(config.clone(), snapshots.clone(), Arc::clone(service.readiness()));
         #[cfg(feature = "streams")]
         let cluster = if self.stands_by { cluster.standing_by(service.ending().clone()) } else { cluster };
         let fittings = Fittings {
@@ -364,6 +405,10 @@ impl Reader {
             #[cfg(feature = "streams")]
             changelogs: Changelogs::Cluster(Arc::new(cluster)),
             #[cfg(feature = "streams")]
+            ends,
+            #[cfg(feature = "streams")]
+            horizon: Horizon::TOMORROW,
+            #[cfg(feature = "streams")]
             globals,
             #[cfg(feature = "streams")]
             queries: Arc::clone(service.queries()),
@@ -371,6 +416,13 @@ impl Reader {
             calls,
         };
         let routes = plumbs.into_iter().map(|plumb| plumb(fittings.clone())).collect();
+        #[cfg(feature = "streams")]
+        poller::spawn(
+            &fittings.ends,
+            sources.iter().map(|schemas| schemas.topic).collect(),
+            &config,
+            service.ending(),
+        )?;
         let name = self.info.name;
         let aside = producer.clone().and_then(|producer| Aside::new(self.failure_topics, producer, name));
         let membership = group::Membership {

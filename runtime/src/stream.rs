@@ -19,7 +19,8 @@
 //! * `past`: what their events make of aggregates, gone through again; `history`: for whoever asks on the command line.
 //! * `forgotten`: aggregates that have a history, and of which nothing is kept.
 //! * `replay`: what a flow comes to when it handles everything again, beside what is kept; for whoever asks on the command line.
-//! * [`part`]: the stages that share state, and the task that runs them.
+//! * [`part`]: the stages that share state; `task` runs them for a partition.
+//! * [`watermark`]: event-time progress within a task and across internal topics.
 //! * [`query`]: what is asked from outside, and `queries`: how it comes to the tasks; `shown`: answers as people see them.
 //! * `global`: tables that every instance has whole.
 //! * `whole`: events of any format as state keeps them.
@@ -68,8 +69,10 @@ pub mod subtotal;
 pub mod table;
 mod tag;
 mod tape;
+mod task;
 pub mod timers;
 pub mod versions;
+pub mod watermark;
 pub mod window;
 mod whole;
 pub mod windows;
@@ -94,9 +97,12 @@ pub use subtotal::{Subtotal, Total};
 pub use table::Table;
 pub use timers::Timers;
 pub use versions::Versions;
+pub use watermark::{Shuffle, Watermark, Writer};
 pub use whole::Whole;
 pub use window::{Pace, Window};
 pub use windows::{Final, Windows};
+
+pub use crate::time::event_time;
 
 pub(crate) use gather::Gathering;
 

@@ -26,6 +26,7 @@ mod given;
 mod handling;
 mod quiet;
 pub(crate) mod script;
+mod topics;
 mod written;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -91,15 +92,14 @@ pub struct Harness {
     routes: Vec<Arc<dyn Route>>,
     producer: Producer,
     aside: Option<Aside>,
-    /// How many records each topic has had.
-    ends: BTreeMap<&'static str, i64>,
+    topics: topics::Topics,
+    #[cfg(feature = "streams")]
+    end_offsets: Arc<crate::stream::watermark::ends::Ends>,
     written: Written,
     dead_letters: Vec<DeadLetter>,
-    /// Where each topic would be read on after a restart.
-    committed: BTreeMap<&'static str, i64>,
     retries: u64,
-    /// Records of topics that the service reads as well.
-    for_itself: VecDeque<(&'static str, Given)>,
+    /// The tasks that have new records, each by the first topic of its part and its partition.
+    runnable: VecDeque<(&'static str, i32)>,
     now: Duration,
     /// When the last record came to each partition for which time passes without records, by the first topic of its part.
     heard: BTreeMap<(&'static str, i32), Duration>,
@@ -150,12 +150,13 @@ impl Harness {
             routes,
             producer: parts.producer,
             aside,
-            ends: BTreeMap::new(),
+            topics: topics::Topics::default(),
+            #[cfg(feature = "streams")]
+            end_offsets: parts.ends,
             written: Written { ids: ids.clone(), ..Written::default() },
             dead_letters: Vec::new(),
-            committed: BTreeMap::new(),
             retries: 0,
-            for_itself: VecDeque::new(),
+            runnable: VecDeque::new(),
             now: Duration::ZERO,
             heard: BTreeMap::new(),
             later: Vec::new(),
@@ -306,7 +307,7 @@ impl Harness {
 
     /// The offset at which the service would go on in `topic` after a restart: the first record has 0.
     pub fn committed<K: Format, V: Format>(&self, topic: &Topic<K, V>) -> i64 {
-        self.committed.get(topic.name()).copied().unwrap_or_default()
+        self.topics.committed(topic.name())
     }
 
     /// What the service has kept.

@@ -56,6 +56,12 @@ impl<T: Moment> Moment for &T {
     }
 }
 
+/// The event time of a record whose value has `moment`, and whose Kafka timestamp is `timestamp`.
+#[cfg(feature = "streams")]
+pub fn event_time(moment: impl Moment, timestamp: i64) -> i64 {
+    moment.milliseconds().unwrap_or(timestamp)
+}
+
 /// Refuses records that are too far ahead.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Horizon {
@@ -71,11 +77,16 @@ impl Horizon {
     #[cfg(feature = "streams")]
     pub(crate) const TOMORROW: Self = Self { known: i64::MIN };
 
-    pub(crate) fn check(&mut self, time: i64) -> Result<(), HandlerError> {
+    #[inline]
+    pub(crate) fn allows(&mut self, time: i64) -> bool {
         if time > self.known {
             self.known = now().saturating_add(milliseconds(AHEAD));
         }
-        if time <= self.known {
+        time <= self.known
+    }
+
+    pub(crate) fn check(&mut self, time: i64) -> Result<(), HandlerError> {
+        if self.allows(time) {
             return Ok(());
         }
         let time = TimestampMillis(time);

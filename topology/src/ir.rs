@@ -20,6 +20,7 @@ mod retractions;
 mod rows;
 mod schedule;
 mod upstream;
+mod event_time;
 mod test;
 
 use std::collections::BTreeMap;
@@ -39,6 +40,7 @@ pub use contract::{
     Choice, DataRule, Metadata, Mode, Reference, RuleKind, RuleMode, RuleSet, Schema, SchemaFile, SchemaKind, Settings,
     Side, Subject, SubjectNameStrategy,
 };
+pub use event_time::{Dependencies, EventTime, InputTopic, Shuffle, Watermark};
 pub use failure::{FailureRole, FailureTopic};
 pub use flow::{Enrich, FieldMapping, Join, JoinKind, Mapping, Operation, Sink, Stage, StageId, Upcast, Within};
 pub use part::{FlowRole, FlowTopic, Input, Part};

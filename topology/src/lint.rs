@@ -20,6 +20,7 @@ mod sources;
 mod sinks;
 mod aggregates;
 mod joins;
+mod lookups;
 mod rows;
 mod updates;
 mod cogroups;
@@ -61,6 +62,7 @@ pub fn lint(topology: &Topology) -> Vec<Diagnostic> {
     sinks::check(topology, &mut findings);
     aggregates::check(topology, &flows, &mut findings);
     joins::check(topology, &mut findings);
+    lookups::check(topology, &mut findings);
     rows::check(topology, &mut findings);
     updates::check(topology, &mut findings);
     cogroups::check(topology, &mut findings);
@@ -93,6 +95,7 @@ pub(crate) fn rules() -> impl Iterator<Item = &'static Rule> {
         sinks::RULES,
         aggregates::RULES,
         joins::RULES,
+        lookups::RULES,
         rows::RULES,
         updates::RULES,
         cogroups::RULES,

@@ -15,7 +15,7 @@
 //! * `rows`: those of stages that read retractions; `diamond`: joins and merges whose inputs change together.
 //! * `process`: what a person has written, with a value and a timer for each key.
 //! * `enrich`: what other systems say about records.
-//! * `idle`: time that passes without records.
+//! * `watermarks`: event time, and what stages emit when it advances.
 //! * `decide`: aggregates.
 //! * `references`: joins of rows with those that they refer to.
 //! * `sink`: the ways to write to a topic, and to choose it.
@@ -29,7 +29,6 @@ mod diamond;
 mod enrich;
 mod form;
 mod held;
-mod idle;
 mod join;
 mod keys;
 mod operation;
@@ -42,6 +41,7 @@ pub(super) mod state;
 mod stream_join;
 mod subtotals;
 mod totals;
+mod watermarks;
 mod wiring;
 
 use proc_macro2::{Ident, Literal, TokenStream};
@@ -70,6 +70,7 @@ pub(super) struct Flow<'a> {
     schedule: Schedule<'a>,
     pub(super) parts: Vec<Part>,
     state: StateNames,
+    event_time: topology::ir::EventTime,
 }
 
 /// What follows for a stage from the stages around it.
@@ -115,7 +116,9 @@ impl<'a> Flow<'a> {
         let (retractions, schedule) = (names.topology.retractions(processor), processor.schedule());
         let gives = retractions.modes.iter().copied().map(Gives::from).collect();
         let facts = vec![Facts::default(); processor.flow.len()];
-        let mut flow = Self { names, service, processor, stages, facts, gives, retractions, schedule, parts, state };
+        let event_time = processor.event_time();
+        let mut flow =
+            Self { names, service, processor, stages, facts, gives, retractions, schedule, parts, state, event_time };
         for index in 0..processor.flow.len() {
             flow.facts[index].tombstones = flow.has_tombstones(index);
         }

@@ -84,7 +84,7 @@ fn kind(failure: &Failure) -> &'static str {
     match failure {
         Failure::Undecodable { .. } | Failure::UnknownSchema { .. } => "poison",
         Failure::Handler(error) if error.is_retryable() => "failed",
-        Failure::Handler(_) | Failure::Timer { .. } => "rejected",
+        Failure::Handler(_) | Failure::Timer { .. } | Failure::Due { .. } => "rejected",
         Failure::Panicked(_) => "panicked",
         Failure::Undelivered(SendError::Refused { .. }) => "refused",
         Failure::Overdue(_) | Failure::Undelivered(_) => "failed",

@@ -39,6 +39,9 @@ pub(crate) enum Failure {
     /// The call of a timer has failed, which rang before the record. It rings again before the next one.
     #[cfg_attr(not(feature = "streams"), expect(dead_code, reason = "only processors that remember have timers"))]
     Timer { changelog: &'static str, time: i64, cause: Box<Failure> },
+    /// A stage failed to emit what a watermark made due. It is due again before the next record.
+    #[cfg_attr(not(feature = "streams"), expect(dead_code, reason = "only stateful processors have watermarks"))]
+    Due { stage: &'static str, cause: Box<Failure> },
     /// An output was not acknowledged.
     Undelivered(SendError),
 }
@@ -50,7 +53,7 @@ impl Failure {
             Self::Undecodable { .. } => false,
             Self::UnknownSchema { .. } | Self::Panicked(_) | Self::Overdue(_) => true,
             Self::Handler(error) => error.is_retryable(),
-            Self::Timer { cause, .. } => cause.is_retryable(),
+            Self::Timer { cause, .. } | Self::Due { cause, .. } => cause.is_retryable(),
             Self::Undelivered(error) => error.is_retryable(),
         }
     }
@@ -63,7 +66,7 @@ impl Failure {
             Self::Handler(error) => {
                 error.cause().downcast_ref().is_none_or(|error| matches!(error, SendError::Refused { .. }))
             }
-            Self::Timer { .. } => false,
+            Self::Timer { .. } | Self::Due { .. } => false,
             Self::Undecodable { .. } | Self::UnknownSchema { .. } | Self::Panicked(_) | Self::Overdue(_) => true,
         }
     }
@@ -89,6 +92,9 @@ impl fmt::Display for Failure {
                     f,
                     "a timer for {time} rang before it, and its call failed: {cause} (`{changelog}` keeps the timer)"
                 )
+            }
+            Self::Due { stage, cause } => {
+                write!(f, "stage `{stage}` failed on a result that was due before it: {cause}")
             }
             Self::Undelivered(error) => write!(f, "{error}"),
         }

@@ -119,7 +119,7 @@ impl<H: Handle> Fan<H> {
             let strand = &mut self.strands[strand];
             strand.waiting.push_back(raw.offset);
             // A strand that has ended ends the service.
-            strand.records.send(Share { records: Arc::clone(&records), index, input: 0 }).ok();
+            strand.records.send(Share { records: Arc::clone(&records), index }).ok();
         }
     }
 

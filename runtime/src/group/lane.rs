@@ -76,10 +76,9 @@ impl Lane {
         self.last.store(offset, Ordering::Relaxed);
     }
 
-    /// The offset behind the last record that the task has taken, if it has taken any.
-    pub(crate) fn taken(&self) -> Option<i64> {
-        let last = self.last.load(Ordering::Relaxed);
-        (last >= 0).then_some(last + 1)
+    /// The task has read all offsets before `next`, in whatever order it processes them.
+    pub(crate) fn read_up_to(&self, next: i64) {
+        self.last.fetch_max(next - 1, Ordering::Relaxed);
     }
 
     /// The task has come to a record of this time.

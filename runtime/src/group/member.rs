@@ -85,8 +85,8 @@ pub(crate) async fn run(
     if !beside.is_empty() {
         config = kafka::reading_together(config, service);
     }
-    if !beside.is_empty() || routes.iter().any(|route| route.passes_time()) {
-        // Whoever reads several partitions together, or lets time pass without records, has to know when one of them has nothing more.
+    if !beside.is_empty() || routes.iter().any(|route| route.needs_ends()) {
+        // Merging partitions, watermarks and the idle timeout all have to know when a partition has nothing more.
         config.set("enable.partition.eof", "true");
     }
     let led: Vec<&'static str> = topics.iter().copied().filter(|topic| !beside.has(topic)).collect();
@@ -275,7 +275,12 @@ impl Member {
             let Some((topic, (route, tools))) = self.routes.get_key_value(element.topic()) else { continue };
             let Some(queue) = PartitionQueue::open(&client, topic, element.partition()) else { continue };
             let lane = Arc::new(Lane::new(element.partition()));
-            let supply = Supply::fetched(queue);
+            let (client, partition) = (Arc::downgrade(&client), element.partition());
+            let (name, gone) = (*topic, || KafkaError::Canceled);
+            let seek = move |offset| {
+                client.upgrade().ok_or_else(gone)?.seek(name, partition, Offset::Offset(offset), PATIENCE)
+            };
+            let supply = Supply::fetched(queue, Box::new(seek));
             let task = Arc::clone(route).spawn(Arc::clone(&lane), supply, Arc::clone(tools), &self.handlers);
             let mut owned = Owned::new(lane, task);
             if let Offset::Offset(position) = element.offset() {
@@ -353,7 +358,7 @@ impl Member {
         for (topic, _, owned) in self.assignment().iter() {
             // What is in work is committed soon, and in order.
             if let Some(end) = owned.lane.next().or(owned.committed).filter(|_| owned.lane.is_idle()) {
-                transactions.renew(Handled { lane: Arc::clone(&owned.lane), topic, end });
+                transactions.renew(Handled { lane: Arc::clone(&owned.lane), topic, end, has_moved: false });
             }
         }
     }
@@ -383,7 +388,7 @@ impl Member {
             let first = (self.is_called && owned.lane.is_idle()).then_some(owned.first);
             let end = if let Offset::Offset(end) = found.offset() { Some(end) } else { first };
             if let Some(end) = end {
-                transactions.renew(Handled { lane: Arc::clone(&owned.lane), topic, end });
+                transactions.renew(Handled { lane: Arc::clone(&owned.lane), topic, end, has_moved: false });
             }
         }
     }

@@ -7,6 +7,8 @@ use crate::group::failure::{Failure, Side};
 use crate::message::{Headers, Message};
 use crate::native::{self, Fetched, Header};
 use crate::schemas::{SideSchemas, TopicSchemas, Undecodable};
+#[cfg(feature = "streams")]
+use crate::stream::watermark::batch::Sequenced;
 use crate::topic::Topic;
 
 /// One record, not decoded. Its bytes stay until it is done with, so that every try begins from the same ones.
@@ -22,6 +24,9 @@ pub(crate) struct Raw<'a> {
     headers: RawHeaders<'a>,
     /// How many of the last headers are nobody's business.
     hidden_headers: usize,
+    /// Its place among the merged inputs of its task, if they were merged.
+    #[cfg(feature = "streams")]
+    pub(crate) sequence: Option<Sequenced<'a>>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -52,6 +57,8 @@ impl<'a> Raw<'a> {
             value: record.value(),
             headers: RawHeaders::Fetched(record.headers()),
             hidden_headers: 0,
+            #[cfg(feature = "streams")]
+            sequence: None,
         }
     }
 
@@ -66,6 +73,8 @@ impl<'a> Raw<'a> {
             value: value.as_deref(),
             headers: RawHeaders::Given(headers),
             hidden_headers: 0,
+            #[cfg(feature = "streams")]
+            sequence: None,
         }
     }
 
@@ -86,9 +95,34 @@ impl<'a> Raw<'a> {
         Self { hidden_headers: self.hidden_headers + count, ..*self }
     }
 
-    /// The same record as one of several topics that are read together.
-    pub(crate) fn of_input(self, input: usize) -> Self {
-        Self { input, ..self }
+    /// Whether it is data, and not a control item of a sequencer.
+    #[inline]
+    pub(crate) fn is_record(&self) -> bool {
+        #[cfg(feature = "streams")]
+        if let Some(sequence) = self.sequence {
+            return sequence.item().kind.is_record();
+        }
+        true
+    }
+
+    /// Whether it directly follows the last processed record of its partition.
+    #[inline]
+    pub(crate) fn is_in_order(&self) -> bool {
+        #[cfg(feature = "streams")]
+        if let Some(sequence) = self.sequence {
+            return sequence.item().kind == crate::stream::watermark::batch::Kind::Direct;
+        }
+        true
+    }
+
+    /// The offset that may be committed once it is processed.
+    #[inline]
+    pub(crate) fn resume(&self) -> i64 {
+        #[cfg(feature = "streams")]
+        if let Some(sequence) = self.sequence {
+            return sequence.item().resume;
+        }
+        self.offset + 1
     }
 
     /// Decodes both sides for as long as `take` looks at them: a text or bytes are not copied for that.
@@ -133,6 +167,53 @@ impl<'a> Raw<'a> {
         }
         let text = |name: &[u8]| String::from_utf8_lossy(name).into_owned();
         self.headers().into_iter().map(|(name, value)| (text(name), value.map(<[u8]>::to_vec))).collect()
+    }
+}
+
+#[cfg(feature = "streams")]
+impl<'a> Raw<'a> {
+    /// One that stands for a control item.
+    pub(crate) fn empty(partition: i32, offset: i64) -> Self {
+        let headers = RawHeaders::Given(&[]);
+        Self {
+            input: 0,
+            partition,
+            offset,
+            timestamp: None,
+            key: None,
+            value: None,
+            headers,
+            hidden_headers: 0,
+            sequence: None,
+        }
+    }
+
+    /// The same record as an item of a sequencer.
+    #[inline]
+    pub(crate) fn sequenced(self, input: usize, sequence: Sequenced<'a>) -> Self {
+        Self { input, sequence: Some(sequence), ..self }
+    }
+
+    fn each_header(&self) -> impl Iterator<Item = Header<'a>> + use<'a> {
+        let (fetched, given) = match self.headers {
+            RawHeaders::Fetched(headers) => (Some(headers.iter()), &[][..]),
+            RawHeaders::Given(headers) => (None, headers),
+        };
+        fetched.into_iter().flatten().chain(given.iter().map(|(name, value)| (name.as_slice(), value.as_deref())))
+    }
+
+    /// The value of the last header of this name; empty if it is null.
+    pub(crate) fn header(&self, name: &str) -> Option<&'a [u8]> {
+        let last = self.each_header().filter(|(other, _)| *other == name.as_bytes()).last();
+        last.map(|(_, value)| value.unwrap_or_default())
+    }
+
+    /// A copy that owns its bytes, without the headers of one name.
+    pub(crate) fn to_given(self, without: &str) -> Given {
+        let headers = self.each_header().filter(|(name, _)| *name != without.as_bytes());
+        let headers = headers.map(|(name, value)| (name.to_vec(), value.map(<[u8]>::to_vec))).collect();
+        let (key, value) = (self.key.map(<[u8]>::to_vec), self.value.map(<[u8]>::to_vec));
+        Given { partition: self.partition, offset: self.offset, timestamp: self.timestamp, key, value, headers }
     }
 }
 

@@ -1,19 +1,23 @@
 //! Where the records of a partition come from: the client, or whoever feeds them by hand.
 
-mod merged;
 mod once;
+#[cfg(feature = "streams")]
+mod stored;
 
 use std::sync::Arc;
 use std::time::Instant;
 
 use rdkafka::error::RDKafkaErrorCode;
-use tokio::sync::mpsc::UnboundedReceiver;
+use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 
-use merged::Merged;
-use once::Once;
+use once::{Once, Seek};
+#[cfg(feature = "streams")]
+pub(crate) use stored::Stored;
 
 use crate::group::raw::{Given, Raw};
 use crate::native::{Batch, Fetched, PartitionQueue};
+#[cfg(feature = "streams")]
+use crate::stream::watermark::{batch, sequencer::Sequencer};
 
 /// The records of one partition that wait to be handled.
 #[derive(Debug)]
@@ -24,9 +28,12 @@ pub(crate) enum Supply {
     Given(UnboundedReceiver<Given>, Option<Given>),
     /// Some of the records of a partition that several handle; likewise.
     Shared(UnboundedReceiver<Share>, Option<Share>),
-    /// Those of several partitions that are read together.
-    #[cfg_attr(not(feature = "streams"), expect(dead_code, reason = "only processors that remember have it"))]
-    Merged(Box<Merged>),
+    /// A partition of a replay or a simulation.
+    #[cfg(feature = "streams")]
+    Stored(Stored),
+    /// The inputs of a task in event-time order.
+    #[cfg(feature = "streams")]
+    Sequenced(Box<Sequencer>),
 }
 
 /// One record of those that were taken together.
@@ -34,8 +41,6 @@ pub(crate) enum Supply {
 pub(crate) struct Share {
     pub(crate) records: Arc<Records>,
     pub(crate) index: usize,
-    /// Which of the partitions it is from that are read together.
-    pub(crate) input: usize,
 }
 
 /// Records that were taken together, and when.
@@ -50,6 +55,8 @@ enum From {
     Fetched(Batch),
     Given(Vec<Given>),
     Shared(Vec<Share>),
+    #[cfg(feature = "streams")]
+    Sequenced(batch::Batch),
 }
 
 /// No further record will ever come.
@@ -57,28 +64,31 @@ enum From {
 pub(crate) struct Closed;
 
 impl Supply {
-    pub(crate) fn fetched(queue: PartitionQueue) -> Self {
-        Self::Fetched(Once::new(queue))
+    pub(crate) fn fetched(queue: PartitionQueue, seek: Seek) -> Self {
+        Self::Fetched(Once::new(queue, seek))
     }
 
-    /// The records of several partitions in the order of their times.
-    #[cfg(feature = "streams")]
-    pub(crate) fn merged(mut supplies: Vec<Self>) -> Self {
-        match supplies.pop() {
-            Some(only) if supplies.is_empty() => only,
-            last => Self::with_ends(supplies.into_iter().chain(last).collect()),
+    /// One without records.
+    pub(crate) fn closed() -> Self {
+        Self::Given(unbounded_channel().1, None)
+    }
+
+    /// Whether all inputs and their upstream tasks are at their ends. Only a sequencer knows that.
+    pub(crate) fn is_drained(&self) -> bool {
+        #[cfg(feature = "streams")]
+        if let Self::Sequenced(sequencer) = self {
+            return sequencer.is_drained();
         }
+        false
     }
 
-    /// The same, which knows the [`ends`](Self::ends) of however few.
-    #[cfg(feature = "streams")]
-    pub(crate) fn with_ends(supplies: Vec<Self>) -> Self {
-        Self::Merged(Box::new(Merged::new(supplies)))
-    }
-
-    /// Where each partition ends, if all have told that nothing more is there.
-    pub(crate) fn ends(&self) -> Option<Vec<i64>> {
-        if let Self::Merged(merged) = self { merged.ends() } else { None }
+    /// For each input of a sequencer, the offset to commit once all that was taken is processed.
+    pub(crate) fn positions(&self) -> Vec<Option<i64>> {
+        #[cfg(feature = "streams")]
+        if let Self::Sequenced(sequencer) = self {
+            return sequencer.positions();
+        }
+        Vec::new()
     }
 
     /// Up to `limit` records that are there. Never waits.
@@ -87,7 +97,10 @@ impl Supply {
             Self::Fetched(queue) => From::Fetched(queue.take(limit)),
             Self::Given(records, first) => From::Given(received(records, first, limit)),
             Self::Shared(records, first) => From::Shared(received(records, first, limit)),
-            Self::Merged(merged) => From::Shared(merged.take(limit)),
+            #[cfg(feature = "streams")]
+            Self::Stored(stored) => From::Given(stored.take(limit)),
+            #[cfg(feature = "streams")]
+            Self::Sequenced(sequencer) => From::Sequenced(sequencer.take(limit)),
         };
         Records { from, arrived: Instant::now() }
     }
@@ -99,7 +112,39 @@ impl Supply {
             Self::Given(_, Some(_)) | Self::Shared(_, Some(_)) => {}
             Self::Given(records, first) => *first = Some(records.recv().await.ok_or(Closed)?),
             Self::Shared(records, first) => *first = Some(records.recv().await.ok_or(Closed)?),
-            Self::Merged(merged) => merged.filled().await?,
+            #[cfg(feature = "streams")]
+            Self::Stored(stored) => stored.filled().await,
+            #[cfg(feature = "streams")]
+            Self::Sequenced(sequencer) => sequencer.filled().await?,
+        }
+        Ok(())
+    }
+}
+
+/// What a sequencer needs of its inputs.
+#[cfg(feature = "streams")]
+impl Supply {
+    /// Whether it reports its end in the place of a record.
+    pub(crate) fn is_fetched(&self) -> bool {
+        matches!(self, Self::Fetched(_))
+    }
+
+    /// Whether one that is not fetched is at its end when it has no record, and the end offset if that is known.
+    pub(crate) fn stored_end(&self) -> Option<Option<i64>> {
+        match self {
+            Self::Fetched(_) => None,
+            Self::Stored(stored) => stored.end().map(Some),
+            _ => Some(None),
+        }
+    }
+
+    /// Continues at `offset`.
+    pub(crate) fn seek(&mut self, offset: i64) -> rdkafka::error::KafkaResult<()> {
+        match self {
+            Self::Fetched(queue) => return queue.seek(offset),
+            Self::Stored(stored) => stored.seek(offset),
+            // Their sequencers have an unlimited buffer.
+            _ => {}
         }
         Ok(())
     }
@@ -125,19 +170,36 @@ impl Records {
             From::Fetched(batch) => batch.len(),
             From::Given(records) => records.len(),
             From::Shared(shares) => shares.len(),
+            #[cfg(feature = "streams")]
+            From::Sequenced(batch) => batch.len(),
         }
     }
 
     /// Which of the partitions that are read together the record at `index` is from.
+    #[cfg_attr(
+        not(feature = "streams"),
+        expect(unused_variables, reason = "only stateful processors have several inputs")
+    )]
     pub(crate) fn input(&self, index: usize) -> usize {
-        match &self.from {
-            From::Shared(shares) => shares.get(index).map_or(0, |share| share.input),
-            From::Fetched(_) | From::Given(_) => 0,
+        #[cfg(feature = "streams")]
+        if let From::Sequenced(batch) = &self.from {
+            return batch.input(index);
         }
+        0
+    }
+
+    /// Whether they show that the input has moved, which a repeated marker does not.
+    pub(crate) fn has_news(&self) -> bool {
+        #[cfg(feature = "streams")]
+        if let From::Sequenced(batch) = &self.from {
+            return batch.has_news();
+        }
+        true
     }
 
     /// The offset at which the client has something to say in the place of a record.
-    fn offset(&self, index: usize) -> Option<i64> {
+    #[cfg_attr(not(feature = "streams"), expect(dead_code, reason = "only stateful processors track ends"))]
+    pub(crate) fn offset(&self, index: usize) -> Option<i64> {
         if let From::Fetched(batch) = &self.from { batch.get(index).map(Fetched::offset) } else { None }
     }
 
@@ -151,9 +213,10 @@ impl Records {
             From::Given(records) => records.get(index).map(|given| Ok(Raw::given(given))),
             From::Shared(shares) => {
                 let share = shares.get(index)?;
-                let record = share.records.get(share.index)?;
-                Some(record.map(|raw| raw.of_input(share.input)))
+                share.records.get(share.index)
             }
+            #[cfg(feature = "streams")]
+            From::Sequenced(batch) => batch.get(index),
         }
     }
 }

@@ -129,7 +129,11 @@ pub(crate) struct Worker<H: Handle> {
     in_flight: VecDeque<Run>,
     /// Records whose changes of state are still gathered.
     open: Option<Run>,
+    /// One for each lane, until the state is restored and `supply` is made of them.
+    inputs: Vec<Supply>,
     supply: Supply,
+    /// For each lane, the last offset that was handed over for committing.
+    sent: Vec<Option<i64>>,
     /// What the topics have in common, which is all but their metrics.
     tools: Arc<Tools>,
     /// One for each lane.
@@ -146,11 +150,11 @@ pub(crate) struct Worker<H: Handle> {
 
 impl<H: Handle> Worker<H> {
     pub(crate) fn new(handle: Arc<H>, lane: Arc<Lane>, supply: Supply, tools: Arc<Tools>) -> Self {
-        Self::of(handle, vec![(lane, tools)], supply)
+        Self::of(handle, vec![(lane, tools)], vec![supply])
     }
 
-    /// For the same partition of several topics, whose records `supply` tells apart by their inputs.
-    pub(crate) fn of(handle: Arc<H>, partitions: Vec<(Arc<Lane>, Arc<Tools>)>, supply: Supply) -> Self {
+    /// For the same partition of several topics, each with its records.
+    pub(crate) fn of(handle: Arc<H>, partitions: Vec<(Arc<Lane>, Arc<Tools>)>, inputs: Vec<Supply>) -> Self {
         let (scratch, quiet) = (handle.scratch(), handle.passes_time().then(Quiet::new));
         let (lanes, topics): (Vec<_>, Vec<_>) = partitions.into_iter().unzip();
         let tools = Arc::clone(&topics[0]);
@@ -159,10 +163,12 @@ impl<H: Handle> Worker<H> {
         Self {
             handle,
             scratch,
+            sent: vec![None; lanes.len()],
             lanes,
             in_flight,
             open: None,
-            supply,
+            inputs,
+            supply: Supply::closed(),
             tools,
             topics,
             context,
@@ -178,6 +184,8 @@ impl<H: Handle> Worker<H> {
         if let Err(error) = self.handle.begin(&mut self.scratch, &self.lanes[0], &self.tools).await {
             return self.tools.ending.fail(error);
         }
+        let partition = self.lane().partition();
+        self.supply = self.handle.open(&mut self.scratch, partition, std::mem::take(&mut self.inputs));
         if let Some(quiet) = self.tools.quiet {
             self.pass_time(quiet, Vec::new()).await.ok();
         }
@@ -187,7 +195,6 @@ impl<H: Handle> Worker<H> {
         }
         self.drain().await;
         if self.in_flight.is_empty() && !self.has_failed && !self.lane().is_lost() {
-            let partition = self.lane().partition();
             self.handle.leave(self.scratch, partition);
         }
     }
@@ -236,6 +243,8 @@ impl<H: Handle> Worker<H> {
         let has_room = self.in_flight.iter().map(|run| run.weight).sum::<usize>() < self.most_in_flight();
         if has_room {
             let records = self.supply.take(TAKEN);
+            #[cfg(feature = "streams")]
+            self.check_supply()?;
             if records.len() > 0 {
                 return self.work(Arc::new(records)).await;
             }
@@ -244,6 +253,9 @@ impl<H: Handle> Worker<H> {
         let lingers = lingers.filter(|until| has_room && *until > Instant::now());
         if let Some(run) = self.open.take_if(|_| lingers.is_none()) {
             return self.close(run).await;
+        }
+        if has_room && lingers.is_none() && self.handle.owes_commit(&mut self.scratch) {
+            Box::pin(self.commit_without_records()).await?;
         }
         let tick = self.quiet.as_ref().map(Quiet::next_tick).filter(|_| has_room && lingers.is_none());
         if tick.is_some_and(|tick| tick <= Instant::now()) {
@@ -257,6 +269,17 @@ impl<H: Handle> Worker<H> {
             () = self.handle.asked(&mut self.scratch) => Ok(()),
             () = self.lanes[0].halted() => Err(Halted),
         }
+    }
+
+    /// Passes on what a sequencer has found while it read ahead.
+    #[cfg(feature = "streams")]
+    fn check_supply(&mut self) -> Result<(), Halted> {
+        let Supply::Sequenced(sequencer) = &mut self.supply else { return Ok(()) };
+        let checked = sequencer.check(&self.lanes, |input, code| self.tools.report(self.handle.topic(input), code));
+        checked.map_err(|reason| {
+            self.tools.ending.fail(crate::service::ServiceError::Fatal { reason });
+            Halted
+        })
     }
 
     fn most_in_flight(&self) -> usize {
@@ -291,7 +314,11 @@ impl<H: Handle> Worker<H> {
                 outcome = Err(Halted);
                 break;
             }
-            self.lanes[raw.input].take(raw.offset);
+            if raw.is_in_order() {
+                self.lanes[raw.input].take(raw.offset);
+            } else {
+                self.lanes[raw.input].read_up_to(raw.resume());
+            }
             if !self.tools.delay.is_zero() {
                 // What was done before is not to wait with it.
                 outcome = self.close_for(&records, &mut run).await;
@@ -319,7 +346,7 @@ impl<H: Handle> Worker<H> {
             }
         }
         self.laps.finish(&self.tools.metrics);
-        self.quiet.iter_mut().for_each(Quiet::begin_anew);
+        self.quiet.iter_mut().filter(|_| records.has_news()).for_each(Quiet::begin_anew);
         self.handle.publish(&mut self.scratch);
         // Who waits for an answer waits for no other records.
         if outcome.is_ok() && self.gathers(&run) && !run.tally.is_awaited() {
@@ -337,8 +364,9 @@ impl<H: Handle> Worker<H> {
 
     /// A record succeeded: it is done with, or belongs to the run until that is.
     fn count(&mut self, raw: &Raw<'_>, run: &mut Run) {
+        self.handle.consume(raw, &mut self.scratch);
         let is_done = !run.tally.is_open() && self.in_flight.is_empty();
-        if is_done && self.tools.transactions.is_none() && !self.handle.keeps() {
+        if is_done && self.tools.transactions.is_none() && !self.handle.keeps() && !self.handle.needs_ends() {
             self.lanes[raw.input].advance_to(raw.offset + 1);
             self.laps.done();
         } else {
@@ -392,8 +420,10 @@ impl<H: Handle> Worker<H> {
                     lane: Arc::clone(&self.lanes[input]),
                     topic: self.handle.topic(input),
                     end,
+                    has_moved: self.sent[input].replace(end).map_or(run.has_moved[input], |sent| sent != end),
                 });
-                transactions.commit(ends.collect(), self.origins(&run), &mut run.tally);
+                let ends = ends.collect();
+                transactions.commit(ends, self.origins(&run), &mut run.tally);
             }
         }
         self.in_flight.push_back(run);

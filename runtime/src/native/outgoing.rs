@@ -79,7 +79,8 @@ impl Values {
             values.push(Type::RD_KAFKA_VTYPE_PARTITION, Value { i32_: partition });
         }
         if let Some(timestamp) = record.timestamp {
-            values.push(Type::RD_KAFKA_VTYPE_TIMESTAMP, Value { i64_: timestamp });
+            // The client takes 0 for the current time, which would move a record from 1970 into today's windows.
+            values.push(Type::RD_KAFKA_VTYPE_TIMESTAMP, Value { i64_: if timestamp == 0 { 1 } else { timestamp } });
         }
         if let Some(headers) = headers {
             values.push(Type::RD_KAFKA_VTYPE_HEADERS, Value { headers: headers.0.as_ptr() });

@@ -10,6 +10,7 @@ use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
 use tokio::sync::Notify;
 
+use super::Broadcast;
 use super::kept::Kept;
 use crate::error::SendError;
 use crate::native::Outgoing;
@@ -106,6 +107,7 @@ pub(crate) struct Tally {
     open: Option<Open>,
     /// What waits for a transaction.
     kept: Kept,
+    pub(super) broadcasts: Vec<Broadcast>,
     /// What callers are told when everything is committed.
     #[cfg(feature = "streams")]
     promises: Vec<Promise>,
@@ -126,6 +128,7 @@ impl Tally {
             place: 0,
             open: None,
             kept: Kept::default(),
+            broadcasts: Vec::new(),
             #[cfg(feature = "streams")]
             promises: Vec::new(),
         }

@@ -19,10 +19,10 @@ use std::time::{Duration, Instant};
 
 use rdkafka::error::RDKafkaErrorCode;
 
-use super::Producer;
 use super::kept::Kept;
 use super::tally::{Settling, Tally};
 use super::transactor::Transactor;
+use super::{Broadcast, Producer};
 use crate::backoff::Backoff;
 use crate::error::SendError;
 use crate::group::lane::Lane;
@@ -57,6 +57,8 @@ pub(crate) struct Handled {
     pub(crate) topic: &'static str,
     /// The offset behind the last record.
     pub(crate) end: i64,
+    /// Whether that is known to differ from the offset before it, so that finding it committed proves this commit.
+    pub(crate) has_moved: bool,
 }
 
 /// Records that were handled one after the other, and what they have led to.
@@ -65,6 +67,7 @@ struct Unit {
     /// One partition, or the same one of several topics.
     ends: Vec<Handled>,
     written: Kept,
+    broadcasts: Vec<Broadcast>,
     /// The records, where one can be given up when a topic refuses what it has led to.
     origins: Option<Origins>,
     /// What is settled by the commit.
@@ -141,6 +144,7 @@ impl Transactions {
             units: taken,
             ending: ending.clone(),
             open: Vec::new(),
+            attempted: 0,
             writers: Writers::of(producer)?,
         };
         committing.init()?;
@@ -171,9 +175,10 @@ impl Transactions {
         let receipt = tally.count(self.producer.shared.client.tallies());
         let (written, is_awaited) = (tally.take_kept(), tally.is_awaited());
         let sent = self.producer.shared.client.transactional().map_or_else(Instant::now, Transactor::now);
+        let broadcasts = std::mem::take(&mut tally.broadcasts);
         tally.close();
         // A thread that has ended has ended the service.
-        self.units.send(Unit { ends, written, origins, receipt, sent, renews, is_awaited }).ok();
+        self.units.send(Unit { ends, written, broadcasts, origins, receipt, sent, renews, is_awaited }).ok();
     }
 }
 
@@ -185,6 +190,8 @@ pub(crate) struct Committing {
     units: Receiver<Unit>,
     ending: Ending,
     open: Vec<Unit>,
+    /// How many of them belong to a transaction whose commit was requested.
+    attempted: usize,
     writers: Writers,
 }
 
@@ -309,14 +316,16 @@ impl Committing {
 
     /// Says how many units were committed.
     fn try_commit(&mut self, extent: Extent) -> Result<usize, Aborted> {
+        self.attempted = 0;
         self.writer().begin()?;
         match extent {
             Extent::All => self.write_all()?,
             Extent::First => self.write_singly(&self.open[0])?,
         }
-        self.flush()?;
         let units = if extent == Extent::First { 1 } else { self.open.len() };
         let written = &self.open[..units];
+        self.write_broadcasts(written)?;
+        self.flush()?;
         let mut offsets: BTreeMap<(&str, i32), i64> = BTreeMap::new();
         // Units of a partition are in order, and the last one counts: offsets go back when a topic is made anew.
         let ends = written.iter().flat_map(|unit| &unit.ends);
@@ -330,6 +339,7 @@ impl Committing {
             return Err(Aborted::Again("a partition is another member's".to_owned()));
         }
         self.persist(|| self.writer().send_offsets(&offsets, &self.note, &group, STEP))?;
+        self.attempted = units;
         self.persist(|| self.writer().commit(STEP))?;
         self.writers.next();
         Ok(units)
@@ -375,6 +385,17 @@ impl Committing {
             }
         }
         Ok(())
+    }
+
+    /// Writes the last broadcast of each sender.
+    fn write_broadcasts(&self, units: &[Unit]) -> Result<(), Aborted> {
+        let all = units.iter().flat_map(|unit| &unit.broadcasts);
+        let last: BTreeMap<_, &Broadcast> = all.map(|one| ((one.topic, one.sender), one)).collect();
+        last.into_values().try_for_each(|broadcast| {
+            let topic =
+                self.producer.number(broadcast.topic).map_err(|error| Aborted::Fatal(ServiceError::Lost(error)))?;
+            broadcast.records(topic, &broadcast.headers()).try_for_each(|record| self.write_one(&record))
+        })
     }
 
     fn write_singly(&self, unit: &Unit) -> Result<(), Aborted> {

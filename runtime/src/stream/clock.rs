@@ -1,4 +1,4 @@
-//! The clock of a store: the latest time of the records that it has seen.
+//! The clock of a store: its watermark, or the latest time of its records if the flow declares no watermark for it.
 
 /// A time that only goes on, unless the record that moved it fails.
 #[derive(Clone, Copy, Debug)]
@@ -6,19 +6,37 @@ pub(super) struct Clock {
     now: i64,
     /// What it was before the record in work.
     before: i64,
+    /// Whether only a watermark moves it.
+    follows_watermark: bool,
 }
 
 impl Default for Clock {
     fn default() -> Self {
-        Self { now: i64::MIN, before: i64::MIN }
+        Self { now: i64::MIN, before: i64::MIN, follows_watermark: false }
     }
 }
 
 impl Clock {
-    /// Goes on to `time`, if that is later. Says what time it is.
+    /// Sees a record of this time. Returns the current time.
     pub(super) fn pass(&mut self, time: i64) -> i64 {
-        self.now = self.now.max(time);
+        if !self.follows_watermark {
+            self.now = self.now.max(time);
+        }
         self.now
+    }
+
+    /// Advances to a watermark. From now on records do not move the clock.
+    pub(super) fn advance(&mut self, watermark: i64) {
+        (self.now, self.follows_watermark) = (self.now.max(watermark), true);
+    }
+
+    /// Returns to the watermark of a checkpoint.
+    pub(super) fn reset(&mut self, watermark: i64) {
+        *self = Self { now: watermark, before: watermark, follows_watermark: true };
+    }
+
+    pub(super) fn follows_watermark(self) -> bool {
+        self.follows_watermark
     }
 
     pub(super) fn now(self) -> i64 {

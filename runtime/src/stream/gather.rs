@@ -4,6 +4,7 @@
 
 use std::collections::HashMap;
 use std::pin::Pin;
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
@@ -13,14 +14,16 @@ use tokio::task::JoinHandle;
 
 use super::changelog::Changelogs;
 use super::copies::Copies;
-use super::part::{Part, Stages, State};
+use super::part::{Part, State};
+use super::task::Stages;
+use super::watermark::plan::Plan;
 use crate::context::Context;
 use crate::error::HandlerError;
 use crate::group::bench::{Alone, Bench};
 use crate::group::lane::Lane;
 use crate::group::supply::Supply;
 use crate::group::worker::{Tools, Worker};
-use crate::group::{Failure, Raw, Route};
+use crate::group::{Failure, Handle, Raw, Route};
 use crate::producer::Tally;
 use crate::reader::Fittings;
 use crate::schemas::TopicSchemas;
@@ -66,10 +69,20 @@ impl<S: State> Gathering<S> {
                 Changelogs::Cluster(cluster) => cluster.stands_by.as_ref().map(|ending| Copies::begin(cluster, ending)),
                 Changelogs::Memory(_) => None,
             };
-            let Part { inputs, idle, events, .. } = &self.part;
+            let Part { inputs, watermarks, idle, events, .. } = &self.part;
+            let schemas: Vec<TopicSchemas> = self.schemas().cloned().collect();
+            let changelogs: Vec<&str> = Part::<S>::changelogs().iter().map(|topic| topic.name()).collect();
+            watermarks
+                .iter()
+                .filter(|stage| stage.drops_late)
+                .for_each(|stage| fittings.metrics.expect_late(stage.stage));
+            let plan = Arc::new(Plan::new(&fittings.ends.declared, &schemas, &changelogs, watermarks));
+            fittings.ends.is_needed.fetch_or(plan.needs_snapshots(), Ordering::Relaxed);
             Arc::new(Stages {
                 part: self.number,
                 inputs: inputs.clone(),
+                plan,
+                fires: watermarks.iter().map(|watermark| watermark.fire).collect(),
                 idle: *idle,
                 events: *events,
                 fittings,
@@ -103,6 +116,10 @@ impl<S: State> Route for Seat<S> {
         self.gathering.part.idle.is_some()
     }
 
+    fn needs_ends(&self) -> bool {
+        self.gathering.stages.get().is_some_and(|stages| Handle::needs_ends(&**stages))
+    }
+
     fn handle_once<'a>(
         &'a self,
         _: &'a Raw<'a>,
@@ -134,8 +151,7 @@ impl<S: State> Route for Seat<S> {
         {
             let seats = seats.into_iter().flatten().map(|(lane, tools, supply)| ((lane, tools), supply));
             let (partitions, supplies): (Vec<_>, Vec<_>) = seats.unzip();
-            let supply = if self.passes_time() { Supply::with_ends(supplies) } else { Supply::merged(supplies) };
-            let worker = Worker::of(Arc::clone(stages), partitions, supply);
+            let worker = Worker::of(Arc::clone(stages), partitions, supplies);
             return runtime.spawn(async move {
                 worker.run().await;
                 drop(end);

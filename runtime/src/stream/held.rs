@@ -188,6 +188,18 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync, W: Place> Store for Held<
         self.series.restore(key, value, time)
     }
 
+    fn advance(&mut self, watermark: i64) {
+        self.series.advance(watermark);
+    }
+
+    fn reset_clock(&mut self, watermark: i64) {
+        self.series.reset_clock(watermark);
+    }
+
+    fn due(&self) -> Option<i64> {
+        Some(self.series.first_due(i64::MIN)?.saturating_add(self.hold.wait))
+    }
+
     fn now(&self) -> Option<i64> {
         Some(self.series.now())
     }

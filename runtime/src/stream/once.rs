@@ -82,6 +82,18 @@ impl<K: Key> Store for Once<K> {
         self.series.restore(key, value, time)
     }
 
+    fn advance(&mut self, watermark: i64) {
+        self.series.advance(watermark);
+    }
+
+    fn reset_clock(&mut self, watermark: i64) {
+        self.series.reset_clock(watermark);
+    }
+
+    fn now(&self) -> Option<i64> {
+        Some(self.series.now())
+    }
+
     fn len(&self) -> usize {
         self.series.len()
     }

@@ -91,6 +91,7 @@ pub struct Pairs<K, L, R> {
     join: Join,
     left: Side<L>,
     right: Side<R>,
+    was_late: bool,
     key: Vec<u8>,
     keys: PhantomData<fn() -> K>,
 }
@@ -110,7 +111,7 @@ where
     /// An empty store. `form` differs between values that mean different things.
     pub fn new(form: u32, within: Within, join: Join) -> Self {
         let (left, right) = (Series::new(form, |(time, _), _| time), Series::new(form, |(time, _), _| time));
-        Self { within, join, left, right, key: Vec::new(), keys: PhantomData }
+        Self { within, join, left, right, was_late: false, key: Vec::new(), keys: PhantomData }
     }
 
     /// What a record on the left leads to: first the records that nothing comes for any more, then its own pairs.
@@ -118,6 +119,7 @@ where
         let mut pairs = self.over(time);
         let (Within { before, after, .. }, tells) = (self.within, self.join != Join::Inner);
         let is_over = time < self.left_open();
+        self.was_late = is_over;
         let key = written::<K>(&mut self.key, key);
         let others = meet(&mut self.right, key, (time.saturating_sub(before), time.saturating_add(after)));
         let is_alone = others.is_empty();
@@ -137,6 +139,7 @@ where
         let mut pairs = self.over(time);
         let (Within { before, after, .. }, tells) = (self.within, self.join == Join::Outer);
         let is_over = time < self.right_open();
+        self.was_late = is_over;
         let key = written::<K>(&mut self.key, key);
         let others = meet(&mut self.left, key, (time.saturating_sub(after), time.saturating_add(before)));
         let is_alone = others.is_empty();
@@ -176,6 +179,19 @@ where
         }
         pairs.sort_by_key(|pair| pair.time);
         pairs
+    }
+
+    /// Whether the last record came after its join window had closed, so that it was not stored and may have missed partners.
+    pub fn was_late(&self) -> bool {
+        self.was_late
+    }
+
+    /// The watermark at which the first unmatched record is emitted, given the earliest one of each side.
+    fn first_due(&self, left: Option<i64>, right: Option<i64>) -> Option<i64> {
+        let Within { before, after, grace } = self.within;
+        let left = left.filter(|_| self.join != Join::Inner).map(|time| time.saturating_add(after));
+        let right = right.filter(|_| self.join == Join::Outer).map(|time| time.saturating_add(before));
+        Some(left.into_iter().chain(right).min()?.saturating_add(grace).saturating_add(1))
     }
 
     /// The earliest time of a record on the left that one on the right can still come for.
@@ -243,6 +259,26 @@ where
         self.left.restore_clock(time);
         self.right.restore_clock(time);
         if number < RIGHT { self.left.restore(key, value, time) } else { self.right.restore(key, value, time) }
+    }
+
+    fn advance(&mut self, watermark: i64) {
+        self.left.advance(watermark);
+        self.right.advance(watermark);
+    }
+
+    fn reset_clock(&mut self, watermark: i64) {
+        self.left.reset_clock(watermark);
+        self.right.reset_clock(watermark);
+    }
+
+    fn due(&self) -> Option<i64> {
+        self.first_due(self.left.first_due(i64::MIN), self.right.first_due(i64::MIN))
+    }
+
+    fn pending(&self) -> Option<i64> {
+        let (left, right) =
+            (self.left.first_due_of(|(is_met, _)| !is_met), self.right.first_due_of(|(is_met, _)| !is_met));
+        self.first_due(left, right)
     }
 
     fn now(&self) -> Option<i64> {

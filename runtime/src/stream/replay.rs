@@ -42,14 +42,17 @@ use tokio::task::block_in_place;
 
 use super::global::follow::learn;
 use super::restore::{Client, Quiet, reading_whole};
+use super::watermark::ends::Offsets;
+use crate::group::Failure;
 use crate::group::bench::Room;
-use crate::group::{Failure, Raw};
 use crate::kafka;
-use crate::reader::Reader;
+use crate::producer::Producer;
+use crate::reader::{Reader, Setting};
 use crate::schemas::TopicSchemas;
 use crate::service::{self, Ending, Service, ServiceError};
+use crate::time::Horizon;
 
-use flow::Flow;
+use flow::{Failed, Flow};
 use reel::Reel;
 use rows::{Difference, Rows};
 
@@ -65,6 +68,8 @@ const PAUSE: Duration = Duration::from_millis(500);
 const REPORTS: Duration = Duration::from_secs(1);
 /// How long one question to the cluster may take.
 const PATIENCE: Duration = Duration::from_secs(10);
+/// How many source records are queued before the tasks run.
+const QUEUED: usize = 1000;
 /// After how many records it is looked at what they have changed: so much has to have room in memory.
 const CHANGING: usize = 100_000;
 /// How many values of a stage are in memory, in all partitions together.
@@ -106,7 +111,7 @@ impl<'s> Replay<'s> {
     async fn begin(reader: Reader, tables: &[&str], service: &'s Service) -> Result<Self, ServiceError> {
         let group = reader.group;
         let config = config(service, group);
-        let parts = reader.without_a_cluster();
+        let parts = reader.into_parts(Producer::in_memory, Setting { horizon: Horizon::TOMORROW, ..Setting::OFFLINE });
         service.look_up(&parts.written).await?;
         service.look_up_optional(&parts.schemas).await?;
         parts.globals.follow(&config, service).await;
@@ -159,21 +164,28 @@ impl<'s> Replay<'s> {
     /// Handles what the group has handled by now, and then looks at what it keeps.
     async fn catch_up(&mut self) -> Result<(), ServiceError> {
         block_in_place(|| self.sources.go_to_positions()).map_err(|error| unread(&error))?;
-        let (ending, mut reports, mut changing) = (self.service.ending(), Reports::of("read"), 0);
+        let ends = block_in_place(|| self.cluster_ends()).map_err(|error| unread(&error))?;
+        self.flow.set_cluster_ends(ends);
+        let (ending, mut reports, mut count) = (self.service.ending(), Reports::of("read"), 0_usize);
+        self.run().await?;
         while let Some(number) = self.sources.next(ending).await {
             if let Some((topic, raw)) = self.sources.record(number) {
-                handle(&mut self.flow, &mut self.rows, topic, &raw, self.service).await?;
-                changing += 1;
+                self.flow.push(topic, raw.to_given(""));
             }
             self.sources.pass(number);
-            if changing == CHANGING {
-                changing = 0;
-                self.flow.finish(&mut self.rows).await?;
+            count += 1;
+            if count.is_multiple_of(QUEUED) {
+                self.run().await?;
+                reports.tell(&self.sources, ending)?;
             }
-            self.rows.take_fault().map_or(Ok(()), |fault| Err(without_room(&fault)))?;
-            reports.tell(&self.sources, ending)?;
+            if count.is_multiple_of(CHANGING) {
+                self.flow.flush(&mut self.rows).await?;
+            }
         }
-        self.flow.finish(&mut self.rows).await?;
+        if ending.is_set() {
+            return Err(ended());
+        }
+        self.drain().await?;
         block_in_place(|| self.kept.go_to_ends()).map_err(|error| unread(&error))?;
         let mut reports = Reports::of("compared");
         while let Some(number) = self.kept.next(ending).await {
@@ -185,6 +197,42 @@ impl<'s> Replay<'s> {
             reports.tell(&self.kept, ending)?;
         }
         if ending.is_set() { Err(ended()) } else { Ok(()) }
+    }
+
+    /// Where the source partitions end now.
+    fn cluster_ends(&self) -> Result<Offsets, KafkaError> {
+        let mut offsets = Offsets::new();
+        for (topic, partition, _) in self.sources.ends() {
+            offsets.entry(topic).or_default().push(Some(self.sources.end_of(topic, partition)?));
+        }
+        Ok(offsets)
+    }
+
+    /// Processes what is queued, and fetches the schemas that it needs.
+    async fn run(&mut self) -> Result<(), ServiceError> {
+        self.sources.reached_ends().for_each(|(topic, partition, end)| self.flow.set_end(topic, partition, end));
+        while let Err(failed) = self.flow.run(&mut self.rows).await {
+            match &failed.failure {
+                Failure::UnknownSchema { schemas, id } if !self.service.ending().is_set() => {
+                    learn(self.service.registry(), self.service.ending(), schemas, *id).await;
+                }
+                _ => return Err(impossible(&failed)),
+            }
+        }
+        self.rows.take_fault().map_or(Ok(()), |fault| Err(without_room(&fault)))
+    }
+
+    /// Processes all that can be, up to the watermarks that the service had when its changelogs were last read. The sources were
+    /// read after that, so none of their records becomes late by it.
+    async fn drain(&mut self) -> Result<(), ServiceError> {
+        loop {
+            self.run().await?;
+            if !self.flow.flush(&mut self.rows).await?
+                && !self.flow.catch_up(&mut self.rows).await.map_err(|failed| impossible(&failed))?
+            {
+                return Ok(());
+            }
+        }
     }
 }
 
@@ -209,25 +257,6 @@ impl Reports {
         print(&json!({ self.what: read, "of": of }))?;
         if ending.is_set() { Err(ended()) } else { Ok(()) }
     }
-}
-
-/// Handles a record, once all schemas are known that it needs.
-async fn handle(
-    flow: &mut Flow,
-    rows: &mut Rows,
-    topic: &'static str,
-    raw: &Raw<'_>,
-    service: &Service,
-) -> Result<(), ServiceError> {
-    while let Err(failure) = flow.handle(topic, raw, rows).await {
-        match failure {
-            Failure::UnknownSchema { schemas, id } if !service.ending().is_set() => {
-                learn(service.registry(), service.ending(), &schemas, id).await;
-            }
-            failure => return Err(impossible(topic, raw, &failure)),
-        }
-    }
-    Ok(())
 }
 
 /// The settings of a client that reads many partitions at the same time.
@@ -275,8 +304,7 @@ fn unread(error: &KafkaError) -> ServiceError {
     }
 }
 
-fn impossible(topic: &str, raw: &Raw<'_>, failure: &Failure) -> ServiceError {
-    let Raw { partition, offset, .. } = raw;
+fn impossible(Failed { topic, partition, offset, failure }: &Failed) -> ServiceError {
     ServiceError::Record {
         record: format!("the record at offset {offset} of partition {partition} of `{topic}` fails: {failure}"),
         help: "the flow has to take every record that is still there, or give it up (`on_error`); nothing was changed"

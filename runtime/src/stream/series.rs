@@ -177,6 +177,32 @@ impl<P: Place, V: Encode + Decode + Clone> Series<P, V> {
         self.clock.pass(time)
     }
 
+    pub(super) fn advance(&mut self, watermark: i64) {
+        self.clock.advance(watermark);
+    }
+
+    pub(super) fn reset_clock(&mut self, watermark: i64) {
+        self.clock.reset(watermark);
+        self.logged = watermark;
+    }
+
+    /// A time, from `from` on, before which no value is due.
+    pub(super) fn first_due(&self, from: i64) -> Option<i64> {
+        let first =
+            if from == i64::MIN { self.order.first() } else { self.order.range((from, 0, P::NOWHERE)..).next() };
+        first.filter(|_| self.len > 0).map(|(due, ..)| *due)
+    }
+
+    /// The same for the values that `is_wanted` holds for.
+    pub(super) fn first_due_of(&self, is_wanted: fn(&V) -> bool) -> Option<i64> {
+        const MAX_SEARCH: usize = 1000;
+        let value = |number: Number, place: P| self.entries.get((number, place))?.value.as_ref();
+        let mut all = self.order.iter().enumerate();
+        let first =
+            all.find(|(seen, (_, number, place))| *seen == MAX_SEARCH || value(*number, *place).is_some_and(is_wanted));
+        first.map(|(_, (due, ..))| *due)
+    }
+
     /// The latest time of the records that were seen.
     pub(super) fn now(&self) -> i64 {
         self.clock.now()

@@ -163,6 +163,24 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Sessi
         self.series.restore(key, value, time)
     }
 
+    fn advance(&mut self, watermark: i64) {
+        self.series.advance(watermark);
+    }
+
+    fn reset_clock(&mut self, watermark: i64) {
+        self.series.reset_clock(watermark);
+    }
+
+    fn due(&self) -> Option<i64> {
+        Some(
+            self.series
+                .first_due(i64::MIN)?
+                .saturating_add(self.gap.gap)
+                .saturating_add(self.gap.grace)
+                .saturating_add(1),
+        )
+    }
+
     fn now(&self) -> Option<i64> {
         Some(self.series.now())
     }

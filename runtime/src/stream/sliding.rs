@@ -216,6 +216,19 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Slidi
         self.series.restore(key, value, time)
     }
 
+    fn advance(&mut self, watermark: i64) {
+        self.series.advance(watermark);
+    }
+
+    fn reset_clock(&mut self, watermark: i64) {
+        self.series.reset_clock(watermark);
+    }
+
+    fn due(&self) -> Option<i64> {
+        let start = self.series.first_due(self.open(self.series.now()))?;
+        Some(start.saturating_add(self.reach.reach).saturating_add(self.reach.grace).saturating_add(1))
+    }
+
     fn now(&self) -> Option<i64> {
         Some(self.series.now())
     }

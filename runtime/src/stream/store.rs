@@ -77,6 +77,26 @@ pub trait Store: Send + Sync + fmt::Debug {
         None
     }
 
+    /// Advances its clock to a watermark. From then on records do not move it.
+    #[doc(hidden)]
+    fn advance(&mut self, _watermark: i64) {}
+
+    /// Sets its clock to the watermark of a checkpoint, after a restore.
+    #[doc(hidden)]
+    fn reset_clock(&mut self, _watermark: i64) {}
+
+    /// A watermark before which it emits nothing. Emitting what is due there moves this forward.
+    #[doc(hidden)]
+    fn due(&self) -> Option<i64> {
+        None
+    }
+
+    /// As [`due`](Self::due), and as late as a short search can prove.
+    #[doc(hidden)]
+    fn pending(&self) -> Option<i64> {
+        self.due()
+    }
+
     /// The time of the timer whose call is in work.
     #[doc(hidden)]
     fn rings(&self) -> Option<i64> {

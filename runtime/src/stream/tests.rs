@@ -204,6 +204,8 @@ async fn a_task_answers_between_records_and_while_none_comes() {
         metrics: Arc::clone(&metrics),
         stages: &["totals"],
         globals: Arc::default(),
+        ends: Arc::new(super::watermark::ends::Ends::new(Default::default(), 0)),
+        horizon: crate::time::Horizon::ENDLESS,
         queries: Arc::clone(&queries),
         calls: None,
     };

@@ -137,7 +137,10 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
     /// Sees a record of this time.
     pub fn pass(&mut self, time: i64) {
         self.clock.pass(time);
-        self.agenda.go_on();
+        // A watermark can advance several times for one record.
+        if !self.clock.follows_watermark() {
+            self.agenda.go_on();
+        }
     }
 
     /// The next key whose time has come, the earliest first. All of them must be called before the record is handled.
@@ -302,6 +305,19 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Timers<K, V> {
 
     fn rings(&self) -> Option<i64> {
         self.rings
+    }
+
+    fn advance(&mut self, watermark: i64) {
+        self.clock.advance(watermark);
+    }
+
+    fn reset_clock(&mut self, watermark: i64) {
+        self.clock.reset(watermark);
+        self.logged = watermark;
+    }
+
+    fn due(&self) -> Option<i64> {
+        self.agenda.order.first().map(|(time, _)| *time)
     }
 
     fn now(&self) -> Option<i64> {

@@ -208,6 +208,21 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
         Ok(())
     }
 
+    fn advance(&mut self, watermark: i64) {
+        self.clock.advance(watermark);
+        self.close();
+    }
+
+    fn reset_clock(&mut self, watermark: i64) {
+        self.clock.reset(watermark);
+        self.logged = watermark;
+    }
+
+    fn due(&self) -> Option<i64> {
+        let (start, _) = self.open.iter().find(|(_, slots)| slots.len() > 0)?;
+        Some(start.saturating_add(self.pace.size).saturating_add(self.pace.grace))
+    }
+
     fn now(&self) -> Option<i64> {
         Some(self.clock.now())
     }

@@ -14,8 +14,14 @@ use crate::metrics::Metrics;
 use crate::service::Ending;
 
 impl Harness {
-    /// Handles records of one partition, and what the service writes for itself.
+    /// Handles records, and what the service writes for itself.
     pub(super) fn handle(&mut self, topic: &'static str, records: Vec<Given>) -> Outcome {
+        let outcome = self.enqueue(topic, records);
+        self.drain(outcome)
+    }
+
+    /// Appends records to their partitions. Those of a global table and past events take effect at once.
+    pub(super) fn enqueue(&mut self, topic: &'static str, records: Vec<Given>) -> Outcome {
         #[cfg(feature = "streams")]
         if self.globals.0.get(topic).is_some() {
             return records.into_iter().map(|record| self.put(topic, record)).last().unwrap_or(Outcome::Done);
@@ -26,14 +32,22 @@ impl Harness {
                 records.iter().try_for_each(|record| past.happen_in(&self.kept, &crate::group::Raw::given(record)));
             return happened.map_or_else(|failure| Outcome::Stopped(failure.to_string()), |()| Outcome::Done);
         }
-        let outcome = self.handle_alone(topic, records);
-        self.hand_on(outcome)
+        for record in records {
+            let task = (self.route(topic).together()[0], record.partition);
+            self.topics.append(topic, record);
+            if !self.runnable.contains(&task) {
+                self.runnable.push_back(task);
+            }
+        }
+        Outcome::Done
     }
 
-    /// Handles what the service has written for itself. Says the first outcome that is not [`Outcome::Done`], beginning with this one.
-    pub(super) fn hand_on(&mut self, mut outcome: Outcome) -> Outcome {
-        while let Some((topic, record)) = self.for_itself.pop_front() {
-            let next = self.handle_alone(topic, vec![record]);
+    /// Runs tasks until none has anything to process. Returns the first outcome that is not [`Outcome::Done`], beginning with this
+    /// one.
+    pub(super) fn drain(&mut self, mut outcome: Outcome) -> Outcome {
+        while let Some((topic, partition)) = self.runnable.pop_front() {
+            self.hear(topic, partition);
+            let next = self.run_task((topic, partition), None);
             if outcome == Outcome::Done {
                 outcome = next;
             }
@@ -52,19 +66,8 @@ impl Harness {
         Outcome::Done
     }
 
-    fn handle_alone(&mut self, topic: &'static str, records: Vec<Given>) -> Outcome {
-        let partition = records.first().map(|record| record.partition).unwrap_or_default();
-        self.hear(topic, partition);
-        self.run_task((topic, partition), records, None)
-    }
-
-    /// Runs the task of a partition: for records, or after a while without any.
-    pub(super) fn run_task(
-        &mut self,
-        (topic, partition): (&'static str, i32),
-        records: Vec<Given>,
-        quiet: Option<Duration>,
-    ) -> Outcome {
+    /// Runs the task of a partition: for its uncommitted records, or after a while without any.
+    pub(super) fn run_task(&mut self, (topic, partition): (&'static str, i32), quiet: Option<Duration>) -> Outcome {
         let (ending, metrics) = (Ending::new(), Metrics::new().consumed(topic));
         let tools = Arc::new(Tools {
             on_error: self.on_error,
@@ -73,58 +76,62 @@ impl Harness {
             quiet,
             ..Tools::plain(context(self.info), Arc::clone(&metrics))
         });
-        let (queue, taken) = unbounded_channel();
-        let end = self.ends.entry(topic).or_default();
-        for record in records {
-            queue.send(Given { offset: *end, ..record }).expect("the receiver is here");
-            *end += 1;
-        }
-        drop(queue);
-        let (mut taken, read) = (Some(taken), Arc::new(Lane::new(partition)));
-        let tasks: Vec<_> = self
-            .route(topic)
-            .together()
-            .into_iter()
-            .map(|beside| {
-                // Nothing comes from the topics that are read together with this one.
-                let records = taken.take_if(|_| beside == topic).unwrap_or_else(|| unbounded_channel().1);
-                let lane = if beside == topic { Arc::clone(&read) } else { Arc::new(Lane::new(partition)) };
-                let route = Arc::clone(self.route(beside));
-                route.spawn(lane, Supply::Given(records, None), Arc::clone(&tools), self.runtime.handle())
-            })
-            .collect();
-        for task in tasks {
+        #[cfg(feature = "streams")]
+        self.end_offsets.publish(self.topics.snapshot(self.routes.iter().map(|route| route.schemas().topic)));
+        let spawn = |topic: &'static str| {
+            let ((queue, records), lane) = (unbounded_channel(), Arc::new(Lane::new(partition)));
+            self.topics.uncommitted(topic, partition).for_each(|record| drop(queue.send(record.clone())));
+            let (route, supply) = (Arc::clone(self.route(topic)), Supply::Given(records, None));
+            (topic, route.spawn(Arc::clone(&lane), supply, Arc::clone(&tools), self.runtime.handle()), lane)
+        };
+        let tasks: Vec<_> = self.route(topic).together().into_iter().map(spawn).collect();
+        let mut lanes = Vec::new();
+        for (topic, task, lane) in tasks {
             self.runtime.block_on(task).expect("what a handler does wrong is an outcome");
+            lanes.push((topic, lane));
+        }
+        let error = ending.error();
+        for (topic, lane) in lanes {
+            lane.next().into_iter().for_each(|next| self.topics.commit(topic, partition, next));
+            if error.is_some() {
+                // The test decides whether the record comes again.
+                self.topics.discard(topic, partition);
+            }
         }
         self.retries += metrics.retries();
-        if let Some(next) = read.next() {
-            self.committed.insert(topic, next);
-        }
         let is_aside = |topic: &str| self.aside.as_ref().is_some_and(|aside| aside.has(topic));
         let (aside, written): (Vec<_>, Vec<_>) =
             self.producer.take_written().into_iter().partition(|(topic, _)| is_aside(topic));
         for (topic, record) in written {
             self.take(topic, record);
         }
-        match ending.error() {
+        let aside = aside.into_iter().map(|(topic, record)| self.put_aside(topic, record)).last();
+        match error {
             Some(error) => Outcome::Stopped(error.to_string()),
             None if metrics.has_skipped() => Outcome::Skipped,
-            None => {
-                aside.into_iter().map(|(topic, record)| self.put_aside(topic, record)).last().unwrap_or(Outcome::Done)
-            }
+            None => aside.unwrap_or(Outcome::Done),
         }
     }
 
     /// Takes what the service has written: for others, for itself, or to remember.
-    pub(super) fn take(&mut self, topic: &'static str, record: Given) {
+    pub(super) fn take(&mut self, topic: &'static str, mut record: Given) {
         #[cfg(feature = "streams")]
         if self.changelogs.contains(&topic) {
             let change = (record.value, record.timestamp.unwrap_or_default());
             return self.kept.put(topic, record.partition, record.key.unwrap_or_default(), change);
         }
         if self.routes.iter().any(|route| route.schemas().topic == topic) {
-            self.for_itself.push_back((topic, record.clone()));
+            #[cfg(feature = "streams")]
+            if let Some(key) = record.key.as_deref().filter(|_| record.partition == 0) {
+                record.partition = self.producer.partition_of(topic, key, self.topics.partitions(topic));
+            }
+            self.enqueue(topic, vec![record.clone()]);
         }
+        #[cfg(feature = "streams")]
+        if crate::stream::watermark::wire::Framing::of(&crate::group::Raw::given(&record)).is_control() {
+            return;
+        }
+        record.headers.retain(|(name, _)| name != crate::output::STAMP.as_bytes());
         self.written.records.push((topic, record));
     }
 

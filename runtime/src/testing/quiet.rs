@@ -35,8 +35,8 @@ impl Harness {
     fn tick(&mut self) -> Option<Outcome> {
         let places: Vec<(&'static str, i32)> = self.heard.keys().copied().collect();
         places.into_iter().find_map(|place| {
-            let outcome = self.run_task(place, Vec::new(), Some(self.now.saturating_sub(self.heard[&place])));
-            Some(self.hand_on(outcome)).filter(|outcome| *outcome != Outcome::Done)
+            let outcome = self.run_task(place, Some(self.now.saturating_sub(self.heard[&place])));
+            Some(self.drain(outcome)).filter(|outcome| *outcome != Outcome::Done)
         })
     }
 }

@@ -5,9 +5,11 @@
 //!
 //! | comes | means |
 //! |---|---|
-//! | `{"ids": {SUBJECT: ID}}` | which schemas have which ids; always first |
+//! | `{"ids": {SUBJECT: ID}, "partitions": {TOPIC: COUNT}}` | the ids of schemas, and partition counts other than 1; always first |
 //! | `{"kept": KEPT}` | what the process before this one has left on the cluster |
 //! | a record: `topic`, `partition`, `timestamp`, `key`, `value`, `headers` | the processor reads it |
+//! | `{"backlog": true}` | the following records are only queued |
+//! | `{"backlog": false}` | they are processed, one whole partition after the other |
 //! | `{"wait": MILLISECONDS}` | time passes |
 //! | `{"crash": true}` | the process ends |
 //!
@@ -60,6 +62,10 @@ fn play(reader: Reader, input: impl BufRead, mut output: impl Write) -> io::Resu
     let ids: BTreeMap<String, u32> =
         ids.iter().filter_map(|(subject, id)| Some((subject.clone(), u32::try_from(id.as_u64()?).ok()?))).collect();
     let mut harness = Harness::new(reader, &ids);
+    let counts = first["partitions"].as_object().into_iter().flatten();
+    let count = |(topic, count): (&String, &Value)| Some((topic.clone(), i32::try_from(count.as_i64()?).ok()?));
+    harness.topics.counts = counts.filter_map(count).collect();
+    let mut is_backlog = false;
     for line in lines {
         let line: Value = serde_json::from_str(&line?)?;
         let outcomes = if let Some(kept) = line.get("kept") {
@@ -67,11 +73,21 @@ fn play(reader: Reader, input: impl BufRead, mut output: impl Write) -> io::Resu
             continue;
         } else if let Some(time) = line["wait"].as_u64() {
             harness.advance(Duration::from_millis(time))
+        } else if let Some(begins) = line["backlog"].as_bool() {
+            is_backlog = begins;
+            if begins { Vec::new() } else { vec![harness.drain(Outcome::Done)] }
         } else if line["crash"] == true {
             return writeln!(output, "{}", json!({ "kept": harness.kept() }));
         } else {
             let (topic, record) = harness.record(&line).ok_or_else(|| strange(&line))?;
-            vec![harness.handle(topic, vec![record])]
+            if is_backlog {
+                Some(harness.enqueue(topic, vec![record]))
+                    .filter(|outcome| *outcome != Outcome::Done)
+                    .into_iter()
+                    .collect()
+            } else {
+                vec![harness.handle(topic, vec![record])]
+            }
         };
         for (topic, record) in std::mem::take(&mut harness.written.records) {
             writeln!(output, "{}", document(topic, &record))?;
@@ -119,7 +135,8 @@ impl Harness {
         let globals = std::iter::empty::<Value>();
         json!({
             "now": millis(self.now),
-            "ends": self.ends,
+            "ends": self.topics.ends,
+            "committed": self.topics.committed.iter().collect::<Vec<_>>(),
             "heard": self.heard.keys().collect::<Vec<_>>(),
             "later": later.collect::<Vec<_>>(),
             "changes": changes.collect::<Vec<_>>(),
@@ -131,7 +148,11 @@ impl Harness {
     fn resume(&mut self, kept: &Value) -> Option<()> {
         self.now = Duration::from_millis(kept["now"].as_u64()?);
         for (topic, end) in kept["ends"].as_object()? {
-            self.ends.insert(self.read_topic(topic)?, end.as_i64()?);
+            self.topics.ends.insert(self.read_topic(topic)?, end.as_i64()?);
+        }
+        for committed in kept["committed"].as_array().into_iter().flatten() {
+            let (topic, partition) = (committed[0][0].as_str()?, i32::try_from(committed[0][1].as_i64()?).ok()?);
+            self.topics.commit(self.read_topic(topic)?, partition, committed[1].as_i64()?);
         }
         for place in kept["heard"].as_array()? {
             self.hear(self.read_topic(place[0].as_str()?)?, i32::try_from(place[1].as_i64()?).ok()?);

@@ -13,13 +13,18 @@ impl Flow<'_> {
         let stage = &self.processor.flow[index];
         let (store, pair) = (self.stages.stage(index), self.stages.pair(index));
         let names = [self.stages.stage(index), self.stages.other(index)];
+        let stage_name = stage.name.as_str();
         let methods = [quote!(left), quote!(right)];
         let functions = sides.iter().zip(names).zip(methods).map(|((side, name), method)| {
             let from = self.processor.stage(*side);
             let doc = format!(" Stage `{}`: puts each record of `{}` beside others of its key.", stage.name, from.name);
             let kept = self.keep(from.value, &quote!(event));
             let body = quote! {
-                for pair in state.#store.#method(key, output.time(), #kept) {
+                let pairs = state.#store.#method(key, output.time(), #kept);
+                if state.#store.was_late() {
+                    output.late(#stage_name);
+                }
+                for pair in pairs {
                     #pair(&pair, state, output)?;
                 }
                 Ok(())

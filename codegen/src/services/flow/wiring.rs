@@ -40,12 +40,12 @@ impl Flow<'_> {
                 }
             });
             let past = part.stages.iter().filter_map(|stage| self.past(*stage));
-            let idle = self.idle(part);
+            let watermarks = self.watermarks(part);
             parts.push(
-                quote!(.part(topology_runtime::stream::Part::<state::#state>::new() #(#inputs)* #(#past)* #idle)),
+                quote!(.part(topology_runtime::stream::Part::<state::#state>::new() #(#inputs)* #(#past)* #watermarks)),
             );
         }
-        flows.into_values().chain(parts).collect()
+        flows.into_values().chain(parts).chain(self.event_time()).collect()
     }
 
     /// The history of a stage that decides: the topic of its events, and what they do.

@@ -4,12 +4,17 @@
 //! that was taken. It notes that place only when a whole batch is taken. So a batch that another thread takes at that very
 //! moment is fetched a second time, and a processor would write its results twice, in transactions that both count.
 
+use rdkafka::error::KafkaResult;
+
 use crate::native::{Batch, Fetched, PartitionQueue};
 
+/// Makes the client fetch a partition from an offset, and discards what it has fetched ahead.
+pub(crate) type Seek = Box<dyn Fn(i64) -> KafkaResult<()> + Send + Sync>;
+
 /// The fetched records of a partition, without those that come again.
-#[derive(Debug)]
 pub(crate) struct Once {
     queue: PartitionQueue,
+    seek: Seek,
     /// What was handed out last. Nothing older comes again.
     latest: Option<Span>,
 }
@@ -23,8 +28,15 @@ struct Span {
 }
 
 impl Once {
-    pub(crate) fn new(queue: PartitionQueue) -> Self {
-        Self { queue, latest: None }
+    pub(crate) fn new(queue: PartitionQueue, seek: Seek) -> Self {
+        Self { queue, seek, latest: None }
+    }
+
+    /// Hands out the records from `offset` on next, even if they were handed out before.
+    #[cfg_attr(not(feature = "streams"), expect(dead_code, reason = "only stateful processors read records again"))]
+    pub(crate) fn seek(&mut self, offset: i64) -> KafkaResult<()> {
+        self.latest = None;
+        (self.seek)(offset)
     }
 
     /// Up to `limit` records that are there; none only if the queue is empty. Never waits.
@@ -52,6 +64,12 @@ impl Once {
     fn begins_with_repeats(&self, batch: &Batch) -> bool {
         let both = self.latest.zip(records(batch).next());
         both.is_some_and(|(latest, first)| latest.has(first.offset(), first.timestamp()))
+    }
+}
+
+impl std::fmt::Debug for Once {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Once").field("latest", &self.latest).finish_non_exhaustive()
     }
 }
 
@@ -115,7 +133,7 @@ mod tests {
         let mut config = ClientConfig::new();
         write(config.set("bootstrap.servers", cluster.bootstrap_servers()), "orders", 1..=20);
         let client: Arc<BaseConsumer> = Arc::new(config.set("group.id", "shop").create().unwrap());
-        let mut once = Once::new(PartitionQueue::open(&client, "orders", 0).unwrap());
+        let mut once = Once::new(PartitionQueue::open(&client, "orders", 0).unwrap(), Box::new(|_| Ok(())));
         let mut assigned = TopicPartitionList::new();
         assigned.add_partition_offset("orders", 0, Offset::Beginning).unwrap();
         client.assign(&assigned).unwrap();

@@ -54,20 +54,24 @@ impl<H: Handle> Worker<H> {
     /// Lets the time pass for which nothing has come. While the service lacks anything, or records are on their way, none does.
     pub(super) async fn tick(&mut self) -> Result<(), Halted> {
         let Some(quiet) = &mut self.quiet else { return Ok(()) };
-        let ends = self.supply.ends().filter(|_| self.tools.readiness.report().reasons.is_empty());
+        let is_drained = self.supply.is_drained() && self.tools.readiness.report().reasons.is_empty();
         // A process that has stood still has not seen what has come meanwhile.
-        if ends.is_none() || quiet.asked.elapsed() > 3 * TICK {
+        if !is_drained || quiet.asked.elapsed() > 3 * TICK {
             quiet.begin_anew();
         }
         quiet.asked = Instant::now();
-        let lasts = quiet.since.elapsed();
-        let end = |input: usize| ends.as_ref().map(|ends| ends[input]);
-        let positions = self.lanes.iter().enumerate().map(|(input, lane)| lane.taken().or_else(|| end(input)));
-        let positions: Vec<Option<i64>> = positions.collect();
-        if positions.iter().all(Option::is_none) {
+        let (lasts, positions) = (quiet.since.elapsed(), self.supply.positions());
+        if !is_drained || positions.iter().all(Option::is_none) {
             return Ok(());
         }
         self.pass_time(lasts, positions).await
+    }
+
+    /// Commits what the task owes its downstream tasks, once it has an offset to commit it with.
+    pub(super) async fn commit_without_records(&mut self) -> Result<(), Halted> {
+        let mut run = self.run_of(&Arc::new(Records::none()));
+        run.ends = self.supply.positions();
+        if run.ends().next().is_none() { Ok(()) } else { self.send_off(run).await }
     }
 
     /// Does what is due when nothing has come for so long, and commits it with a position for each input that has one.

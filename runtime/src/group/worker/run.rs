@@ -20,6 +20,8 @@ pub(super) struct Run {
     pub(super) counts: Vec<u64>,
     /// For each topic that is read together the offset behind its last record.
     pub(super) ends: Vec<Option<i64>>,
+    /// For each, whether a record has moved that offset.
+    pub(super) has_moved: Vec<bool>,
     /// The places of its records, if they were handled by one call: then nobody knows which of them has sent what.
     pub(super) together: Vec<usize>,
     pub(super) began: Instant,
@@ -35,6 +37,7 @@ impl Run {
             weight: 0,
             counts: vec![0; topics],
             ends: vec![None; topics],
+            has_moved: vec![false; topics],
             together: Vec::new(),
             began: Instant::now(),
         }
@@ -43,8 +46,9 @@ impl Run {
     /// Adds the next record.
     pub(super) fn add(&mut self, raw: &Raw<'_>) {
         self.count += 1;
-        self.counts[raw.input] += 1;
-        self.ends[raw.input] = Some(raw.offset + 1);
+        self.counts[raw.input] += u64::from(raw.is_record());
+        self.has_moved[raw.input] |= raw.is_in_order();
+        self.ends[raw.input] = Some(raw.resume());
     }
 
     /// The topics that it has records of, each with the offset behind the last one.

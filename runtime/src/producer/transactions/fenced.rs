@@ -5,6 +5,7 @@
 //! its place: if there is a rival, that fences the rival, who does the same, and whoever is fenced again soon ends. That
 //! is the process that was there first.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::super::tally::Settling;
@@ -28,43 +29,51 @@ impl Committing {
         self.writers = Writers::successors(&self.producer, now)?;
         self.init()?;
         self.producer.shared.client.lost().take();
-        self.settle_committed();
-        Ok(())
+        self.settle_committed()
     }
 
-    /// The last commit may have been done, and only its answer lost. Nothing is open any more, so the group's offsets say it.
-    fn settle_committed(&mut self) {
-        let ends: Vec<Vec<End>> = self.open.iter().map(ends).collect();
-        let partitions: Vec<_> = ends.iter().flatten().map(|(partition, _)| *partition).collect();
+    /// The last commit may have succeeded, with only its response lost. No transaction is open any more, so the group's offsets
+    /// tell, provided that the transaction moved one.
+    fn settle_committed(&mut self) -> Result<(), ServiceError> {
+        let attempted = &self.open[..self.attempted.min(self.open.len())];
+        let moves: Vec<Vec<End>> = attempted.iter().map(moves).collect();
+        if moves.iter().all(Vec::is_empty) && attempted.iter().any(|unit| unit.written.len() > 0) {
+            let reason = "the producer was fenced while it committed a transaction, and the group's offsets cannot tell whether \
+                          that succeeded. A restart continues from what is committed";
+            return Err(ServiceError::Fatal { reason: reason.to_owned() });
+        }
+        let partitions: Vec<_> = moves.iter().flatten().map(|(partition, _)| *partition).collect();
         let committed = loop {
             match self.group.get().and_then(|group| group.committed(&partitions)) {
                 Some(committed) => break committed,
-                None if self.ending.is_set() => return self.open.clear(),
+                None if partitions.is_empty() => break Vec::new(),
+                None if self.ending.is_set() => {
+                    self.open.clear();
+                    return Ok(());
+                }
                 None => self.pause(TICK),
             }
         };
-        let committed: Vec<End> =
-            partitions.into_iter().zip(committed).filter_map(|(partition, end)| Some((partition, end?))).collect();
-        // The offset of one unit is that of all before it. It has to be the same: offsets go back when a topic is made anew.
-        let is_done = |index: usize| {
-            let mut later = ends[index..].iter().flatten().filter(|end| committed.contains(end));
-            later.any(|(partition, _)| ends[index].iter().any(|(own, _)| own == partition))
-        };
+        // The last offset of each partition counts. It has to be the same: offsets go back when a topic is recreated.
+        let written: BTreeMap<_, i64> = moves.into_iter().flatten().collect();
+        let committed: BTreeMap<_, Option<i64>> = partitions.into_iter().zip(committed).collect();
+        let matches = written.iter().filter(|(partition, end)| committed[*partition] == Some(**end)).count();
+        if matches > 0 && matches < written.len() {
+            let reason = "the producer was fenced while it committed a transaction, and another instance has processed some of \
+                          its partitions since. A restart continues from what is committed";
+            return Err(ServiceError::Fatal { reason: reason.to_owned() });
+        }
         let mut settling = Settling::new(self.producer.shared.client.tallies());
-        let mut indexes = 0..ends.len();
-        self.open.retain(|unit| {
-            let is_done = indexes.next().is_some_and(is_done);
-            if is_done {
-                settling.settle(unit.receipt, Ok(()));
-            }
-            !is_done
-        });
+        let done = if matches > 0 { self.attempted } else { 0 };
+        self.open.drain(..done).for_each(|unit| settling.settle(unit.receipt, Ok(())));
+        Ok(())
     }
 }
 
 /// A partition of a topic, and the offset behind what is handled of it.
 type End = ((&'static str, i32), i64);
 
-fn ends(unit: &Unit) -> Vec<End> {
-    unit.ends.iter().map(|handled| ((handled.topic, handled.lane.partition()), handled.end)).collect()
+fn moves(unit: &Unit) -> Vec<End> {
+    let moved = unit.ends.iter().filter(|handled| handled.has_moved);
+    moved.map(|handled| ((handled.topic, handled.lane.partition()), handled.end)).collect()
 }

@@ -1,44 +1,73 @@
-//! A whole flow in one process, record by record: what it hands on to itself does not leave it, and nothing is committed.
+//! A whole flow in one process: its internal topics are queues in memory, and nothing is committed.
 //!
-//! A record is handled with all that follows from it before the next one comes. On a cluster these are on their way at the same
-//! time, so whoever wants the same result gives records in the order of their times.
+//! The tasks are those of the service, with the same merge by event time, so they come to the same state.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
 use super::rows::Rows;
 use crate::context::Context;
 use crate::group::bench::{Bench, Room};
-use crate::group::{Failure, Given, Raw, Route};
-use crate::native::places::partition_of;
+use crate::group::supply::{Records, Stored, Supply};
+use crate::group::{Failure, Given, Route};
 use crate::policy::Then;
 use crate::producer::{Producer, Tally};
 use crate::reader::Parts;
 use crate::service::ServiceError;
+use crate::stream::watermark::ends::{Ends, Offsets, Snapshot};
 
-/// The parts of a flow, each with what it keeps for the partitions that had a record.
+/// How many records a task takes at once.
+const BATCH_SIZE: usize = 256;
+
+/// A task, by the first topic of its sub-topology and its partition.
+type TaskKey = (&'static str, i32);
+
+/// The tasks of a flow.
 pub(super) struct Flow {
     inputs: HashMap<&'static str, Input>,
-    benches: HashMap<(&'static str, i32), Box<dyn Bench>>,
-    /// Where that is.
+    tasks: BTreeMap<TaskKey, Task>,
+    /// Those that may have something to process.
+    runnable: BTreeSet<TaskKey>,
+    /// Where their state is.
     room: Room,
-    /// How many partitions the topics have that it writes.
+    /// How many partitions the topics have.
     partitions: HashMap<String, i32>,
+    ends: Arc<Ends>,
+    /// The offset of the next record of an internal topic.
+    offset: i64,
     producer: Producer,
     tally: Tally,
     context: Context,
     then: Then,
-    handed_on: VecDeque<(&'static str, Given)>,
-    /// How many records have failed, where the service gives them up.
+    /// How many records have failed, where the service skips or dead-letters them.
     pub(super) given_up: u64,
 }
 
 /// Where the records of a topic go.
 struct Input {
     route: Arc<dyn Route>,
-    /// The first of the topics that are read together, and which of them this one is.
-    first: &'static str,
+    /// The topics that are read together, and which of them this one is.
+    together: Vec<&'static str>,
     number: usize,
+    is_internal: bool,
+}
+
+struct Task {
+    bench: Box<dyn Bench>,
+    logs: Vec<Stored>,
+    supply: Supply,
+    /// What it has taken, and how much of that is processed.
+    batch: Records,
+    next: usize,
+}
+
+/// A record that cannot be processed. After an unknown schema is learned, the flow can go on.
+#[derive(Debug)]
+pub(super) struct Failed {
+    pub(super) topic: &'static str,
+    pub(super) partition: i32,
+    pub(super) offset: i64,
+    pub(super) failure: Failure,
 }
 
 impl Flow {
@@ -46,75 +75,162 @@ impl Flow {
         let input = |route: &Arc<dyn Route>| {
             let (topic, together) = (route.schemas().topic, route.together());
             let number = together.iter().position(|other| *other == topic).unwrap_or_default();
-            (topic, Input { route: Arc::clone(route), first: together[0], number })
+            (
+                topic,
+                Input { route: Arc::clone(route), together, number, is_internal: parts.own_topics.contains(&topic) },
+            )
         };
         Self {
             inputs: parts.routes.iter().map(input).collect(),
-            benches: HashMap::new(),
+            tasks: BTreeMap::new(),
+            runnable: BTreeSet::new(),
             room,
             partitions,
+            ends: Arc::clone(&parts.ends),
+            offset: 0,
             producer: parts.producer.clone(),
             tally: Tally::new(&Arc::default()),
             context,
             then: parts.on_error.then,
-            handed_on: VecDeque::new(),
             given_up: 0,
         }
     }
 
-    /// Handles a record and all that follows from it. A record whose schema is not known yet can be given again.
-    pub(super) async fn handle(&mut self, topic: &'static str, raw: &Raw<'_>, rows: &mut Rows) -> Result<(), Failure> {
-        self.handle_alone(topic, raw).await?;
-        self.sort(rows);
-        while let Some((topic, record)) = self.handed_on.pop_front() {
-            self.handle_alone(topic, &Raw::given(&record)).await?;
-            self.sort(rows);
+    /// Says where the source partitions end on the cluster. One that is processed up to there holds back no watermark.
+    pub(super) fn set_cluster_ends(&mut self, mut offsets: Offsets) {
+        for (topic, _) in self.inputs.iter().filter(|(_, input)| input.is_internal) {
+            let count = self.partitions.get(*topic).and_then(|count| usize::try_from(*count).ok()).unwrap_or(1);
+            // Nothing is on its way to a queue in memory.
+            offsets.insert(topic, vec![Some(i64::MAX); count]);
         }
-        Ok(())
+        self.ends.publish(Snapshot::fixed(offsets));
+        self.runnable.extend(self.tasks.keys());
     }
 
-    async fn handle_alone(&mut self, topic: &'static str, raw: &Raw<'_>) -> Result<(), Failure> {
-        let Some(input) = self.inputs.get(topic) else { return Ok(()) };
-        let bench = self.benches.entry((input.first, raw.partition)).or_insert_with(|| {
+    /// Queues a record.
+    pub(super) fn push(&mut self, topic: &'static str, record: Given) {
+        if let Some(log) = self.log(topic, record.partition) {
+            log.push(record);
+        }
+    }
+
+    /// Says that a source partition is queued up to `end`, or that more of it follows.
+    pub(super) fn set_end(&mut self, topic: &'static str, partition: i32, end: Option<i64>) {
+        if let Some(log) = self.log(topic, partition) {
+            log.set_end(end);
+        }
+    }
+
+    fn log(&mut self, topic: &'static str, partition: i32) -> Option<&Stored> {
+        let input = self.inputs.get(topic)?;
+        let key = (input.together[0], partition);
+        self.runnable.insert(key);
+        let task = self.tasks.entry(key).or_insert_with(|| {
+            let logs: Vec<Stored> = input.together.iter().map(|_| Stored::default()).collect();
+            let internal = input.together.iter().zip(&logs).filter(|(topic, _)| self.inputs[*topic].is_internal);
+            internal.for_each(|(_, log)| log.set_end(Some(i64::MAX)));
             let mut bench = Arc::clone(&input.route).bench();
-            bench.move_out(raw.partition, &self.room);
-            bench
+            bench.move_out(partition, &self.room);
+            let supply = bench.open(partition, logs.iter().cloned().map(Supply::Stored).collect());
+            Task { bench, logs, supply, batch: Records::none(), next: 0 }
         });
-        match bench.handle(&raw.of_input(input.number), &self.context, &mut self.tally).await {
-            Err(failure @ Failure::UnknownSchema { .. }) => Err(failure),
-            Err(failure) if self.then != Then::Stop && failure.is_the_records_fault() => {
-                tracing::debug!(topic, raw.partition, raw.offset, "left out: {failure}");
-                self.given_up += 1;
-                Ok(())
-            }
-            outcome => outcome,
-        }
+        task.logs.get(input.number)
     }
 
-    /// Puts all that has changed since this was last called into `rows`.
-    pub(super) async fn finish(&mut self, rows: &mut Rows) -> Result<(), ServiceError> {
-        let mut benches = std::mem::take(&mut self.benches);
-        for ((_, partition), bench) in &mut benches {
-            bench.finish(*partition, &mut self.tally).await?;
-            self.sort(rows);
+    /// Processes all queued records whose turn has come.
+    pub(super) async fn run(&mut self, rows: &mut Rows) -> Result<(), Failed> {
+        while let Some(key) = self.runnable.first().copied() {
+            if !self.step(key).await? {
+                self.runnable.remove(&key);
+            }
+            self.distribute(rows);
         }
-        self.benches = benches;
         Ok(())
     }
 
-    /// Takes what was written: for the flow itself, as a row, or as something that was said long ago.
-    fn sort(&mut self, rows: &mut Rows) {
+    /// Processes one batch of a task. Returns whether more may follow.
+    async fn step(&mut self, key: TaskKey) -> Result<bool, Failed> {
+        let Some(task) = self.tasks.get_mut(&key) else { return Ok(false) };
+        if task.next == task.batch.len() {
+            (task.batch, task.next) = (task.supply.take(BATCH_SIZE), 0);
+        }
+        while let Some(Ok(raw)) = task.batch.get(task.next) {
+            let topic = self.inputs[key.0].together[raw.input];
+            let is_skipped = |failure: &Failure| {
+                self.then != Then::Stop
+                    && failure.is_the_records_fault()
+                    && !matches!(failure, Failure::UnknownSchema { .. })
+            };
+            match task.bench.handle(&raw, &self.context, &mut self.tally).await {
+                Ok(()) => {}
+                Err(failure) if is_skipped(&failure) => {
+                    tracing::debug!(topic, raw.partition, raw.offset, "skipped: {failure}");
+                    self.given_up += 1;
+                }
+                Err(failure) => return Err(Failed { topic, partition: raw.partition, offset: raw.offset, failure }),
+            }
+            task.bench.consume(&raw);
+            task.next += 1;
+        }
+        Ok(task.next > 0 || matches!(&task.supply, Supply::Sequenced(sequencer) if sequencer.has_more()))
+    }
+
+    /// Puts all state changes into `rows`, and lets tasks report their progress downstream. Returns whether that gave any of them
+    /// something to process.
+    pub(super) async fn flush(&mut self, rows: &mut Rows) -> Result<bool, ServiceError> {
+        for key in self.tasks.keys().copied().collect::<Vec<_>>() {
+            if let Some(task) = self.tasks.get_mut(&key) {
+                task.bench.finish(key.1, &mut self.tally).await?;
+            }
+            self.distribute(rows);
+        }
+        Ok(!self.runnable.is_empty())
+    }
+
+    /// Stops waiting for inputs that are behind: the next [`run`](Self::run) leaves no record in a queue.
+    pub(super) fn force(&mut self) {
+        for (key, task) in &mut self.tasks {
+            if let Supply::Sequenced(sequencer) = &mut task.supply {
+                sequencer.force();
+                self.runnable.insert(*key);
+            }
+        }
+    }
+
+    /// Closes the windows and fires the timers that the service has, which may have been by its idle timeout. Otherwise it would
+    /// emit their results again. Returns whether there were any.
+    pub(super) async fn catch_up(&mut self, rows: &mut Rows) -> Result<bool, Failed> {
+        let has_items = |task: &Task| matches!(&task.supply, Supply::Sequenced(sequencer) if sequencer.has_items());
+        // They would be late.
+        if self.tasks.values().any(has_items) {
+            return Ok(false);
+        }
+        let mut has_emitted = false;
+        for ((topic, partition), task) in &mut self.tasks {
+            let reached = |changelog: &'static str| rows.watermark(changelog, *partition);
+            let emitted = task.bench.catch_up(&reached, &mut self.tally).await;
+            has_emitted |= emitted.map_err(|failure| Failed { topic, partition: *partition, offset: -1, failure })?;
+        }
+        self.distribute(rows);
+        Ok(has_emitted)
+    }
+
+    /// Takes what was written: for the flow itself, as a row, or as output that the service has written already.
+    fn distribute(&mut self, rows: &mut Rows) {
         for (topic, mut record) in self.producer.take_written() {
-            // Only what is kept says where it belongs.
-            if !rows.is_changelog(topic) {
-                let partitions = self.partitions.get(topic).copied().unwrap_or(1);
-                record.partition = partition_of(record.key.as_deref().unwrap_or_default(), partitions);
+            // Changelog records and markers name their partition.
+            if let Some(key) = record.key.as_deref().filter(|_| !rows.is_changelog(topic)) {
+                record.partition =
+                    self.producer.partition_of(topic, key, self.partitions.get(topic).copied().unwrap_or(1));
             }
-            if self.inputs.contains_key(topic) {
-                self.handed_on.push_back((topic, record));
-            } else {
+            if !self.inputs.get(topic).is_some_and(|input| input.is_internal) {
                 rows.make(topic, record);
+                continue;
             }
+            let (offset, partition) = (self.offset, record.partition);
+            self.offset += 1;
+            self.push(topic, Given { offset, ..record });
+            self.set_end(topic, partition, Some(i64::MAX));
         }
     }
 }

@@ -1,7 +1,6 @@
-//! Partitions of a cluster, read side by side up to places that can be moved on, always the oldest record first.
+//! Partitions of a cluster, read side by side up to places that can be moved on, the one that is furthest behind first.
 //!
-//! A live service sees records about when they are written, whatever partitions they are in. Read one partition after the other,
-//! the first would move the time of everything behind a `key_by` on, and the others came too late for its windows.
+//! Tasks wait for their slowest input. Read one partition after the other, all but the last would pile up in memory.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -40,6 +39,8 @@ struct Strip {
     /// Which of them is next, and its time if that was looked at.
     index: usize,
     time: Option<i64>,
+    /// The timestamp of the last record that was read.
+    reached: i64,
     /// The first offset that there was, up to where it is read, and how far that goes for now.
     first: i64,
     next: i64,
@@ -66,6 +67,7 @@ impl Reel {
                 records,
                 index: 0,
                 time: None,
+                reached: i64::MIN,
                 first,
                 next: first,
                 end: first,
@@ -125,13 +127,18 @@ impl Reel {
         (sum(|strip| strip.next.min(strip.end)), sum(|strip| strip.end))
     }
 
-    /// Which partition has the oldest record that was not read, once all have come that could be it. None at the end, and when the
+    /// Each partition, with its end if it is read up to there.
+    pub(super) fn reached_ends(&self) -> impl Iterator<Item = (&'static str, i32, Option<i64>)> {
+        self.strips.iter().map(|strip| (strip.topic, strip.partition, (strip.next >= strip.end).then_some(strip.end)))
+    }
+
+    /// Which partition with an unread record is furthest behind, once all have come that could be it. None at the end, and when the
     /// service ends.
     pub(super) async fn next(&mut self, ending: &Ending) -> Option<usize> {
         loop {
             let (mut oldest, mut waiting): (Option<(i64, usize)>, _) = (None, None);
             for (number, strip) in self.strips.iter_mut().enumerate() {
-                match strip.time() {
+                match strip.time().map(|_| strip.reached) {
                     Some(time) => oldest = Some(oldest.map_or((time, number), |other| other.min((time, number)))),
                     None if strip.next < strip.end => waiting = Some(number),
                     None => {}
@@ -158,7 +165,8 @@ impl Reel {
         if let Some(record) = strip.records.get(strip.index) {
             strip.next = record.offset() + 1;
         }
-        (strip.index, strip.time) = (strip.index + 1, None);
+        strip.reached = strip.time.take().unwrap_or(strip.reached);
+        strip.index += 1;
     }
 }
 

@@ -3,6 +3,7 @@
 //! A running service goes on between the two looks. So there are rounds: what has changed in the last one on either side may
 //! differ only because of that, and is told apart from what really does.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::iter::Sum;
 use std::path::PathBuf;
@@ -12,6 +13,7 @@ use topology_codec::{Cursor, Decode, DecodeError, Encode, encode};
 
 use super::pile::{Entry, Pile};
 use crate::group::{Given, Raw};
+use crate::stream::watermark::checkpoint::{self, Checkpoint};
 
 /// How many bytes of rows are in memory. The others are in files.
 const GATHERED: usize = 64 << 20;
@@ -21,6 +23,8 @@ pub(super) struct Rows {
     topics: Vec<Topic>,
     /// By the number of the topic, the partition and the key.
     rows: Pile<Row>,
+    /// By changelog and partition. They are no rows, and differ in any case.
+    checkpoints: BTreeMap<(&'static str, i32), Checkpoints>,
     round: i64,
     /// What has gone wrong with the files.
     fault: Option<io::Error>,
@@ -32,6 +36,15 @@ pub(super) struct Rows {
 struct Topic {
     name: &'static str,
     is_changelog: bool,
+}
+
+/// The event-time progress of a store.
+#[derive(Debug, Default)]
+struct Checkpoints {
+    made: Option<Checkpoint>,
+    kept: Option<Checkpoint>,
+    /// The latest timestamp in its changelog, which is the clock of a store without a checkpoint.
+    latest: Option<i64>,
 }
 
 /// What a key has: what is made, and what is kept. None where nothing was told of that.
@@ -72,7 +85,14 @@ impl Rows {
         let mut topics: Vec<Topic> =
             changelogs.iter().map(topic(true)).chain(tables.iter().map(topic(false))).collect();
         topics.sort_unstable_by_key(|topic| topic.name);
-        Self { topics, rows: Pile::new(path, GATHERED), round: 0, fault: None, key: Vec::new() }
+        Self {
+            topics,
+            rows: Pile::new(path, GATHERED),
+            checkpoints: BTreeMap::new(),
+            round: 0,
+            fault: None,
+            key: Vec::new(),
+        }
     }
 
     pub(super) fn topics(&self) -> impl Iterator<Item = &'static str> {
@@ -89,6 +109,11 @@ impl Rows {
 
     /// The flow has written a record. One of a topic without rows was said when it happened, and stays said.
     pub(super) fn make(&mut self, topic: &'static str, record: Given) {
+        if self.is_changelog(topic) && record.key.as_deref() == Some(checkpoint::KEY) {
+            let made = record.value.and_then(|value| Checkpoint::read(&value).ok());
+            self.checkpoints.entry((topic, record.partition)).or_default().made = made;
+            return;
+        }
         let made = Told { value: record.value, time: record.timestamp, round: self.round };
         let key = record.key.as_deref().unwrap_or_default();
         self.add(topic, record.partition, key, Row { made: Some(made), kept: None });
@@ -96,8 +121,30 @@ impl Rows {
 
     /// The cluster has a record.
     pub(super) fn keep(&mut self, topic: &'static str, raw: &Raw<'_>) {
+        if self.is_changelog(topic) {
+            let checkpoints = self.checkpoints.entry((topic, raw.partition)).or_default();
+            if raw.key == Some(checkpoint::KEY) {
+                checkpoints.kept = raw.value.and_then(|value| Checkpoint::read(value).ok());
+                return;
+            }
+            checkpoints.latest = checkpoints.latest.max(raw.timestamp);
+        }
         let kept = Told { value: raw.value.map(<[u8]>::to_vec), time: None, round: self.round };
         self.add(topic, raw.partition, raw.key.unwrap_or_default(), Row { made: None, kept: Some(kept) });
+    }
+
+    /// The watermark that a store has reached in the service.
+    pub(super) fn watermark(&self, changelog: &'static str, partition: i32) -> Option<i64> {
+        let checkpoints = self.checkpoints.get(&(changelog, partition))?;
+        checkpoints.kept.as_ref().map_or(checkpoints.latest, |kept| kept.watermark)
+    }
+
+    /// The changelog, the partition and the value of each checkpoint that has to be written with the rows.
+    pub(super) fn checkpoints(&self) -> impl Iterator<Item = (&'static str, i32, Option<Vec<u8>>)> {
+        let all = self.checkpoints.iter().filter(|(_, both)| both.made.is_some() || both.kept.is_some());
+        all.map(|((topic, partition), both)| {
+            (*topic, *partition, both.made.clone().map(|made| made.without_offsets().to_bytes()))
+        })
     }
 
     fn add(&mut self, topic: &'static str, partition: i32, key: &[u8], row: Row) {

@@ -15,10 +15,13 @@ use super::reel::Reel;
 use super::rows::Difference;
 use super::tenant::Tenant;
 use super::{Replay, ended, print, unread};
+use crate::group::Raw;
 use crate::kafka;
 use crate::native::Outgoing;
 use crate::producer::{Atomic, Producer};
 use crate::service::{Ending, ServiceError};
+use crate::stream::watermark::checkpoint;
+use crate::stream::watermark::wire::Framing;
 
 /// How long brokers wait at least for the end of the transaction, should this process vanish: nobody reads on meanwhile.
 const SHORTEST: Duration = Duration::from_secs(30);
@@ -45,6 +48,8 @@ impl Replay<'_> {
         let tenant = block_in_place(|| Tenant::join(&self.config, &topics, partitions, self.service.ending()))?;
         self.catch_up().await?;
         self.check_unsaid().await?;
+        self.flow.force();
+        self.drain().await?;
         let count = block_in_place(|| self.write(&atomic, &tenant))?;
         print(&json!({ "replaced": count }))
     }
@@ -83,8 +88,13 @@ impl Replay<'_> {
             own.pass(number);
         }
         block_in_place(|| own.go_to_ends()).map_err(|error| unread(&error))?;
-        if own.next(self.service.ending()).await.is_none() {
-            return Ok(());
+        let is_repeat = |raw: Raw<'_>| matches!(Framing::of(&raw), Framing::Marker(marker) if marker.is_repeat);
+        loop {
+            let Some(number) = own.next(self.service.ending()).await else { return Ok(()) };
+            if !own.record(number).is_some_and(|(_, raw)| is_repeat(raw)) {
+                break;
+            }
+            own.pass(number);
         }
         Err(ServiceError::Record {
             record: format!("the instances have stopped in the middle of records whose results belong in `{stream}`"),
@@ -131,6 +141,12 @@ impl Replay<'_> {
             count += 1;
             atomic.write(&record).map_err(io::Error::other)
         })?;
+        for (topic, partition, value) in self.rows.checkpoints() {
+            let topic = written.iter().position(|schemas| schemas.topic == topic).unwrap_or_default();
+            let (partition, key) = (Some(partition), Some(checkpoint::KEY));
+            let record = Outgoing { topic, partition, key, value: value.as_deref(), ..Outgoing::default() };
+            atomic.write(&record).map_err(io::Error::other)?;
+        }
         atomic.flush().map_err(io::Error::other)?;
         Ok(count)
     }

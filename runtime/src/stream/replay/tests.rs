@@ -82,10 +82,10 @@ fn difference(rows: &mut Rows, topic: &str) -> Difference {
 async fn what_a_flow_hands_on_to_itself_is_counted_where_its_new_key_belongs() {
     let (mut flow, mut rows) = flow(Then::Stop);
     for (partition, key, value) in [(0, "tea/1", 1), (1, "tea/2", 2), (1, "rice/1", 4)] {
-        let record = record(partition, key, Some(value));
-        flow.handle(SALES.name(), &Raw::given(&record), &mut rows).await.expect("it is handled");
+        flow.push(SALES.name(), record(partition, key, Some(value)));
     }
-    flow.finish(&mut rows).await.expect("it is in memory");
+    flow.run(&mut rows).await.expect("they are handled");
+    flow.flush(&mut rows).await.expect("it is in memory");
     // The cluster has the same in the table. In the changelog it has one total that is wrong, and one that nobody would make.
     for (key, value) in [("tea", 3), ("rice", 4)] {
         rows.keep(TOTALS.name(), &Raw::given(&record(0, key, Some(value))));
@@ -107,9 +107,11 @@ async fn what_a_flow_hands_on_to_itself_is_counted_where_its_new_key_belongs() {
 async fn a_record_that_fails_is_left_out_only_where_the_service_gives_it_up() {
     let record = record(0, "tea/1", Some(13));
     let (mut strict, mut rows) = flow(Then::Stop);
-    assert!(strict.handle(SALES.name(), &Raw::given(&record), &mut rows).await.is_err());
+    strict.push(SALES.name(), record.clone());
+    assert!(strict.run(&mut rows).await.is_err());
     let (mut lenient, mut rows) = flow(Then::Skip);
-    lenient.handle(SALES.name(), &Raw::given(&record), &mut rows).await.expect("it is given up");
-    lenient.finish(&mut rows).await.expect("it is in memory");
+    lenient.push(SALES.name(), record);
+    lenient.run(&mut rows).await.expect("it is given up");
+    lenient.flush(&mut rows).await.expect("it is in memory");
     assert_eq!((lenient.given_up, difference(&mut rows, CHANGELOG)), (1, Difference::default()));
 }

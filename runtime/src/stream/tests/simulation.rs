@@ -10,7 +10,9 @@
 //! * `files`: the folder that processes leave state in.
 //! * `faults`: runs in which only one or two things go wrong, for each rule that is about these.
 //! * `drawn`: flows that come from the seed as well; `plain` says what they are to come to.
+//! * `pipelines`: drawn flows with repartitions and watermarks; `batch` computes their results from the complete input.
 
+mod batch;
 mod broker;
 mod client;
 mod drawn;
@@ -18,6 +20,7 @@ mod faults;
 mod files;
 mod instance;
 mod logs;
+mod pipelines;
 mod plain;
 mod turns;
 mod world;
@@ -65,8 +68,14 @@ struct Simulation {
     instances: Vec<Instance>,
     /// How many processes there have been.
     processes: usize,
+    /// The topics that are read.
+    topics: Vec<&'static str>,
     /// The input that was not written yet.
-    input: Vec<Given>,
+    input: Vec<(&'static str, Given)>,
+    /// The task that gets no records for now.
+    stalled: Option<Place>,
+    /// How many steps are taken while things fail.
+    storm: usize,
 }
 
 impl Simulation {
@@ -77,20 +86,28 @@ impl Simulation {
     fn of(world: Arc<World>, service: fn() -> Processor, topics: &[&'static str]) -> Self {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build();
         let runtime = runtime.expect("a test may have a runtime");
-        let places = topics.iter().flat_map(|topic| partitions().map(|partition| ((*topic, partition), None)));
-        let (places, instances, files) = (places.collect(), Vec::new(), Files::new());
-        let mut new = Self { world, runtime, files, service, places, instances, processes: 0, input: input() };
+        let (places, instances, files, topics) = (BTreeMap::new(), Vec::new(), Files::new(), topics.to_vec());
+        let (input, stalled, storm) = (of_sales(input()), None, STORM);
+        let mut new =
+            Self { world, runtime, files, service, places, instances, processes: 0, topics, input, stalled, storm };
         for slot in 0..INSTANCES {
             let instance = new.process(slot);
             new.instances.push(instance);
         }
+        let tasks = new.partitions().filter(|(topic, _)| new.instances[0].together(topic)[0] == *topic);
+        new.places = tasks.map(|place| (place, None)).collect();
         new.regroup();
         new
     }
 
+    /// The partitions of the topics that are read.
+    fn partitions(&self) -> impl Iterator<Item = Place> {
+        self.topics.iter().flat_map(|topic| (0..self.world.partitions).map(|partition| (*topic, partition)))
+    }
+
     fn process(&mut self, slot: usize) -> Instance {
         self.processes += 1;
-        let read = self.places.keys().map(|(topic, _)| *topic).collect();
+        let read = self.topics.clone();
         Instance::begin((&self.world, &self.files.snapshots), (self.service)(), read, (slot, self.processes))
     }
 
@@ -148,7 +165,10 @@ impl Simulation {
         match self.world.below(8) {
             0 | 1 => self.work(),
             2..=4 => self.instances[slot].commit(),
-            5 => self.catch_up(slot),
+            5 => {
+                self.catch_up(slot);
+                self.instances[slot].poll_ends();
+            }
             6 => {
                 self.world.pass_time(15);
                 self.world.broker().spread(self.world.below(3));
@@ -156,11 +176,12 @@ impl Simulation {
             _ => {
                 let written = self.input.len().min(self.world.below(2));
                 let mut broker = self.world.broker();
-                self.input.drain(..written).for_each(|record| broker.append(SALES.name(), record, None));
+                self.input.drain(..written).for_each(|(topic, record)| broker.append(topic, record, None));
             }
         }
         let places: Vec<Place> = self.instances[slot].places.keys().copied().collect();
-        if let Some(place) = places.get(self.world.below(places.len())) {
+        let stalled = self.stalled.filter(|_| !self.world.is_calm.load(Ordering::Relaxed));
+        if let Some(place) = places.get(self.world.below(places.len())).filter(|place| Some(**place) != stalled) {
             self.instances[slot].step(*place);
         }
         for slot in 0..INSTANCES {
@@ -201,19 +222,25 @@ impl Simulation {
         } else if self.world.fails(Fault::Expiry, 500) {
             let turn = if self.world.below(2) == 0 { "" } else { ".second" };
             self.world.broker().expire(&format!("service-{slot}{turn}"));
+        } else if self.topics.len() > 1 && self.world.fails(Fault::Stall, 1000) {
+            self.stall();
         }
+    }
+
+    fn stall(&mut self) {
+        self.stalled = self.places.keys().nth(self.world.below(self.places.len())).copied();
     }
 
     /// Whether all that was written is handled, and that is committed.
     fn is_done(&self) -> bool {
         let broker = self.world.broker();
         self.input.is_empty()
-            && self.places.keys().all(|place| {
-                let end = broker.end_of(*place);
-                broker.stable_end_of(*place) == end
+            && self.partitions().all(|place| {
+                let end = broker.end_of(place);
+                broker.stable_end_of(place) == end
                     && broker
-                        .position(*place)
-                        .is_some_and(|position| broker.committed(*place, position.unwrap_or_default(), end).is_empty())
+                        .position(place)
+                        .is_some_and(|position| broker.committed(place, position.unwrap_or_default(), end).is_empty())
             })
     }
 
@@ -237,7 +264,7 @@ impl Simulation {
 
     /// What is committed in a topic, partition by partition.
     fn run(mut self, topics: &[&'static str]) -> BTreeMap<&'static str, Vec<Given>> {
-        (0..STORM).for_each(|_| self.step());
+        (0..self.storm).for_each(|_| self.step());
         self.world.is_calm.store(true, Ordering::Relaxed);
         let mut steps = 0;
         while !self.is_done() {
@@ -248,13 +275,19 @@ impl Simulation {
         self.end();
         let mut broker = self.world.broker();
         broker.end_all();
-        let all = |topic| partitions().flat_map(|number| broker.committed((topic, number), 0, i64::MAX)).collect();
+        let all = |topic| {
+            (0..self.world.partitions).flat_map(|number| broker.committed((topic, number), 0, i64::MAX)).collect()
+        };
         topics.iter().map(|topic| (*topic, all(*topic))).collect()
     }
 }
 
 fn partitions() -> impl Iterator<Item = i32> {
     (0..PARTITIONS).map(|number| i32::try_from(number).unwrap_or_default())
+}
+
+fn of_sales(records: Vec<Given>) -> Vec<(&'static str, Given)> {
+    records.into_iter().map(|record| (SALES.name(), record)).collect()
 }
 
 /// Sales of five shops, 7 seconds apart.
@@ -370,7 +403,7 @@ fn totals(written: &mut Written, topic: &Topic<Utf8, Long>) -> BTreeMap<String, 
 fn a_record_from_next_year_ends_no_window() {
     let service = || processor(Part::new().input(SALES, sale)).sink(TOTALS).sink(MINUTES);
     let run = |input| {
-        let simulation = Simulation { input, ..Simulation::new(3, service, &[SALES.name()]) };
+        let simulation = Simulation { input: of_sales(input), ..Simulation::new(3, service, &[SALES.name()]) };
         let mut minutes = outputs(simulation.run(&[MINUTES.name()])).take(&MINUTES);
         minutes.sort_by(|one, other| one.key.cmp(&other.key));
         minutes.into_iter().map(|record| (record.key, record.value)).collect::<Vec<_>>()

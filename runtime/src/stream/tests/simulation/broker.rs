@@ -218,7 +218,7 @@ impl Broker {
         let (to, log) = (to.min(self.stable_end_of(place)), self.logs.get(&place).into_iter().flatten());
         let is_committed =
             |entry: &&Entry| entry.transaction.is_none_or(|number| self.fates[number] == Fate::Committed);
-        let records = log.filter(is_committed).filter_map(|entry| entry.record.as_ref());
-        records.filter(|record| (from..to).contains(&record.offset)).cloned().collect()
+        let range = log.take(to.try_into().unwrap_or(0)).skip(from.try_into().unwrap_or(0));
+        range.filter(is_committed).filter_map(|entry| entry.record.clone()).collect()
     }
 }

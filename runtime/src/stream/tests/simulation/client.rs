@@ -1,7 +1,6 @@
 //! A client of the model that writes transactions, and loses requests and answers as a real one does.
 
 use std::collections::BTreeMap;
-use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -15,7 +14,7 @@ use crate::group::Given;
 use crate::native::{GroupMetadata, Outgoing, TransactionError};
 use crate::producer::transactor::Transactor;
 
-/// How many partitions a topic has.
+/// How many partitions a topic has by default.
 pub(super) const PARTITIONS: usize = 2;
 
 pub(super) struct Client {
@@ -130,10 +129,8 @@ impl Transactor for Client {
             lock(lost).push(topic);
             return Ok(());
         }
-        let hash = BuildHasherDefault::<DefaultHasher>::new().hash_one(record.key);
-        let chosen = i32::try_from(hash % PARTITIONS as u64).unwrap_or_default();
         let record = Given {
-            partition: record.partition.unwrap_or(chosen),
+            partition: record.partition.unwrap_or_else(|| world.partition_of(record.key)),
             offset: 0,
             timestamp: record.timestamp,
             key: record.key.map(<[u8]>::to_vec),

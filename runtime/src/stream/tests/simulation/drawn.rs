@@ -441,7 +441,8 @@ fn check(seed: u64, world: World, service: fn() -> Processor) {
     let dice = World::new(seed);
     let (flow, input) = (Arc::new(Flow::draw(&dice)), input(&dice));
     DRAWN.set(Arc::clone(&flow));
-    let simulation = Simulation { input: input.clone(), ..Simulation::of(Arc::new(world), service, &[SALES.name()]) };
+    let simulation =
+        Simulation { input: of_sales(input.clone()), ..Simulation::of(Arc::new(world), service, &[SALES.name()]) };
     let mut found = Passed::new();
     for record in outputs(simulation.run(&[PASSED.name()])).take(&PASSED) {
         found.entry(record.key).or_default().push((record.timestamp.unwrap_or_default(), record.value));

@@ -6,7 +6,6 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle};
 
 use tokio::runtime::Handle;
-use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use tokio::task;
 
 use super::broker::Place;
@@ -14,20 +13,23 @@ use super::client::{Client, Process};
 use super::logs::Logs;
 use super::world::{Fault, World};
 use crate::aside::Aside;
+use crate::group::Route;
 use crate::group::lane::Lane;
-use crate::group::supply::Supply;
+use crate::group::supply::{Stored, Supply};
 use crate::group::worker::Tools;
-use crate::group::{Given, Route};
 use crate::metrics::Metrics;
 use crate::native::GroupMetadata;
 use crate::producer::{Group, Handled, Producer, Transactions};
+use crate::reader::Setting;
 use crate::readiness::Readiness;
 use crate::schemas::TopicSchemas;
 use crate::service::Ending;
 use crate::stream::changelog::Changelogs;
 use crate::stream::restore::Cluster;
 use crate::stream::snapshot::Snapshots;
+use crate::stream::watermark::ends::{Ends, History};
 use crate::testing::{context, register};
+use crate::time::Horizon;
 use crate::{OnError, Processor};
 
 pub(super) struct Instance {
@@ -36,6 +38,8 @@ pub(super) struct Instance {
     pub(super) membership: Arc<Membership>,
     /// Whether the group has taken it for dead.
     pub(super) is_expelled: bool,
+    /// The end offsets that its tasks see, and how often they were fetched.
+    ends: (Arc<Ends>, History, i64),
     process: Arc<Process>,
     producer: Producer,
     transactions: Arc<Transactions>,
@@ -55,9 +59,16 @@ pub(super) struct Membership {
 /// A partition that the instance has, or believes to have. Its state comes back while it waits for its position, or afterwards.
 #[derive(Debug)]
 pub(super) struct Partition {
-    lane: Arc<Lane>,
-    records: UnboundedSender<Given>,
+    inputs: Vec<Fetch>,
     task: task::JoinHandle<()>,
+}
+
+/// One of the topics that its task reads.
+#[derive(Debug)]
+struct Fetch {
+    topic: &'static str,
+    lane: Arc<Lane>,
+    records: Stored,
     /// From where on it gets records, once nothing is open any more that could change that.
     next: Option<i64>,
 }
@@ -111,7 +122,14 @@ impl Instance {
                 Box::new(move |turn| Box::new(Client::of(&process, turn.transactional_id(&process.transactional_id)))),
             )
         };
-        let parts = reader.into_parts(connect, Some(Changelogs::Cluster(Arc::new(changelogs))));
+        let parts = reader.into_parts(
+            connect,
+            Setting {
+                changelogs: Some(Changelogs::Cluster(Arc::new(changelogs))),
+                horizon: Horizon::TOMORROW,
+                buffer: world.buffer,
+            },
+        );
         register(&parts.schemas, &BTreeMap::new());
         let process = made.expect("every service has a producer here");
         let membership =
@@ -131,6 +149,7 @@ impl Instance {
             places: BTreeMap::new(),
             membership,
             is_expelled: false,
+            ends: (parts.ends, History::default(), 0),
             process,
             on_error: parts.on_error,
             aside: Aside::new(parts.failure_topics, parts.producer.clone(), super::INFO.name)
@@ -157,49 +176,78 @@ impl Instance {
         }
     }
 
-    /// Begins the task of a partition.
-    pub(super) fn take(&mut self, place: Place, runtime: &Handle) {
-        let (topic, partition) = place;
-        let route = self.routes.iter().find(|route| route.schemas().topic == topic).expect("it reads the topic");
-        let tools = Tools {
-            transactions: Some(Arc::clone(&self.transactions)),
-            ending: self.ending.clone(),
-            on_error: self.on_error,
-            aside: self.aside.clone(),
-            ..Tools::plain(context(super::INFO), Metrics::new().consumed(topic))
-        };
-        let (records, fetched) = unbounded_channel();
-        let lane = Arc::new(Lane::new(partition));
-        let supply = Supply::Given(fetched, None);
-        let task = Arc::clone(route).spawn(Arc::clone(&lane), supply, Arc::new(tools), runtime);
-        self.places.insert(place, Partition { lane, records, task, next: None });
+    /// The topics that are read together with one, the first of which stands for their task.
+    pub(super) fn together(&self, topic: &str) -> Vec<&'static str> {
+        self.route(topic).together()
     }
 
-    /// Goes one step on with a partition: towards its first record, or to its next ones.
+    fn route(&self, topic: &str) -> &Arc<dyn Route> {
+        self.routes.iter().find(|route| route.schemas().topic == topic).expect("it reads the topic")
+    }
+
+    /// Begins the task of a partition.
+    pub(super) fn take(&mut self, place: Place, runtime: &Handle) {
+        let (mut inputs, mut task) = (Vec::new(), None);
+        for topic in self.together(place.0) {
+            let tools = Tools {
+                transactions: Some(Arc::clone(&self.transactions)),
+                ending: self.ending.clone(),
+                on_error: self.on_error,
+                aside: self.aside.clone(),
+                ..Tools::plain(context(super::INFO), Metrics::new().consumed(topic))
+            };
+            let (records, lane) = (Stored::retained(), Arc::new(Lane::new(place.1)));
+            let supply = Supply::Stored(records.clone());
+            task = Some(Arc::clone(self.route(topic)).spawn(Arc::clone(&lane), supply, Arc::new(tools), runtime));
+            inputs.push(Fetch { topic, lane, records, next: None });
+        }
+        self.places.insert(place, Partition { inputs, task: task.expect("the last input begins the task") });
+    }
+
+    /// Goes one step on with an input of a partition: towards its first record, or to its next ones.
     pub(super) fn step(&mut self, place: Place) {
         let Self { places, process, transactions, .. } = self;
-        let (world, Some(partition)) = (&process.world, places.get_mut(&place)) else { return };
+        let (world, Some(Partition { inputs, .. })) = (&process.world, places.get_mut(&place)) else { return };
+        let chosen = if inputs.len() > 1 { world.below(inputs.len()) } else { 0 };
+        let input = &mut inputs[chosen];
+        let place = (input.topic, place.1);
         if world.fails(Fault::Renewal, 40)
-            && partition.lane.is_idle()
-            && let Some(end) = partition.lane.next()
+            && input.lane.is_idle()
+            && let Some(end) = input.lane.next()
         {
-            transactions.renew(Handled { lane: Arc::clone(&partition.lane), topic: place.0, end });
+            transactions.renew(Handled { lane: Arc::clone(&input.lane), topic: place.0, end, has_moved: false });
         }
-        let Some(next) = partition.next else {
-            partition.next = world.broker().position(place).map(Option::unwrap_or_default);
+        let Some(next) = input.next else {
+            input.next = world.broker().position(place).map(Option::unwrap_or_default);
             return;
         };
         let broker = world.broker();
-        let to = next + i64::try_from(1 + world.below(12)).unwrap_or_default();
-        for record in broker.committed(place, next, to) {
-            partition.records.send(record).ok();
+        let (to, end) = (next + i64::try_from(1 + world.below(12)).unwrap_or_default(), broker.stable_end_of(place));
+        broker.committed(place, next, to).into_iter().for_each(|record| input.records.push(record));
+        input.next = Some(to.min(end).max(next));
+        if to >= end {
+            input.records.set_end(Some(end));
         }
-        partition.next = Some(to.min(broker.stable_end_of(place)).max(next));
+    }
+
+    /// Fetches the end offsets, if its tasks need them.
+    pub(super) fn poll_ends(&mut self) {
+        const POLL_INTERVAL: i64 = 200;
+        let ((ends, history, polls), world) = (&mut self.ends, &self.process.world);
+        if !ends.is_needed.load(Ordering::Relaxed) {
+            return;
+        }
+        let broker = world.broker();
+        let of =
+            |topic: &'static str| (0..world.partitions).map(|number| Some(broker.end_of((topic, number)))).collect();
+        let offsets = self.routes.iter().map(|route| route.schemas().topic).map(|topic| (topic, of(topic)));
+        *polls += 1;
+        ends.publish(history.push(offsets.collect(), [*polls * POLL_INTERVAL; 2]));
     }
 
     /// Asks the task of a partition to end, after its last commit.
     pub(super) fn halt(&mut self, place: Place) {
-        self.places.get(&place).into_iter().for_each(|partition| partition.lane.halt());
+        self.places.get(&place).into_iter().flat_map(|partition| &partition.inputs).for_each(|input| input.lane.halt());
     }
 
     /// Gives up the partitions whose tasks have ended. Says which.
@@ -212,12 +260,14 @@ impl Instance {
 
     /// Learns that all its partitions are others'. Tasks that have not ended when it is told again are dropped.
     pub(super) fn lose_all(&mut self) {
-        for Partition { lane, task, .. } in self.places.values() {
-            if lane.is_lost() {
+        for Partition { inputs, task } in self.places.values() {
+            if inputs[0].lane.is_lost() {
                 task.abort();
             }
-            lane.lose();
-            lane.halt();
+            for input in inputs {
+                input.lane.lose();
+                input.lane.halt();
+            }
         }
     }
 
@@ -235,7 +285,10 @@ impl Instance {
         let committing = self.committing.take();
         // It ends when nobody can send it anything, or with the next thing that it asks for.
         drop(self);
-        while world.turns.run(thread) {}
+        // The units of a stateless task keep their own channel open, so a transaction has to run out of time.
+        while world.turns.run(thread) {
+            world.pass_time(15);
+        }
         committing.map(JoinHandle::join);
     }
 }

@@ -1,5 +1,6 @@
 //! What everybody in a simulation shares: the cluster, time, whose turn it is, and chance, which all faults come from.
 
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
@@ -30,6 +31,8 @@ pub(super) enum Fault {
     Compaction,
     /// A position is committed again, as once a day, so that the cluster does not forget it.
     Renewal,
+    /// A task gets no records for a while, so that others run far ahead of it.
+    Stall,
 }
 
 pub(super) struct World {
@@ -38,6 +41,10 @@ pub(super) struct World {
     pub(super) is_calm: AtomicBool,
     /// What alone goes wrong, and more often than among all others; none if anything does.
     only: Option<&'static [Fault]>,
+    /// How many partitions each topic has.
+    pub(super) partitions: i32,
+    /// How many bytes a task buffers for each partition of a shuffle.
+    pub(super) buffer: usize,
     /// What has gone wrong so far.
     pub(super) met: Mutex<Vec<Fault>>,
     broker: Mutex<Broker>,
@@ -53,6 +60,8 @@ impl World {
             turns: Turns::new(),
             is_calm: AtomicBool::new(false),
             only: None,
+            partitions: super::client::PARTITIONS as i32,
+            buffer: usize::MAX,
             met: Mutex::default(),
             broker: Mutex::default(),
             chance: Mutex::new(seed),
@@ -64,6 +73,11 @@ impl World {
     /// The same where nothing else goes wrong.
     pub(super) fn with_only(self, faults: &'static [Fault]) -> Self {
         Self { only: Some(faults), ..self }
+    }
+
+    /// The partition of a key.
+    pub(super) fn partition_of(&self, key: Option<&[u8]>) -> i32 {
+        (BuildHasherDefault::<DefaultHasher>::new().hash_one(key) % self.partitions as u64) as i32
     }
 
     pub(super) fn broker(&self) -> MutexGuard<'_, Broker> {

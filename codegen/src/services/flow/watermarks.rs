@@ -1,0 +1,143 @@
+//! Event time in generated code: what the runtime is told about watermarks, and a function for each stage that emits by one.
+
+use proc_macro2::TokenStream;
+use quote::quote;
+use topology::ir::{
+    Aggregate, Dependencies, FlowRole, Input, InputTopic, Join, Operation, Part, Shuffle, StageId, TopicId, Watermark,
+};
+
+use super::Flow;
+use super::state::milliseconds;
+use crate::services::head;
+
+impl Flow<'_> {
+    /// The builder calls of a part: its watermarks, and its idle timeout.
+    pub(super) fn watermarks(&self, part: &Part) -> TokenStream {
+        let watermarks = self.event_time.watermarks.iter().filter(|watermark| part.stages.contains(&watermark.stage));
+        let watermarks = watermarks.filter(|watermark| self.is_reached(watermark.stage.0));
+        let watermarks = watermarks.map(|watermark| self.watermark(watermark));
+        let idle = self.processor.idle.as_ref().filter(|_| part.stages.iter().any(|stage| self.fires(*stage)));
+        let idle = idle.map(|idle| head::duration(idle.value)).map(|idle| quote!(.idle_timeout(#idle)));
+        quote!(#(#watermarks)* #idle)
+    }
+
+    fn watermark(&self, Watermark { stage, dependencies, delay }: &Watermark) -> TokenStream {
+        let (name, operation) = (self.name(stage.0), &self.processor.stage(*stage).operation);
+        let changelog =
+            operation.has_clock().then(|| self.topic_name(InputTopic::Internal(FlowRole::Changelog(*stage))));
+        let changelog = changelog.map_or(quote!(None), |changelog| quote!(Some(#changelog)));
+        let (dependencies, delay, function) =
+            (self.dependencies(dependencies), milliseconds(*delay), self.stages.tick(stage.0));
+        let fire = if self.fires(*stage) { quote!(Some(flow::#function)) } else { quote!(None) };
+        let drops_late = matches!(
+            operation,
+            Operation::Aggregate(Aggregate { window: Some(_), .. }) | Operation::Join(Join { within: Some(_), .. })
+        );
+        quote! {
+            .watermark(topology_runtime::stream::Watermark {
+                stage: #name, changelog: #changelog, #dependencies, delay: #delay, drops_late: #drops_late, fire: #fire,
+            })
+        }
+    }
+
+    /// The builder calls of the processor: its shuffles, and how its inputs are merged.
+    pub(super) fn event_time(&self) -> Vec<TokenStream> {
+        if !self.processor.has_state() {
+            return Vec::new();
+        }
+        let extractors = self.parts.iter().flat_map(|part| &part.inputs).filter_map(|input| match input {
+            Input::Topic(topic, sources) => self.extractor(*topic, sources),
+            Input::Own(_) => None,
+        });
+        let shuffles = self.event_time.shuffles.iter().map(|Shuffle { role, writers, is_timed }| {
+            let (topic, writers) =
+                (self.topic_name(InputTopic::Internal(*role)), writers.iter().map(|writer| self.dependencies(writer)));
+            quote! {
+                .shuffle(topology_runtime::stream::Shuffle {
+                    topic: #topic, writers: &[#(topology_runtime::stream::Writer { #writers }),*], is_timed: #is_timed,
+                })
+            }
+        });
+        let tables = self.event_time.tables.iter().map(|table| self.topic_name(*table));
+        let waits = self.event_time.waits.iter().map(|(input, awaited)| {
+            let (input, awaited) = (self.topic_name(*input), awaited.iter().map(|input| self.topic_name(*input)));
+            quote!(.waits_for(#input, &[#(#awaited),*]))
+        });
+        extractors.chain(shuffles).chain(tables.map(|table| quote!(.table_input(#table)))).chain(waits).collect()
+    }
+
+    /// The event time of a topic's records, if a source has `time`. Where several read the topic, it is the earliest of theirs.
+    fn extractor(&self, topic: TopicId, sources: &[StageId]) -> Option<TokenStream> {
+        let timed = *sources.iter().find(|source| self.processor.stage(**source).time.is_some())?;
+        let time = |source: &StageId| {
+            let (stage, moment) = (self.processor.stage(*source), self.call_expression(source.0, *source));
+            let time = quote!(topology_runtime::stream::event_time(#moment, timestamp));
+            match (&stage.time, self.facts[source.0].tombstones, &stage.operation) {
+                (None, ..) => quote!(Some(timestamp)),
+                (_, false, _) => quote!(Some(#time)),
+                // A deletion changes a table at the time of its record.
+                (_, true, Operation::Table { .. }) => quote!(Some(event.map_or(timestamp, |event| #time))),
+                (_, true, _) => quote!(event.map(|event| #time)),
+            }
+        };
+        let times: Vec<TokenStream> = sources.iter().map(time).collect();
+        let time =
+            if let [time] = &times[..] { time.clone() } else { quote!([#(#times),*].into_iter().flatten().min()) };
+        let (constant, lent) = (self.names.constant(topic), self.lent_value(timed.0));
+        Some(quote!(.event_time(topics::#constant, |key, event, timestamp| { #lent #time })))
+    }
+
+    /// The fields `inputs` and `after`.
+    fn dependencies(&self, Dependencies { inputs, after }: &Dependencies) -> TokenStream {
+        let mut inputs: Vec<String> = inputs.iter().map(|input| self.topic_name(*input)).collect();
+        let mut after: Vec<&str> = after.iter().map(|stage| self.name(stage.0)).collect();
+        // The first input names the writer in stored records, so it must not depend on how the manifest is arranged.
+        inputs.sort_unstable();
+        after.sort_unstable();
+        quote!(inputs: &[#(#inputs),*], after: &[#(#after),*])
+    }
+
+    fn topic_name(&self, topic: InputTopic) -> String {
+        match topic {
+            InputTopic::Declared(topic) => self.names.topology[topic].name.to_string(),
+            InputTopic::Internal(role) => {
+                let topics = self.names.topology.flow_topics(self.service);
+                topics.iter().find(|topic| topic.role == role).map(|topic| topic.name.to_string()).unwrap_or_default()
+            }
+        }
+    }
+
+    /// Whether a stage emits records when its watermark advances.
+    fn fires(&self, stage: StageId) -> bool {
+        self.processor.stage(stage).operation.holds_back().is_some() && self.is_reached(stage.0)
+    }
+
+    /// The functions of those stages.
+    pub(super) fn ticks(&self) -> Vec<TokenStream> {
+        let stages = (0..self.processor.flow.len()).filter(|stage| self.fires(StageId(*stage)));
+        stages.filter_map(|stage| self.tick(stage)).collect()
+    }
+
+    fn tick(&self, index: usize) -> Option<TokenStream> {
+        let (stage, store, note) = (&self.processor.flow[index], self.stages.stage(index), quote!(passes = true;));
+        let (from, pair) = (stage.inputs.first()?.value, self.stages.pair(index));
+        let due = match &stage.operation {
+            Operation::Aggregate(aggregate) => self.finals((index, from), aggregate, &note),
+            Operation::Suppress { .. } => self.held_long_enough(index, from, &note),
+            Operation::Process { .. } => self.timers(index, from, &note),
+            _ => quote!(for pair in state.#store.over(time) { #note #pair(&pair, state, output)?; }),
+        };
+        let pass = (!matches!(stage.operation, Operation::Join(_))).then(|| quote!(state.#store.pass(time);));
+        let (name, state) = (self.stages.tick(index), self.facts[index].state.as_ref()?);
+        let doc = format!(" Stage `{}`: emits what is due at the watermark `time`.", self.name(index));
+        Some(quote! {
+            #[doc = #doc]
+            pub(crate) fn #name(time: i64, state: &mut state::#state, output: &mut Output) -> Result<bool, HandlerError> {
+                let mut passes = false;
+                #pass
+                #due
+                Ok(passes)
+            }
+        })
+    }
+}

@@ -1,0 +1,109 @@
+//! The batch reference: what each stage emits, computed from its complete input. It has no clock, no partitions and no order of
+//! arrival, and shares no code with the engine.
+
+use std::collections::BTreeMap;
+
+use super::drawn::{Event, mixed};
+
+/// What a stage does. Durations are in milliseconds; a grace period does not matter here.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Operator {
+    /// Drops the multiples of a number.
+    Filter(i64),
+    /// Sums in final windows of a size, which begin at an interval.
+    Window {
+        size: i64,
+        every: i64,
+    },
+    /// Sums in final sessions with this gap.
+    Session(i64),
+    /// Sums in final sliding windows of this size.
+    Sliding(i64),
+    Dedupe(i64),
+    /// Emits the last value of a key that has had no record for this long.
+    Timeout(i64),
+    /// Joins with the side stream.
+    Join {
+        before: i64,
+        after: i64,
+        is_left: bool,
+        is_right: bool,
+    },
+    /// Joins with the latest side record of the key.
+    Lookup,
+}
+
+/// The events that an operator emits, in event-time order.
+pub(super) fn evaluate(operator: Operator, input: &[Event], side: &[Event]) -> Vec<Event> {
+    let mut keys: BTreeMap<&str, (Vec<&Event>, Vec<&Event>)> = BTreeMap::new();
+    input.iter().for_each(|event| keys.entry(&event.key).or_default().0.push(event));
+    side.iter().for_each(|event| keys.entry(&event.key).or_default().1.push(event));
+    let mut output = Vec::new();
+    for (key, (mut own, mut side)) in keys {
+        own.sort();
+        side.sort();
+        output.extend(of_key(operator, &own, &side).into_iter().map(|(time, value)| Event {
+            time,
+            key: key.to_owned(),
+            value,
+        }));
+    }
+    output.sort();
+    output
+}
+
+/// The times and values that are emitted for one key.
+fn of_key(operator: Operator, own: &[&Event], side: &[&Event]) -> Vec<(i64, i64)> {
+    let window = |start: i64, end: i64| {
+        let inside = || own.iter().filter(move |event| (start..end).contains(&event.time));
+        let sum = inside().fold(0_i64, |sum, event| sum.wrapping_add(event.value));
+        Some((inside().map(|event| event.time).max()?, mixed(sum, start)))
+    };
+    let windows = |mut starts: Vec<i64>, size: i64| {
+        starts.sort_unstable();
+        starts.dedup();
+        starts.into_iter().filter_map(|start| window(start, start + size)).collect()
+    };
+    match operator {
+        Operator::Filter(by) => {
+            own.iter().filter(|event| event.value % by != 0).map(|event| (event.time, event.value)).collect()
+        }
+        Operator::Window { size, every } => windows(
+            own.iter().flat_map(|event| (0..=size / every).map(|back| (event.time / every - back) * every)).collect(),
+            size,
+        ),
+        Operator::Sliding(size) => {
+            windows(own.iter().flat_map(|event| [event.time - size, event.time + 1]).collect(), size + 1)
+        }
+        Operator::Session(gap) => {
+            let sessions = own.chunk_by(|earlier, later| later.time - earlier.time <= gap);
+            sessions.filter_map(|session| window(session[0].time, session[session.len() - 1].time + 1)).collect()
+        }
+        Operator::Dedupe(within) => own.iter().fold(Vec::new(), |mut first: Vec<(i64, i64)>, event| {
+            if first.last().is_none_or(|(time, _)| event.time - time > within) {
+                first.push((event.time, event.value));
+            }
+            first
+        }),
+        Operator::Timeout(wait) => {
+            let bursts = own.chunk_by(|earlier, later| later.time - earlier.time < wait);
+            bursts.filter_map(|burst| burst.last()).map(|last| (last.time + wait, last.value)).collect()
+        }
+        Operator::Lookup => {
+            let row = |event: &Event| side.iter().rfind(|row| row.time <= event.time).map_or(-1, |row| row.value);
+            own.iter().map(|event| (event.time, mixed(event.value, row(event)))).collect()
+        }
+        Operator::Join { before, after, is_left, is_right } => {
+            let matches = |left: &Event, right: &Event| (left.time - before..=left.time + after).contains(&right.time);
+            let all = own.iter().flat_map(|left| side.iter().map(move |right| (left, right)));
+            let pairs = all.filter(|(left, right)| matches(left, right));
+            let lefts = own.iter().filter(|left| is_left && !side.iter().any(|right| matches(left, right)));
+            let rights = side.iter().filter(|right| is_right && !own.iter().any(|left| matches(left, right)));
+            pairs
+                .map(|(left, right)| (left.time.max(right.time), mixed(left.value, right.value)))
+                .chain(lefts.map(|left| (left.time, mixed(left.value, -1))))
+                .chain(rights.map(|right| (right.time, mixed(-1, right.value))))
+                .collect()
+        }
+    }
+}

@@ -1,0 +1,64 @@
+//! The topics that a service reads in a test: their uncommitted records, and their offsets.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use crate::group::Given;
+
+#[derive(Debug, Default)]
+pub(super) struct Topics {
+    /// The declared partition counts; 1 for other topics.
+    pub(super) counts: BTreeMap<String, i32>,
+    /// The next offset of each topic. Its partitions share the numbering.
+    pub(super) ends: BTreeMap<&'static str, i64>,
+    /// The committed offset of each partition.
+    pub(super) committed: BTreeMap<(&'static str, i32), i64>,
+    uncommitted: BTreeMap<(&'static str, i32), VecDeque<Given>>,
+}
+
+impl Topics {
+    pub(super) fn append(&mut self, topic: &'static str, record: Given) {
+        let end = self.ends.entry(topic).or_default();
+        self.uncommitted.entry((topic, record.partition)).or_default().push_back(Given { offset: *end, ..record });
+        *end += 1;
+    }
+
+    pub(super) fn uncommitted(&self, topic: &'static str, partition: i32) -> impl Iterator<Item = &Given> {
+        self.uncommitted.get(&(topic, partition)).into_iter().flatten()
+    }
+
+    pub(super) fn commit(&mut self, topic: &'static str, partition: i32, next: i64) {
+        self.committed.insert((topic, partition), next);
+        self.uncommitted.entry((topic, partition)).or_default().retain(|record| record.offset >= next);
+    }
+
+    pub(super) fn discard(&mut self, topic: &'static str, partition: i32) {
+        self.uncommitted.remove(&(topic, partition));
+    }
+
+    /// The highest committed offset of a topic.
+    pub(super) fn committed(&self, topic: &'static str) -> i64 {
+        self.committed.range((topic, 0)..=(topic, i32::MAX)).map(|(_, next)| *next).max().unwrap_or_default()
+    }
+}
+
+#[cfg(feature = "streams")]
+impl Topics {
+    pub(super) fn partitions(&self, topic: &'static str) -> i32 {
+        let used = self.committed.keys().chain(self.uncommitted.keys()).filter(|(of, _)| *of == topic);
+        used.map(|(_, partition)| partition + 1).chain(self.counts.get(topic).copied()).max().unwrap_or(1)
+    }
+
+    /// The end offsets of these topics.
+    pub(super) fn snapshot(
+        &self,
+        topics: impl Iterator<Item = &'static str>,
+    ) -> crate::stream::watermark::ends::Snapshot {
+        let end = |topic: &'static str, partition: i32| {
+            let last = self.uncommitted(topic, partition).last().map(|record| record.offset + 1);
+            last.or(self.committed.get(&(topic, partition)).copied()).or(Some(0))
+        };
+        let ends =
+            |topic: &'static str| (topic, (0..self.partitions(topic)).map(|number| end(topic, number)).collect());
+        crate::stream::watermark::ends::Snapshot::fixed(topics.map(ends).collect())
+    }
+}

@@ -1,0 +1,329 @@
+//! How event time moves through a flow: which stages follow a watermark, and which internal topics carry one.
+//!
+//! Only what a result depends on is ordered. An internal topic carries watermarks if it is upstream of a stage whose result depends
+//! on event time or on the order of its records; a word count pays nothing.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::{
+    Aggregate, FlowRole, Function, Gives, Input, Join, Operation, Outcome, Part, Processor, Results, StageId, TopicId,
+};
+
+/// A topic that a sub-topology reads.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum InputTopic {
+    /// A declared one.
+    Declared(TopicId),
+    /// An internal one.
+    Internal(FlowRole),
+}
+
+/// What a watermark depends on within its sub-topology.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Dependencies {
+    /// The inputs whose records reach it. Tables that are only looked up are not among them.
+    pub inputs: Vec<InputTopic>,
+    /// The stages on the way that delay records.
+    pub after: Vec<StageId>,
+}
+
+/// A stage that follows a watermark.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Watermark {
+    /// The stage.
+    pub stage: StageId,
+    /// What the watermark depends on.
+    pub dependencies: Dependencies,
+    /// The longest time for which upstream stages delay a record.
+    pub delay: Duration,
+}
+
+/// An internal topic that carries watermarks.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Shuffle {
+    /// The topic.
+    pub role: FlowRole,
+    /// One entry for each kind of task that writes it.
+    pub writers: Vec<Dependencies>,
+    /// Whether a downstream stage has a clock.
+    pub is_timed: bool,
+}
+
+/// Event time in a flow.
+#[derive(Clone, Debug, Default)]
+pub struct EventTime {
+    /// The stages that follow a watermark.
+    pub watermarks: Vec<Watermark>,
+    /// The internal topics that carry one.
+    pub shuffles: Vec<Shuffle>,
+    /// The inputs that update a table which records look up.
+    pub tables: Vec<InputTopic>,
+    /// The inputs that are merged with only some of the other inputs of their sub-topology, each with those.
+    pub waits: Vec<(InputTopic, Vec<InputTopic>)>,
+    /// The lookups whose records and rows cannot be merged by event time, because one side is computed from the other's input.
+    pub unordered_lookups: Vec<StageId>,
+}
+
+impl Operation {
+    /// Whether its state store has a clock that the watermark advances.
+    pub fn has_clock(&self) -> bool {
+        matches!(
+            self,
+            Self::Aggregate(Aggregate { window: Some(_), .. })
+                | Self::Join(Join { within: Some(_), .. })
+                | Self::Dedupe { .. }
+                | Self::Suppress { .. }
+                | Self::Process { .. }
+        )
+    }
+}
+
+impl Processor {
+    /// How event time moves through the flow.
+    pub fn event_time(&self) -> EventTime {
+        let graph = Graph::of(self);
+        let (shuffles, delays) = (graph.shuffles(), self.delays(Duration::ZERO));
+        let is_shuffle =
+            |input: &InputTopic| shuffles.iter().any(|shuffle| *input == InputTopic::Internal(shuffle.role));
+        let watermark = |stage: StageId| {
+            let dependencies = graph.dependencies(stage);
+            let is_shown = graph.is_ordered(stage) && graph.merged_at(stage).iter().any(is_shuffle);
+            let watermark = Watermark { stage, dependencies, delay: delays[stage.0] };
+            (self.stage(stage).operation.has_clock() || is_shown).then_some(watermark)
+        };
+        let waits = graph.waits(&shuffles);
+        let is_merged = |stage: &StageId| {
+            let inputs = graph.merged_at(*stage);
+            let mut waits = waits.iter().filter(|(input, _)| inputs.contains(input));
+            waits.all(|(_, awaited)| inputs.iter().all(|input| awaited.contains(input)))
+        };
+        let lookups = || graph.stages().filter(|stage| graph.is_lookup(*stage));
+        EventTime {
+            watermarks: graph.parts.iter().flat_map(|part| &part.stages).copied().filter_map(watermark).collect(),
+            tables: unique(lookups().flat_map(|stage| graph.through(stage, 1).inputs)),
+            unordered_lookups: lookups().filter(|stage| !is_merged(stage)).collect(),
+            shuffles,
+            waits,
+        }
+    }
+}
+
+struct Graph<'a> {
+    processor: &'a Processor,
+    gives: Vec<Gives>,
+    repartitions: BTreeMap<StageId, Vec<StageId>>,
+    parts: Vec<Part>,
+    /// For each stage, what reaches it.
+    dependencies: Vec<Dependencies>,
+    /// For each stage, the inputs whose order decides its result.
+    merged: Vec<Vec<InputTopic>>,
+}
+
+impl<'a> Graph<'a> {
+    fn of(processor: &'a Processor) -> Self {
+        let (gives, repartitions, parts) = (processor.gives(), processor.repartitions(), processor.parts());
+        let mut graph = Self { processor, gives, repartitions, parts, dependencies: Vec::new(), merged: Vec::new() };
+        for stage in (0..processor.flow.len()).map(StageId) {
+            graph.dependencies.push(graph.find_dependencies(stage));
+            graph.merged.push(graph.find_merged(stage));
+        }
+        graph
+    }
+
+    fn dependencies(&self, stage: StageId) -> Dependencies {
+        self.dependencies[stage.0].clone()
+    }
+
+    fn merged_at(&self, stage: StageId) -> Vec<InputTopic> {
+        self.merged[stage.0].clone()
+    }
+
+    /// In an order that does not depend on the manifest's.
+    fn stages(&self) -> impl Iterator<Item = StageId> {
+        self.parts.iter().flat_map(|part| &part.stages).copied()
+    }
+
+    /// Whether a stage joins a stream with a partitioned table.
+    fn is_lookup(&self, stage: StageId) -> bool {
+        let operation = &self.processor.stage(stage).operation;
+        matches!(operation, Operation::Join(Join { within: None, on: None, is_global: false, .. }))
+            && self.gives[stage.0] != Gives::Rows
+    }
+
+    /// Whether the final result of a stage depends on the order of its records.
+    fn is_ordered(&self, id: StageId) -> bool {
+        let stage = self.processor.stage(id);
+        let is_ordered = |outcome: &Outcome| {
+            matches!(outcome, Outcome::Function { function: Function::Fold | Function::Collect, .. })
+        };
+        match &stage.operation {
+            operation if operation.has_clock() => true,
+            Operation::Aggregate(Aggregate { results: Results::Value(outcome), .. }) => is_ordered(outcome),
+            Operation::Aggregate(Aggregate { results: Results::Fields(fields), .. }) => {
+                fields.iter().any(|(_, outcome)| is_ordered(outcome))
+            }
+            // The last result of an aggregate is its final one in any order.
+            Operation::Table { topic: None, .. } => {
+                let from = self.processor.mapped_from(stage).map(|(_, from)| &from.operation);
+                !matches!(from, Some(Operation::Aggregate(_)))
+            }
+            _ => self.is_lookup(id),
+        }
+    }
+
+    /// What reaches a stage through one of its inputs.
+    fn through(&self, stage: StageId, position: usize) -> Dependencies {
+        let Some(from) = self.processor.stage(stage).inputs.get(position).map(|input| input.value) else {
+            return Dependencies::default();
+        };
+        if self.repartitions.get(&from).is_some_and(|readers| readers.contains(&stage)) {
+            return Dependencies { inputs: vec![InputTopic::Internal(FlowRole::Repartition(from))], after: Vec::new() };
+        }
+        self.output_of(from)
+    }
+
+    /// What the output of a stage depends on.
+    fn output_of(&self, stage: StageId) -> Dependencies {
+        let mut dependencies = self.dependencies(stage);
+        dependencies.after.extend(self.processor.stage(stage).operation.holds_back().map(|_| stage));
+        dependencies
+    }
+
+    fn find_dependencies(&self, id: StageId) -> Dependencies {
+        let stage = self.processor.stage(id);
+        let own = match &stage.operation {
+            Operation::Global { .. } => None,
+            operation if operation.refers() => Some(InputTopic::Internal(FlowRole::Answers(id))),
+            operation => operation.source().map(|topic| InputTopic::Declared(topic.value)),
+        };
+        let count = if self.is_lookup(id) || stage.operation.refers() { 1 } else { stage.inputs.len() };
+        let all: Vec<Dependencies> = (0..count).map(|position| self.through(id, position)).collect();
+        Dependencies {
+            inputs: unique(own.into_iter().chain(all.iter().flat_map(|one| one.inputs.iter().copied()))),
+            after: unique(all.iter().flat_map(|one| one.after.iter().copied())),
+        }
+    }
+
+    /// A foreign-key join converges in any order, so only its responses count.
+    fn find_merged(&self, id: StageId) -> Vec<InputTopic> {
+        let stage = self.processor.stage(id);
+        if stage.operation.refers() || stage.inputs.is_empty() {
+            return self.dependencies(id).inputs.into_iter().take(1).collect();
+        }
+        let side = |(position, from): (usize, StageId)| {
+            let is_apart = self.repartitions.get(&from).is_some_and(|readers| readers.contains(&id));
+            if is_apart { self.through(id, position).inputs } else { self.merged_at(from) }
+        };
+        unique(stage.inputs.iter().map(|input| input.value).enumerate().flat_map(side))
+    }
+
+    /// The kinds of tasks that write an internal topic.
+    fn writers(&self, role: FlowRole) -> Vec<Dependencies> {
+        let stage = role.stage();
+        let dependencies = match role {
+            FlowRole::Questions(_) => self.through(stage, 0),
+            FlowRole::Answers(_) => {
+                let mut dependencies = self.through(stage, 1);
+                dependencies.inputs.push(InputTopic::Internal(FlowRole::Questions(stage)));
+                dependencies
+            }
+            _ => self.output_of(stage),
+        };
+        if self.parts.iter().any(|part| part.stages.contains(&stage) && part.has_state(self.processor)) {
+            return vec![dependencies];
+        }
+        // Without state, each source topic has tasks of its own.
+        dependencies.inputs.into_iter().map(|input| Dependencies { inputs: vec![input], after: Vec::new() }).collect()
+    }
+
+    fn shuffles(&self) -> Vec<Shuffle> {
+        let mut shuffles: Vec<Shuffle> = Vec::new();
+        for stage in self.stages().filter(|stage| self.is_ordered(*stage)) {
+            let is_timed = self.processor.stage(stage).operation.has_clock();
+            let mut open = self.dependencies(stage).inputs;
+            open.extend(self.is_lookup(stage).then(|| self.through(stage, 1).inputs).into_iter().flatten());
+            while let Some(input) = open.pop() {
+                let InputTopic::Internal(role) = input else { continue };
+                let writers = self.writers(role);
+                match shuffles.iter_mut().find(|shuffle| shuffle.role == role) {
+                    Some(known) if known.is_timed || !is_timed => continue,
+                    Some(known) => known.is_timed = true,
+                    None => shuffles.push(Shuffle { role, writers: writers.clone(), is_timed }),
+                }
+                open.extend(writers.into_iter().flat_map(|writer| writer.inputs));
+            }
+        }
+        shuffles
+    }
+
+    /// The sets of inputs that meet at a stage, directly or through others.
+    fn groups(&self) -> Vec<Vec<InputTopic>> {
+        let responses = self.stages().filter(|stage| self.processor.stage(*stage).operation.refers()).map(|stage| {
+            let table = self.processor.stage(stage).inputs.get(1).map(|table| self.merged_at(table.value));
+            table.into_iter().flatten().chain([InputTopic::Internal(FlowRole::Questions(stage))]).collect()
+        });
+        let mut groups: Vec<Vec<InputTopic>> = Vec::new();
+        for mut group in self.stages().map(|stage| self.merged_at(stage)).chain(responses) {
+            let met: Vec<_> = groups.extract_if(.., |other| other.iter().any(|input| group.contains(input))).collect();
+            group.extend(met.into_iter().flatten());
+            groups.push(unique(group));
+        }
+        groups
+    }
+
+    /// Each input waits for those that it meets, except for feedback: a shuffle that cannot advance unless they do.
+    fn waits(&self, shuffles: &[Shuffle]) -> Vec<(InputTopic, Vec<InputTopic>)> {
+        if shuffles.is_empty() {
+            return Vec::new();
+        }
+        let groups = self.groups();
+        let group_of =
+            |input: InputTopic| groups.iter().find(|group| group.contains(&input)).cloned().unwrap_or(vec![input]);
+        let shuffle = |input: InputTopic| shuffles.iter().find(|shuffle| input == InputTopic::Internal(shuffle.role));
+        let sources = |input: InputTopic| {
+            let writers = shuffle(input).into_iter().flat_map(|shuffle| &shuffle.writers);
+            writers.flat_map(|writer| &writer.inputs).flat_map(|input| group_of(*input)).collect::<Vec<_>>()
+        };
+        let is_feedback = |input: InputTopic| {
+            let (mut seen, mut open) = (Vec::new(), sources(input));
+            while let Some(next) = open.pop() {
+                if !seen.contains(&next) {
+                    seen.push(next);
+                    open.extend(sources(next));
+                }
+            }
+            seen.contains(&input)
+        };
+        let mut waits = Vec::new();
+        for inputs in self.parts.iter().map(|part| part.inputs.iter().map(InputTopic::from).collect::<Vec<_>>()) {
+            for input in inputs.iter().copied().filter(|_| inputs.iter().any(|input| shuffle(*input).is_some())) {
+                let group = group_of(input);
+                let is_awaited =
+                    |other: &InputTopic| group.contains(other) && (*other == input || !is_feedback(*other));
+                let awaited: Vec<InputTopic> = inputs.iter().copied().filter(is_awaited).collect();
+                waits.extend((awaited.len() < inputs.len()).then_some((input, awaited)));
+            }
+        }
+        waits
+    }
+}
+
+impl From<&Input> for InputTopic {
+    fn from(input: &Input) -> Self {
+        match input {
+            Input::Topic(topic, _) => Self::Declared(*topic),
+            Input::Own(role) => Self::Internal(*role),
+        }
+    }
+}
+
+/// The first of each value, in order.
+fn unique<T: PartialEq>(values: impl IntoIterator<Item = T>) -> Vec<T> {
+    values.into_iter().fold(Vec::new(), |mut unique, value| {
+        if !unique.contains(&value) {
+            unique.push(value);
+        }
+        unique
+    })
+}
