@@ -78,10 +78,11 @@ impl Topology {
             stores[index] = match &stage.operation {
                 Operation::Sink(sink) => sink.topics.iter().any(|topic| self[topic.value].tombstones),
                 Operation::Table { .. } => true,
-                Operation::Aggregate(_) | Operation::FlatMap { .. } | Operation::Process { .. } | Operation::Late => {
-                    false
-                }
-                Operation::Join(Join { within: Some(_), .. }) => false,
+                Operation::Aggregate(_)
+                | Operation::FlatMap { .. }
+                | Operation::Process { .. }
+                | Operation::Late
+                | Operation::Join(Join { within: Some(_), .. }) => false,
                 _ => stores[index],
             };
             // Only the `from` side of a join determines the keys of its result.

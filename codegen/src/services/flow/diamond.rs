@@ -106,10 +106,8 @@ impl Flow<'_> {
             }
             (_, [from, ..]) => {
                 let rows = variable(*from);
-                match self.then(stage.0, *from) {
-                    Some(row) => quote!(stream::change::derive(&#rows, |event| #row)),
-                    None => quote!(#rows.clone()),
-                }
+                let derived = |row| quote!(stream::change::derive(&#rows, |event| #row));
+                self.then(stage.0, *from).map_or_else(|| quote!(#rows.clone()), derived)
             }
         }
     }
