@@ -75,6 +75,13 @@ public class Jobs {
                 .reduce(Long::sum)
                 .toStream((window, sum) -> window.key())
                 .to(output, Produced.with(Serdes.String(), Serdes.Long()));
+            // Without a grace as long as the backlog, Kafka Streams drops records that the repartitioning has put out of order.
+            case "rekeyed" -> builder.stream(inputs[0], Consumed.with(Serdes.String(), Serdes.Long()))
+                .groupBy((key, value) -> value.toString(), Grouped.with(Serdes.String(), Serdes.Long()))
+                .windowedBy(TimeWindows.ofSizeAndGrace(Duration.ofMinutes(1), Duration.ofHours(1)))
+                .reduce(Long::sum)
+                .toStream((window, sum) -> window.key())
+                .to(output, Produced.with(Serdes.String(), Serdes.Long()));
             case "join" -> {
                 KStream<String, Long> orders = builder.stream(inputs[0], Consumed.with(Serdes.String(), Serdes.Long()));
                 KTable<String, String> users = builder.table(inputs[1], Consumed.with(Serdes.String(), Serdes.String()));

@@ -15,6 +15,7 @@ topics:
   words:    { key: string, value: long }
   readings: { key: string, value: long }
   sums:     { key: string, value: long }
+  regrouped: { key: string, value: long }
   orders:   { key: string, value: long }
   users:    { key: string, value: string, cleanup: compact }
   sold:     { key: string, value: string }
@@ -55,6 +56,12 @@ processors:
       readings: { source: readings }
       minutes:  { from: readings, window: { tumbling: 1m }, aggregate: sum(event), into: long }
       out:      { from: minutes, sink: sums }
+  rekeyed:
+    flow:
+      readings: { source: readings }
+      by-value: { from: readings, key_by: event.to_string() }
+      minutes:  { from: by-value, window: { tumbling: 1m }, aggregate: sum(event), into: long }
+      out:      { from: minutes, sink: regrouped }
   join:
     flow:
       orders: { source: orders }
@@ -107,4 +114,4 @@ processors:
       others:  { from: last, sink: left }
 
 consumers:
-  reader: { topics: [words, sums, sold, chosen, exact, told, left, decided, opened, by-hand-events, by-hand-balances] }
+  reader: { topics: [words, sums, regrouped, sold, chosen, exact, told, left, decided, opened, by-hand-events, by-hand-balances] }

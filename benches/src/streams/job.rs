@@ -42,12 +42,15 @@ pub(crate) const COMMANDS: u32 = 2_000_000;
 pub(crate) const OWNERS: u32 = 1_000_000;
 pub(crate) const HISTORY: u32 = 10_000_000;
 
+/// The job with a window downstream of `key_by`.
+pub(crate) const REKEYED: &str = "rekeyed";
+
 const ONCE: &str = "exactly_once_v2";
 const AT_LEAST_ONCE: &str = "at_least_once";
 
 impl Job {
     /// The heaviest come last: a broker is slow until it has compiled what it does.
-    pub(crate) const ALL: [Self; 5] = [
+    pub(crate) const ALL: [Self; 6] = [
         Self {
             name: "filter",
             peer: "filter",
@@ -90,6 +93,17 @@ impl Job {
             records: READINGS,
             given: READINGS,
             read: READINGS,
+            outcome: Outcome::LastOfMinute,
+        },
+        Self {
+            name: REKEYED,
+            peer: "rekeyed",
+            guarantees: &[ONCE, AT_LEAST_ONCE],
+            inputs: &["readings"],
+            output: "regrouped",
+            records: READINGS,
+            given: READINGS,
+            read: 2 * READINGS,
             outcome: Outcome::LastOfMinute,
         },
         Self {

@@ -2,7 +2,7 @@
 //!
 //! Words name the jobs to run, or `stages`, `latency` and `restore`; without any, all are run. A service is counted from when it
 //! has joined its group, Kafka Streams from its first record, each until everything is committed. A job counts only if both have
-//! written the same.
+//! written the same. `--alone` runs the jobs without Kafka Streams.
 #![expect(clippy::print_stdout, reason = "a benchmark prints figures")]
 
 mod accounts;
@@ -15,7 +15,7 @@ mod side;
 
 use topology_bench::meter::Cost;
 
-use job::Job;
+use job::{Job, REKEYED};
 use node::Node;
 use side::{Application, Peer, Service};
 
@@ -23,12 +23,13 @@ const LATENCY: &str = "latency";
 const RESTORE: &str = "restore";
 const AGGREGATES: &str = "aggregates";
 const STAGES: &str = "stages";
+const ALONE: &str = "--alone";
 
 /// How often each side of a job runs.
 const ROUNDS: u32 = 3;
 
 fn main() {
-    let words: Vec<String> = std::env::args().skip(1).collect();
+    let (alone, words): (Vec<String>, Vec<String>) = std::env::args().skip(1).partition(|word| word == ALONE);
     let is_wanted = |name: &str| words.is_empty() || words.iter().any(|word| word == name);
     side::build();
     if is_wanted(STAGES) {
@@ -51,7 +52,7 @@ fn main() {
                 filled.push(topic);
             }
         }
-        run(&node, &job);
+        run(&node, &if alone.is_empty() { job } else { Job { guarantees: &[], ..job } });
     }
     if is_wanted(LATENCY) {
         latency(&node);
@@ -70,7 +71,7 @@ fn run(node: &Node, job: &Job) {
     let mut keep = |place: usize, cost: Cost| {
         best[place] = Some(best[place].map_or(cost, |best| if cost.seconds < best.seconds { cost } else { best }));
     };
-    let mut expected = None;
+    let mut expected = (job.name == REKEYED).then(|| records::rekeyed_digest(node));
     for round in 1..=ROUNDS {
         if round > 1 {
             side::reset(node, job.name);
@@ -78,7 +79,7 @@ fn run(node: &Node, job: &Job) {
         keep(0, Service::start(node, job.name).cost(job.given));
         let written = records::digest(node, job.output, job.outcome);
         let expected = *expected.get_or_insert(written);
-        assert_eq!(written, expected.repeated(round, job.outcome), "each round writes the same once more");
+        assert_eq!(written, expected.repeated(round, job.outcome), "each round writes the expected results once more");
         for (guarantee, place) in job.guarantees.iter().zip(1..) {
             let mut peer = Peer::start(node, Application { job: job.peer, guarantee, round }, job.inputs, job.read);
             keep(place, peer.cost());

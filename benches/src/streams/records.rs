@@ -107,27 +107,46 @@ pub(crate) struct Digest {
 
 /// What is committed in a topic.
 pub(crate) fn digest(node: &Node, topic: &str, outcome: Outcome) -> Digest {
+    let (mut last, mut digest) = (HashMap::new(), Digest { count: 0, sum: 0 });
+    read(node, topic, |key, value, minute| match outcome {
+        Outcome::Records => digest.add(&(key, value)),
+        Outcome::LastOfKey => drop(last.insert((key.to_vec(), 0), value.to_vec())),
+        Outcome::LastOfMinute => drop(last.insert((key.to_vec(), minute), value.to_vec())),
+    });
+    for entry in &last {
+        digest.add(&entry);
+    }
+    digest
+}
+
+/// What the job `rekeyed` must write, computed from all readings at once: their sum for each value and minute.
+pub(crate) fn rekeyed_digest(node: &Node) -> Digest {
+    let mut sums: HashMap<(Vec<u8>, i64), i64> = HashMap::new();
+    read(node, "readings", |_, value, minute| {
+        let value = i64::from_be_bytes(value.try_into().expect("a reading is a long"));
+        *sums.entry((value.to_string().into_bytes(), minute)).or_default() += value;
+    });
+    let mut digest = Digest { count: 0, sum: 0 };
+    for (window, sum) in sums {
+        digest.add(&(window, sum.to_be_bytes().to_vec()));
+    }
+    digest
+}
+
+/// Calls `see` with the key, the value and the minute of each committed record of a topic.
+fn read(node: &Node, topic: &str, mut see: impl FnMut(&[u8], &[u8], i64)) {
     let consumer = reader(node, topic, Offset::Beginning);
-    let (mut ends, mut last, mut digest) = (0, HashMap::new(), Digest { count: 0, sum: 0 });
+    let mut ends = 0;
     while ends < 3 {
         match consumer.poll(PATIENCE).expect("there is a record or an end") {
             Err(KafkaError::PartitionEOF(_)) => ends += 1,
             Err(error) => panic!("{topic}: {error}"),
             Ok(record) => {
-                let (key, value) = (record.key().unwrap_or_default(), record.payload().unwrap_or_default());
                 let minute = record.timestamp().to_millis().unwrap_or_default() / MINUTE;
-                match outcome {
-                    Outcome::Records => digest.add(&(key, value)),
-                    Outcome::LastOfKey => drop(last.insert((key.to_vec(), 0), value.to_vec())),
-                    Outcome::LastOfMinute => drop(last.insert((key.to_vec(), minute), value.to_vec())),
-                }
+                see(record.key().unwrap_or_default(), record.payload().unwrap_or_default(), minute);
             }
         }
     }
-    for entry in &last {
-        digest.add(&entry);
-    }
-    digest
 }
 
 impl Digest {
