@@ -242,6 +242,12 @@ pub(crate) fn committed_records(cluster: &dyn Servers, topic: &str) -> Vec<Strin
 
 /// The keys and values of such records; nothing where there is none.
 pub(crate) fn committed_pairs(cluster: &dyn Servers, topic: &str) -> Vec<(Vec<u8>, Vec<u8>)> {
+    let bytes = |side: Option<&[u8]>| side.unwrap_or_default().to_vec();
+    committed_messages(cluster, topic).iter().map(|record| (bytes(record.key()), bytes(record.payload()))).collect()
+}
+
+/// Such records whole.
+pub(crate) fn committed_messages(cluster: &dyn Servers, topic: &str) -> Vec<OwnedMessage> {
     let mut config = client(cluster);
     config
         .set("group.id", "readers-of-committed")
@@ -256,21 +262,18 @@ pub(crate) fn committed_pairs(cluster: &dyn Servers, topic: &str) -> Vec<(Vec<u8
     }
     consumer.assign(&all).expect("it is a topic");
     // An end is told once more when records have come since.
-    let (mut pairs, mut ended) = (Vec::new(), BTreeSet::new());
+    let (mut records, mut ended) = (Vec::new(), BTreeSet::new());
     while ended.len() < partitions {
         let polled = consumer.poll(PATIENCE);
-        match polled.unwrap_or_else(|| panic!("`{topic}`: the ends of {ended:?} only, and {} records", pairs.len())) {
-            Ok(record) => {
-                let bytes = |side: Option<&[u8]>| side.unwrap_or_default().to_vec();
-                pairs.push((bytes(record.key()), bytes(record.payload())));
-            }
+        match polled.unwrap_or_else(|| panic!("`{topic}`: the ends of {ended:?} only, and {} records", records.len())) {
+            Ok(record) => records.push(record.detach()),
             Err(KafkaError::PartitionEOF(partition)) => {
                 ended.insert(partition);
             }
             Err(error) => assert!(passes(&error), "{error}"),
         }
     }
-    pairs
+    records
 }
 
 /// Asks until the cluster answers, some of whose brokers may be away.

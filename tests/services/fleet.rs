@@ -1,5 +1,7 @@
 //! Several instances of one service, of which some are killed now and then.
 
+use std::path::{Path, PathBuf};
+
 use rustix::process::Signal;
 use tempfile::TempDir;
 use topology_tests::poll;
@@ -13,7 +15,7 @@ pub(crate) const SESSION: [(&str, &str); 2] =
 
 /// The instances of a service, and what those have said that are gone.
 pub(crate) struct Fleet {
-    role: &'static str,
+    program: Program,
     servers: String,
     instances: Vec<Service>,
     said: String,
@@ -21,16 +23,37 @@ pub(crate) struct Fleet {
     state: TempDir,
 }
 
+/// What each instance runs.
+enum Program {
+    /// This binary in a role.
+    Role(&'static str),
+    /// The executable of a generated service.
+    Generated(PathBuf),
+}
+
 impl Fleet {
     pub(crate) fn start(role: &'static str, count: usize, cluster: &dyn Servers) -> Self {
+        Self::of(Program::Role(role), count, cluster)
+    }
+
+    /// Starts instances of a generated service.
+    pub(crate) fn start_program(program: &Path, count: usize, cluster: &dyn Servers) -> Self {
+        Self::of(Program::Generated(program.to_owned()), count, cluster)
+    }
+
+    fn of(program: Program, count: usize, cluster: &dyn Servers) -> Self {
         let state = tempfile::tempdir().expect("a temporary folder can be made");
-        let mut fleet = Self { role, servers: cluster.servers(), instances: Vec::new(), said: String::new(), state };
+        let mut fleet = Self { program, servers: cluster.servers(), instances: Vec::new(), said: String::new(), state };
         fleet.instances = (0..count).map(|instance| fleet.service(instance)).collect();
         fleet
     }
 
     pub(crate) fn count(&self) -> usize {
         self.instances.len()
+    }
+
+    pub(crate) fn instance(&self, instance: usize) -> &Service {
+        &self.instances[instance]
     }
 
     /// Starts instances again that have ended by themselves, as a supervisor does. Says how many those were.
@@ -90,6 +113,9 @@ impl Fleet {
         let state = self.state.path().to_str().expect("it is text");
         let own = [("TOPOLOGY_INSTANCE", number.as_str()), ("TOPOLOGY_STATE_FOLDER", state)];
         let environment = [SESSION[0], SESSION[1], own[0], own[1]];
-        Service::start(self.role, &self.servers, &environment)
+        match &self.program {
+            Program::Role(role) => Service::start(role, &self.servers, &environment),
+            Program::Generated(program) => Service::start_program(program, &self.servers, &environment),
+        }
     }
 }

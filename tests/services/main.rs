@@ -31,6 +31,7 @@ mod sizes;
 mod slow;
 mod stand_in;
 mod topics;
+mod watermarks;
 mod wire;
 
 use std::process::ExitCode;
@@ -165,6 +166,39 @@ const CLAIMS: &[Claim] = &[
     }),
     ("a_topic_made_anew_is_copied_once", || topics::a_topic_made_anew_is_copied_once(&admin::cluster())),
     ("who_begins_at_the_end_says_so_and_misses_no_new_partition", topics::who_begins_at_the_end_says_so),
+    (
+        "watermarks::a_day_of_backlog_has_the_results_of_a_batch_on_apache_kafka",
+        watermarks::backlog::a_day_of_backlog_has_the_results_of_a_batch,
+    ),
+    (
+        "watermarks::a_timestamp_from_1970_makes_only_its_record_late",
+        watermarks::inputs::a_timestamp_from_1970_makes_only_its_record_late,
+    ),
+    (
+        "watermarks::a_timestamp_from_next_year_fails_only_its_record",
+        watermarks::inputs::a_timestamp_from_next_year_fails_only_its_record,
+    ),
+    (
+        "watermarks::a_malformed_watermark_is_skipped_with_a_warning",
+        watermarks::inputs::a_malformed_watermark_is_skipped_with_a_warning,
+    ),
+    (
+        "watermarks::partitions_that_never_receive_a_record_stall_nothing",
+        watermarks::inputs::partitions_that_never_receive_a_record_stall_nothing,
+    ),
+    (
+        "watermarks::a_partition_that_is_added_while_running_loses_nothing",
+        watermarks::inputs::a_partition_that_is_added_while_running_loses_nothing,
+    ),
+    (
+        "watermarks::a_final_window_follows_its_closing_record_within_a_second",
+        watermarks::inputs::a_final_window_follows_its_closing_record_within_a_second,
+    ),
+    (
+        "watermarks::tests_of_the_manifest_run_on_real_partitions",
+        watermarks::manifest::tests_of_the_manifest_run_on_real_partitions,
+    ),
+    ("watermarks::released_state_is_read_in_full", watermarks::upgrade::released_state_is_read_in_full),
 ];
 
 /// What takes minutes, and differs from the claims above only in the cluster.

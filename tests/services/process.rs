@@ -2,6 +2,7 @@
 
 use std::io::{BufRead, BufReader, Read};
 use std::os::unix::process::ExitStatusExt as _;
+use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::sync::{Arc, Mutex};
 use std::thread::{self, JoinHandle};
@@ -25,13 +26,19 @@ pub(crate) struct Service {
 
 impl Service {
     pub(crate) fn start(role: &str, cluster: &dyn Servers, environment: &[(&str, &str)]) -> Self {
-        let mut command = Command::new(std::env::current_exe().expect("this binary has a path"));
+        let program = std::env::current_exe().expect("this binary has a path");
+        Self::start_program(&program, cluster, &[&[(ROLE, role)], environment].concat())
+    }
+
+    /// Starts the executable of a generated service.
+    pub(crate) fn start_program(program: &Path, cluster: &dyn Servers, environment: &[(&str, &str)]) -> Self {
+        let mut command = Command::new(program);
         for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("TOPOLOGY_")) {
             command.env_remove(name);
         }
-        command.env(ROLE, role).env("TOPOLOGY_BOOTSTRAP_SERVERS", cluster.servers());
+        command.env("TOPOLOGY_BOOTSTRAP_SERVERS", cluster.servers());
         command.envs(environment.iter().copied()).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
-        let mut child = command.spawn().expect("this binary starts");
+        let mut child = command.spawn().expect("the service starts");
         let said = Arc::default();
         let stdout = collect(child.stdout.take().expect("it is piped"), &said);
         let stderr = collect(child.stderr.take().expect("it is piped"), &said);
@@ -52,11 +59,16 @@ impl Service {
         });
     }
 
+    /// Its HTTP port, as `host:port`.
+    pub(crate) fn address(&self) -> Result<String, String> {
+        let said = self.said();
+        let address = said.split("listening on http://").nth(1).and_then(|rest| rest.split_whitespace().next());
+        address.map(str::to_owned).ok_or_else(|| format!("no port yet: {said}"))
+    }
+
     /// Where a path of its HTTP port is.
     fn url(&self, path: &str) -> Result<String, String> {
-        let said = self.said();
-        let address = said.split("listening on ").nth(1).and_then(|rest| rest.split_whitespace().next());
-        Ok(format!("{}{path}", address.ok_or_else(|| format!("no port yet: {said}"))?))
+        Ok(format!("http://{}{path}", self.address()?))
     }
 
     /// What it answers at a path of its HTTP port.

@@ -1,0 +1,142 @@
+//! Runs the code generated from `tests/fixtures/watermarks`, and compares its results with a batch computation.
+//!
+//! * [`batch`]: the input, and the results that it must have.
+//! * [`backlog`]: a day of records on Apache Kafka, with kills.
+//! * [`inputs`]: bad and missing input.
+//! * [`manifest`]: `topology test`.
+//! * [`upgrade`]: state and repartition topics that a release without watermarks has written.
+
+pub(crate) mod backlog;
+mod batch;
+pub(crate) mod inputs;
+pub(crate) mod manifest;
+pub(crate) mod upgrade;
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
+use std::time::Duration;
+
+use rdkafka::config::ClientConfig;
+use rdkafka::message::Message as _;
+use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
+use topology_tests::binary::{self, Outcome};
+use topology_tests::{poll, project};
+
+use self::batch::{CLOSING_CUSTOMER, Input, MINUTE, Order, Row};
+use crate::admin::{self, Servers};
+use crate::process::Service;
+
+const GROUP: &str = "sales-tally";
+/// The repartition topic of the window, the deduplication and the timers, and that of the join.
+const REPARTITION_TOPICS: [&str; 2] = ["sales-tally-buyers-repartition", "sales-tally-debtors-repartition"];
+const WRITE_TIMEOUT: Duration = Duration::from_mins(1);
+
+/// The fixture, generated and built.
+struct Project {
+    folder: PathBuf,
+    /// The executable of the processor.
+    program: PathBuf,
+}
+
+impl Project {
+    /// The one that all claims share; built on first use.
+    fn shared() -> &'static Self {
+        static SHARED: OnceLock<Project> = OnceLock::new();
+        SHARED.get_or_init(|| Self::build(project::fixture("watermarks", "services-watermarks")))
+    }
+
+    fn build(folder: PathBuf) -> Self {
+        let project = Self { folder, program: Path::new(&binary::target()).join("debug/tally") };
+        project.run(&["build"]).expect_code(0);
+        project
+    }
+
+    fn run(&self, words: &[&str]) -> Outcome {
+        binary::run_with(&self.folder, words, &[("CARGO_TARGET_DIR", &binary::target())])
+    }
+
+    /// Creates its topics.
+    fn apply(&self, cluster: &dyn Servers) {
+        self.run(&["apply", "--yes", "--bootstrap-servers", &cluster.servers()]).expect_code(0);
+    }
+
+    /// Starts one instance of the processor.
+    fn start(&self, cluster: &dyn Servers, environment: &[(&str, &str)]) -> Service {
+        Service::start_program(&self.program, cluster, environment)
+    }
+}
+
+fn producer(cluster: &dyn Servers) -> BaseProducer {
+    let mut config = ClientConfig::new();
+    config.set("bootstrap.servers", cluster.servers()).set("partitioner", "murmur2").set("enable.idempotence", "true");
+    config.set("queue.buffering.max.messages", "1000000").create().expect("a client can be made")
+}
+
+/// Writes the orders to the partitions that they name, and the payments to those of their customers.
+fn write(producer: &BaseProducer, input: &Input) {
+    for Order { partition, time, customer } in &input.orders {
+        let id = format!("order-{time}");
+        let record = BaseRecord::to("orders").partition(*partition).timestamp(*time).key(&id).payload(customer);
+        producer.send(record).expect("the queue has room");
+    }
+    for payment in &input.payments {
+        let receipt = payment.receipt.to_be_bytes();
+        let record = BaseRecord::to("payments").timestamp(payment.time).key(&payment.customer).payload(&receipt);
+        producer.send(record).expect("the queue has room");
+    }
+    producer.flush(WRITE_TIMEOUT).expect("the records are written");
+}
+
+/// Waits until every output topic has exactly the results of the batch computation. `log` is shown if they never do.
+#[track_caller]
+fn expect_results(cluster: &dyn Servers, input: &Input, log: impl Fn() -> String) {
+    for (topic, expected) in input.results() {
+        poll::until(&format!("`{topic}` has the results of the batch computation"), 90, || {
+            let found = rows(cluster, topic);
+            if found == expected { Ok(()) } else { Err(format!("{}\n{}", difference(&expected, &found), log())) }
+        });
+    }
+}
+
+/// The committed records of an output topic, sorted, without those of the order that closes the input.
+fn rows(cluster: &dyn Servers, topic: &str) -> Vec<Row> {
+    let rows = admin::committed_messages(cluster, topic).into_iter().map(|record| {
+        let customer = String::from_utf8_lossy(record.key().unwrap_or_default()).into_owned();
+        let time = record.timestamp().to_millis().expect("every result has a time");
+        let number = || i64::from_be_bytes(record.payload().unwrap_or_default().try_into().expect("it is a long"));
+        match topic {
+            "counts" => (customer, time - time % MINUTE, number()),
+            "firsts" => (customer, time, 0),
+            _ => (customer, time, number()),
+        }
+    });
+    let mut rows: Vec<Row> = rows.filter(|(customer, ..)| customer != CLOSING_CUSTOMER).collect();
+    rows.sort_unstable();
+    rows
+}
+
+fn difference(expected: &[Row], found: &[Row]) -> String {
+    let counts = format!("{} rows are expected, and there are {}", expected.len(), found.len());
+    let (expected, found): (BTreeSet<_>, BTreeSet<_>) = (expected.iter().collect(), found.iter().collect());
+    let missing: Vec<_> = expected.difference(&found).take(5).collect();
+    let unexpected: Vec<_> = found.difference(&expected).take(5).collect();
+    format!("{counts}; missing: {missing:?}; unexpected: {unexpected:?}")
+}
+
+/// The sum of the samples of a metric whose name and labels begin with `prefix`; none without any.
+#[track_caller]
+fn metric(service: &Service, prefix: &str) -> Option<usize> {
+    let metrics = poll::until("the service has metrics", 60, || service.get("/metrics"));
+    let samples = metrics.lines().filter(|line| line.starts_with(prefix));
+    samples.filter_map(|line| line.rsplit(' ').next()?.parse().ok()).reduce(|sum: usize, sample| sum + sample)
+}
+
+/// How many records the window and the join of an instance have dropped as late.
+#[track_caller]
+fn late_records(service: &Service) -> [usize; 2] {
+    ["minutes", "paid"].map(|stage| {
+        let late = metric(service, &format!("topology_records_late_total{{stage=\"{stage}\"}}"));
+        late.unwrap_or_else(|| panic!("`{stage}` exports no count of late records"))
+    })
+}

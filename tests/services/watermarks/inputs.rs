@@ -1,0 +1,166 @@
+//! Gives the fixture bad or missing input on the embedded cluster: it says so, and no other record is lost.
+
+use std::time::{Duration, Instant, SystemTime};
+
+use broker::Cluster;
+use rdkafka::config::ClientConfig;
+use rdkafka::consumer::{BaseConsumer, Consumer as _};
+use rdkafka::message::{Header, OwnedHeaders};
+use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
+use rdkafka::{Offset, TopicPartitionList};
+use serde_json::Value;
+use topology_tests::poll;
+
+use super::batch::{HOUR, Input, MINUTE, Order, SECOND, START};
+use super::{Project, REPARTITION_TOPICS, WRITE_TIMEOUT, expect_results, late_records, metric, producer, rows, write};
+use crate::admin::{self, Servers as _};
+use crate::process::Service;
+
+/// A cluster with the topics of the fixture, and a producer for it.
+fn prepared() -> (Cluster, BaseProducer) {
+    let cluster = admin::cluster();
+    Project::shared().apply(&cluster);
+    let producer = producer(&cluster);
+    (cluster, producer)
+}
+
+/// Writes two hours of input with `bad` written after the first, and starts the processor.
+fn start_around(bad: impl FnOnce(&BaseProducer)) -> (Cluster, Input, Service) {
+    let (cluster, producer) = prepared();
+    let input = Input::draw(2 * HOUR, 10 * SECOND, 40).closed();
+    write(&producer, &input.during(&(..START + HOUR)));
+    bad(&producer);
+    write(&producer, &input.during(&(START + HOUR..)));
+    let service = Project::shared().start(&cluster, &[]);
+    (cluster, input, service)
+}
+
+pub(crate) fn a_timestamp_from_1970_makes_only_its_record_late() {
+    let ancient = Input::of([Order::new(2, SECOND, super::CLOSING_CUSTOMER)]);
+    let (cluster, input, service) = start_around(|producer| write(producer, &ancient));
+    expect_results(&cluster, &input, || service.said());
+    assert_eq!(late_records(&service), [1, 1], "{}", service.said());
+    let log = service.end_well();
+    assert!(log.lines().any(|line| line.contains("WARN") && line.contains("minutes")), "{log}");
+}
+
+pub(crate) fn a_timestamp_from_next_year_fails_only_its_record() {
+    let now = SystemTime::UNIX_EPOCH.elapsed().expect("it is after 1970").as_millis();
+    let next_year = i64::try_from(now).expect("it is a time") + 365 * 24 * HOUR;
+    let future = Input::of([Order::new(2, next_year, "customer-0")]);
+    let (cluster, input, service) = start_around(|producer| write(producer, &future));
+    expect_results(&cluster, &input, || service.said());
+    assert_eq!(late_records(&service), [0, 0], "{}", service.said());
+    assert_eq!(metric(&service, "topology_records_skipped_total"), Some(1), "{}", service.said());
+    let log = service.end_well();
+    assert!(log.contains("ahead"), "{log}");
+}
+
+pub(crate) fn a_malformed_watermark_is_skipped_with_a_warning() {
+    let (cluster, input, service) = start_around(|producer| {
+        for topic in REPARTITION_TOPICS {
+            let headers = OwnedHeaders::new().insert(Header { key: "topology-watermark", value: Some("garbage") });
+            producer.send(BaseRecord::<(), ()>::to(topic).partition(1).headers(headers)).expect("the queue has room");
+        }
+        producer.flush(WRITE_TIMEOUT).expect("the records are written");
+    });
+    expect_results(&cluster, &input, || service.said());
+    assert_eq!(late_records(&service), [0, 0], "{}", service.said());
+    // `on_error` has not seen them: with `then: stop` the processor would go on too.
+    assert_eq!(metric(&service, "topology_records_failed_total"), Some(0), "{}", service.said());
+    let log = service.end_well();
+    for topic in REPARTITION_TOPICS {
+        assert!(log.lines().any(|line| line.contains("WARN") && line.contains(topic)), "{topic}: {log}");
+    }
+}
+
+pub(crate) fn partitions_that_never_receive_a_record_stall_nothing() {
+    let (cluster, producer) = prepared();
+    let orders = Input::draw(2 * HOUR, 10 * SECOND, 40).orders.into_iter();
+    let input = Input::of(orders.filter(|order| order.partition != 4)).closed();
+    write(&producer, &input);
+    let service = Project::shared().start(&cluster, &[]);
+    expect_results(&cluster, &input, || service.said());
+    assert_eq!(late_records(&service), [0, 0], "{}", service.said());
+    describe_shows_the_watermarks(&cluster, service, START + 2 * HOUR);
+}
+
+/// Every partition of the window is shown with a watermark of at least `earliest`; without an instance, none is.
+fn describe_shows_the_watermarks(cluster: &Cluster, service: Service, earliest: i64) {
+    let (servers, address) = (cluster.servers(), service.address().expect("it has a port"));
+    let describe = |more: &[&str]| {
+        Project::shared().run(&[&["processors", "describe", "tally", "--bootstrap-servers", &servers], more].concat())
+    };
+    let watermarks = |more: &[&str]| {
+        let described = describe(&[more, &["--format", "json"]].concat()).expect_code(0);
+        let document: Value = serde_json::from_str(&described.stdout).expect("it is JSON");
+        document["watermarks"].as_array().expect("it lists watermarks").clone()
+    };
+    poll::until("`describe` shows the watermarks of the window", 30, || {
+        let all = watermarks(&["--at", &address]);
+        let advanced = all.iter().filter(|it| it["stage"] == "minutes" && it["watermark"].as_i64() >= Some(earliest));
+        if advanced.map(|it| &it["partition"]).eq(0..6) { Ok(()) } else { Err(format!("{all:?}")) }
+    });
+    let text = describe(&["--at", &address]).expect_code(0).stdout;
+    let is_row = |line: &str| line.starts_with("paid ") && line.contains(" 2026-01-01T") && line.contains(&address);
+    assert!(text.contains("HELD BY") && text.lines().any(is_row), "{text}");
+
+    service.end_well();
+    assert_eq!(watermarks(&[]), [] as [Value; 0]);
+    let unanswered = describe(&["--at", &address]).expect_code(3);
+    assert!(unanswered.stderr.contains("no instance of `tally` answers"), "{}", unanswered.transcript());
+}
+
+pub(crate) fn a_partition_that_is_added_while_running_loses_nothing() {
+    let (cluster, producer) = prepared();
+    let mut input = Input::of(Input::draw(HOUR, 10 * SECOND, 40).orders);
+    write(&producer, &input);
+    let service = Project::shared().start(&cluster, &[]);
+    poll::until("the first windows close", 60, || rows(&cluster, "counts").pop().ok_or_else(|| service.said()));
+
+    admin::grow(&cluster, "orders", 7);
+    // They are written at once, before the processor can know of the partition; the old ones go on in the same hour.
+    let orders = Input::draw(2 * HOUR, 10 * SECOND, 40).during(&(START + HOUR..)).orders.into_iter();
+    let added = Input::of(orders.map(|order| Order { partition: 6, ..order }));
+    write(&super::producer(&cluster), &added);
+    let consumed = input.orders.len() + added.orders.len();
+    poll::until("the new partition is read", 60, || {
+        let is_read = metric(&service, "topology_records_consumed_total{topic=\"orders\"}") >= Some(consumed);
+        if is_read { Ok(()) } else { Err(service.said()) }
+    });
+    input.orders.extend(added.orders);
+    let input = input.closed();
+    write(&producer, &input.during(&(START + 2 * HOUR..)));
+    expect_results(&cluster, &input, || service.said());
+    assert_eq!(late_records(&service), [0, 0], "{}", service.said());
+    service.end_well();
+}
+
+pub(crate) fn a_final_window_follows_its_closing_record_within_a_second() {
+    let (cluster, producer) = prepared();
+    let mut config = ClientConfig::new();
+    config.set("bootstrap.servers", cluster.servers()).set("group.id", "reader").set("fetch.wait.max.ms", "10");
+    let consumer: BaseConsumer = config.create().expect("a client can be made");
+    let mut partitions = TopicPartitionList::new();
+    partitions.add_partition_range("counts", 0, 5);
+    partitions.set_all_offsets(Offset::Beginning).expect("it is an offset");
+    consumer.assign(&partitions).expect("it is a topic");
+    let service = Project::shared().start(&cluster, &[]);
+    service.wait_ready();
+
+    // Each order closes the window of the one before, which is of another customer and arrived in another partition.
+    let order = |minute: i32| Order::new(minute % 2, START + i64::from(minute) * MINUTE, &format!("customer-{minute}"));
+    write(&producer, &Input::of([order(0)]));
+    poll::until("the first order is processed", 60, || rows(&cluster, "firsts").pop().ok_or_else(|| service.said()));
+    let delays = (1..=5).map(|minute| {
+        let began = Instant::now();
+        write(&producer, &Input::of([order(minute)]));
+        let window = consumer.poll(Duration::from_secs(30));
+        assert!(matches!(window, Some(Ok(_))), "minute {minute}: {window:?}\n{}", service.said());
+        began.elapsed()
+    });
+    let delays: Vec<Duration> = delays.collect();
+    // Other tests share the machine, so the shortest delay is the one that says something about the processor.
+    assert!(delays.iter().any(|delay| *delay < Duration::from_millis(1200)), "{delays:?}");
+    service.end_well();
+}

@@ -1,0 +1,171 @@
+//! Continues from what `d97618be`, a release without watermarks, has left on a cluster and on disk.
+//!
+//! `tests/fixtures/released/streams.tar.gz` has the data folder of an embedded cluster and a state directory. The state files are
+//! older than the changelogs, which have open windows, unmatched join records, deduplication entries and pending timers. Both
+//! repartition topics have unread records. The archive is recorded with the released binary:
+//!
+//! ```text
+//! TOPOLOGY_BIN=/path/to/released/topology TOPOLOGY_RECORD=1 cargo test -p topology-tests --test services released
+//! ```
+
+use std::fs::{self, File};
+use std::hash::{DefaultHasher, Hasher as _};
+use std::path::{Path, PathBuf};
+use std::time::SystemTime;
+
+use broker::{Cluster, Fault, Mishap, RequestFault};
+use flate2::Compression;
+use flate2::read::GzDecoder;
+use flate2::write::GzEncoder;
+use topology_tests::{binary, poll, project};
+
+use super::batch::{HOUR, Input, MINUTE, Order, SECOND, START};
+use super::{GROUP, Project, REPARTITION_TOPICS, expect_results, late_records, metric, producer, write};
+use crate::admin;
+use crate::fleet::SESSION;
+use crate::process::Service;
+
+/// Up to when the input is in the state files, in the changelogs, and in the repartition topics. None is the end of a window.
+const IN_FILES: i64 = START + 20 * MINUTE + 30 * SECOND;
+const IN_CHANGELOGS: i64 = START + 24 * MINUTE + 30 * SECOND;
+const REPARTITIONED: i64 = START + 30 * MINUTE + 30 * SECOND;
+
+/// Where a state file of format 1 has the time at which it was written.
+const WRITTEN_AT: std::ops::Range<usize> = 36..44;
+
+pub(crate) fn released_state_is_read_in_full() {
+    if std::env::var_os("TOPOLOGY_RECORD").is_some() {
+        return record();
+    }
+    let from_files = finish(renew_state_files);
+    assert!(from_files.contains(" from files"), "{from_files}");
+    assert!(!from_files.contains("is of no use"), "{from_files}");
+    let from_changelogs = finish(|state| fs::remove_dir_all(state).expect("a temporary folder is writable"));
+    assert!(!from_changelogs.contains(" from files"), "{from_changelogs}");
+}
+
+/// The whole input. The orders that stay in the repartition topics come from one partition, so the release wrote them in order.
+fn input() -> Input {
+    let mut input = Input::draw(HOUR, 10 * SECOND, 24).closed();
+    for order in input.orders.iter_mut().filter(|order| (IN_CHANGELOGS..REPARTITIONED).contains(&order.time)) {
+        order.partition = 3;
+    }
+    input
+}
+
+/// Lets this build process the rest of the input, once `prepare` has seen the state directory. Gives its log.
+fn finish(prepare: impl FnOnce(&Path)) -> String {
+    let project = Project::shared();
+    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let file = File::open(archive()).expect("the archive is there");
+    tar::Archive::new(GzDecoder::new(file)).unpack(folder.path()).expect("a temporary folder is writable");
+    prepare(&folder.path().join("state"));
+    let cluster = cluster(folder.path());
+    assert_unread_records(&cluster);
+
+    project.apply(&cluster);
+    let input = input();
+    let orders = input.during(&(REPARTITIONED..)).orders;
+    write(&producer(&cluster), &Input { orders, ..input.during(&(IN_CHANGELOGS..)) });
+    let service = start(project, &cluster, folder.path());
+    expect_results(&cluster, &input, || service.said());
+    assert_eq!(late_records(&service), [0, 0], "{}", service.said());
+    service.end_well()
+}
+
+/// State files are ignored after 20 hours. This sets their time to now and renews their checksum; the state stays as it was written.
+fn renew_state_files(state: &Path) {
+    let now = SystemTime::UNIX_EPOCH.elapsed().expect("it is after 1970").as_millis();
+    for entry in fs::read_dir(state).expect("the archive has state files") {
+        let path = entry.expect("the folder can be listed").path();
+        let mut bytes = fs::read(&path).expect("a state file can be read");
+        let (body, checksum) = bytes.split_last_chunk_mut::<8>().expect("it ends with a checksum");
+        body[WRITTEN_AT].copy_from_slice(&i64::try_from(now).expect("it is a time").to_le_bytes());
+        let mut hasher = DefaultHasher::new();
+        hasher.write(body);
+        *checksum = hasher.finish().to_le_bytes();
+        fs::write(path, bytes).expect("a temporary folder is writable");
+    }
+}
+
+/// Runs the released binary's processor over the first half of the input, and writes the archive.
+fn record() {
+    let copy = project::fixture("watermarks", "services-watermarks-released");
+    // Without this key the project gets the runtime that the binary carries.
+    let path = copy.join("topology.yaml");
+    project::edit(&path, "runtime: { path: ../.. }", "");
+    // The release does not know all keys of the tests, which come last.
+    let manifest = fs::read_to_string(&path).expect("the manifest can be read");
+    fs::write(&path, manifest.split_once("    tests:").expect("it has tests").0).expect("the copy is writable");
+    let project = Project::build(copy);
+    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let cluster = cluster(folder.path());
+    project.apply(&cluster);
+    let input = input();
+
+    let service = start(&project, &cluster, folder.path());
+    write_one_by_one(&cluster, &input.during(&(..IN_FILES)), &service);
+    service.end_well();
+    let service = start(&project, &cluster, folder.path());
+    write_one_by_one(&cluster, &input.during(&(IN_FILES..IN_CHANGELOGS)), &service);
+
+    // The orders are repartitioned and committed, and the process is killed before its next fetch is answered.
+    cluster.inject(Fault::Requests(RequestFault::api("Fetch", Mishap::Delay { millis: 5000 }))).expect("it is new");
+    let orders: Vec<Order> = input.during(&(IN_CHANGELOGS..REPARTITIONED)).orders;
+    write(&producer(&cluster), &Input::of(orders));
+    admin::wait_done(&cluster, GROUP, "orders");
+    service.kill();
+    cluster.lift_all().expect("the cluster runs");
+    assert_unread_records(&cluster);
+    drop(cluster);
+
+    let file = File::create(archive()).expect("the repository is writable");
+    let mut archive = tar::Builder::new(GzEncoder::new(file, Compression::best()));
+    archive.append_dir_all(".", folder.path()).expect("the folder can be read");
+    archive.into_inner().and_then(GzEncoder::finish).expect("the repository is writable");
+}
+
+/// Writes the records of each second and waits until they are processed: without watermarks, only that gives the right results.
+fn write_one_by_one(cluster: &Cluster, input: &Input, service: &Service) {
+    let (producer, mut expected) = (producer(cluster), 0);
+    for second in 0..HOUR / SECOND {
+        let time = START + second * SECOND;
+        let records = input.during(&(time..time + SECOND));
+        if records.orders.is_empty() && records.payments.is_empty() {
+            continue;
+        }
+        write(&producer, &records);
+        expected += records.orders.len() * (1 + REPARTITION_TOPICS.len()) + records.payments.len();
+        poll::until("the records are processed", 60, || {
+            let consumed = metric(service, "topology_records_consumed_total");
+            if consumed == Some(expected) { Ok(()) } else { Err(format!("{consumed:?} of {expected}")) }
+        });
+    }
+}
+
+/// Each repartition topic is at least as far ahead of the group as there are orders that were to stay in it.
+fn assert_unread_records(cluster: &Cluster) {
+    let unread = input().during(&(IN_CHANGELOGS..REPARTITIONED)).orders.len();
+    for topic in REPARTITION_TOPICS {
+        let standing = poll::until("the group is known", 60, || admin::standing(cluster, GROUP, topic));
+        assert!(usize::try_from(standing.lag).is_ok_and(|lag| lag >= unread), "{topic}: {standing:?}");
+    }
+}
+
+fn archive() -> PathBuf {
+    binary::repository().join("tests/fixtures/released/streams.tar.gz")
+}
+
+fn cluster(folder: &Path) -> Cluster {
+    let builder = Cluster::builder().brokers(1).folder(folder.join("cluster"));
+    let builder =
+        builder.config("group.initial.rebalance.delay.ms", "0").config("group.min.session.timeout.ms", "1000");
+    // The committed offsets in the archive must not expire.
+    builder.config("offsets.retention.minutes", "52560000").start().expect("a cluster starts")
+}
+
+fn start(project: &Project, cluster: &Cluster, folder: &Path) -> Service {
+    let state = folder.join("state");
+    let state = ("TOPOLOGY_STATE_FOLDER", state.to_str().expect("it is text"));
+    project.start(cluster, &[SESSION[0], SESSION[1], state])
+}
