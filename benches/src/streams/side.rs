@@ -11,6 +11,7 @@ use topology_tests::binary::{repository, target};
 use topology_tests::kafka::distribution;
 use topology_tests::{jars, poll, ports};
 
+use crate::job::REKEYED;
 use crate::node::Node;
 
 /// How long one run may take.
@@ -75,6 +76,8 @@ pub(crate) struct Service {
     process: Child,
     metrics: String,
     meter: Meter,
+    /// Whether every record passes one repartition topic, whose count of produced records includes watermarks.
+    has_watermarks: bool,
 }
 
 impl Service {
@@ -90,7 +93,7 @@ impl Service {
         let log = fs::File::create(node.folder().join(name)).expect("a temporary folder is writable");
         let process = command.stdin(Stdio::null()).stderr(log).spawn().expect("the service is built");
         let meter = Meter::begin(process.id());
-        Self { process, metrics: format!("http://{address}/metrics"), meter }
+        Self { process, metrics: format!("http://{address}/metrics"), meter, has_watermarks: name == REKEYED }
     }
 
     /// The address of a path of it.
@@ -108,6 +111,9 @@ impl Service {
             let counts = text.lines().filter(|line| line.starts_with(&name) && line.contains("-repartition") == is_own);
             counts.filter_map(|line| line.rsplit(' ').next()?.parse::<u32>().ok()).sum()
         };
+        if self.has_watermarks {
+            return sum("consumed", true);
+        }
         if sum("consumed", true) < sum("produced", true) { 0 } else { sum("consumed", false) }
     }
 

@@ -59,7 +59,11 @@ impl Input {
             let (time, customer) = (START + number * interval, format!("customer-{}", random.u32(..customers)));
             input.orders.push(Order::new(random.i32(0..6), time, &customer));
             if random.u32(..5) > 0 {
-                input.payments.push(Payment { time: time + random.i64(0..180) * SECOND, customer, receipt: number + 1 });
+                input.payments.push(Payment {
+                    time: time + random.i64(0..180) * SECOND,
+                    customer,
+                    receipt: number + 1,
+                });
             }
         }
         input.payments.sort_by_key(|payment| payment.time);
