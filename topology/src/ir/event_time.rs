@@ -7,7 +7,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::{
-    Aggregate, FlowRole, Function, Gives, Input, Join, Operation, Outcome, Part, Processor, Results, StageId, TopicId,
+    Aggregate, ChangelogMode, FlowRole, Function, Input, Join, Operation, Outcome, Part, Processor, Results, StageId,
+    TopicId,
 };
 
 /// A topic that a sub-topology reads.
@@ -57,6 +58,8 @@ pub struct EventTime {
     pub watermarks: Vec<Watermark>,
     /// The internal topics that carry one.
     pub shuffles: Vec<Shuffle>,
+    /// The stream-table joins.
+    pub lookups: Vec<StageId>,
     /// The inputs that update a table which records look up.
     pub tables: Vec<InputTopic>,
     /// The inputs that are merged with only some of the other inputs of their sub-topology, each with those.
@@ -102,6 +105,7 @@ impl Processor {
         EventTime {
             watermarks: graph.parts.iter().flat_map(|part| &part.stages).copied().filter_map(watermark).collect(),
             tables: unique(lookups().flat_map(|stage| graph.through(stage, 1).inputs)),
+            lookups: lookups().collect(),
             unordered_lookups: lookups().filter(|stage| !is_merged(stage)).collect(),
             shuffles,
             waits,
@@ -111,7 +115,7 @@ impl Processor {
 
 struct Graph<'a> {
     processor: &'a Processor,
-    gives: Vec<Gives>,
+    modes: Vec<ChangelogMode>,
     repartitions: BTreeMap<StageId, Vec<StageId>>,
     parts: Vec<Part>,
     /// For each stage, what reaches it.
@@ -122,8 +126,8 @@ struct Graph<'a> {
 
 impl<'a> Graph<'a> {
     fn of(processor: &'a Processor) -> Self {
-        let (gives, repartitions, parts) = (processor.gives(), processor.repartitions(), processor.parts());
-        let mut graph = Self { processor, gives, repartitions, parts, dependencies: Vec::new(), merged: Vec::new() };
+        let (modes, repartitions, parts) = (processor.changelog_modes(), processor.repartitions(), processor.parts());
+        let mut graph = Self { processor, modes, repartitions, parts, dependencies: Vec::new(), merged: Vec::new() };
         for stage in (0..processor.flow.len()).map(StageId) {
             graph.dependencies.push(graph.find_dependencies(stage));
             graph.merged.push(graph.find_merged(stage));
@@ -148,7 +152,7 @@ impl<'a> Graph<'a> {
     fn is_lookup(&self, stage: StageId) -> bool {
         let operation = &self.processor.stage(stage).operation;
         matches!(operation, Operation::Join(Join { within: None, on: None, is_global: false, .. }))
-            && self.gives[stage.0] != Gives::Rows
+            && !self.modes[stage.0].is_queryable()
     }
 
     /// Whether the final result of a stage depends on the order of its records.

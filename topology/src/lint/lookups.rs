@@ -2,7 +2,7 @@
 
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;
-use crate::ir::{Gives, Join, Operation, Processor, Stage, StageId, Topology};
+use crate::ir::{EventTime, Operation, Processor, Stage, StageId, Topology};
 
 /// A manifest that puts prices to orders.
 macro_rules! prices {
@@ -56,12 +56,9 @@ pub(super) const RULES: &[Rule] = &[MIXED_TIME, LOOP];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     for (_, processor) in topology.processors() {
-        let lookups = processor.flow.iter().zip(processor.gives()).filter(|(stage, gives)| {
-            matches!(stage.operation, Operation::Join(Join { within: None, on: None, is_global: false, .. }))
-                && *gives != Gives::Rows
-        });
-        findings.extend(lookups.filter_map(|(stage, _)| mixed_time(processor, stage)));
-        findings.extend(processor.event_time().unordered_lookups.into_iter().map(|id| in_loop(processor.stage(id))));
+        let EventTime { lookups, unordered_lookups, .. } = processor.event_time();
+        findings.extend(lookups.into_iter().filter_map(|join| mixed_time(processor, processor.stage(join))));
+        findings.extend(unordered_lookups.into_iter().map(|join| in_loop(processor.stage(join))));
     }
 }
 
