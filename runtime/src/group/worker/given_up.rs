@@ -76,10 +76,12 @@ impl Tools {
                     .to_owned()
             }
             Failure::Due { .. } => "fix the stage and start again: nothing was committed, and the result is due again".to_owned(),
-            _ if !raw.is_in_order() => "fix the cause and start again: the record was not committed and comes again. To continue \
-                 without it, set `on_error: { then: dead_letter }` or `skip`. Do not skip its offset: this topic is processed in \
-                 event-time order, so earlier offsets may be unprocessed"
-                .to_owned(),
+            _ if !raw.is_in_order() => format!(
+                "fix the cause and start again: the record was not committed and comes again. To continue without it, set \
+                 `on_error: {{ then: dead_letter }}`. `topology offsets skip {} {topic}:{partition}:{offset}` works only if no \
+                 earlier offset is still waiting, because this topic is processed in event-time order",
+                self.context.service().name
+            ),
             _ => format!(
                 "repair the cause and start again: the record was not committed and comes again. To leave it behind, run \
                  `topology offsets skip {} {topic}:{partition}:{offset}`; to leave all such records behind, set `on_error: \
