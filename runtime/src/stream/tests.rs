@@ -4,6 +4,7 @@
 
 mod rules;
 mod simulation;
+mod watermarks;
 
 use std::sync::Arc;
 

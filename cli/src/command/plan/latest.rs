@@ -14,8 +14,12 @@ use crate::site;
 const PATIENCE: Duration = Duration::from_secs(5);
 
 /// How many offsets of a partition are read, and how many partitions of a topic.
-const OFFSETS: i64 = 20;
+/// In a changelog, a checkpoint and a transaction marker follow every commit, even one without state changes.
+const OFFSETS: i64 = 200;
 const PARTITIONS: usize = 8;
+
+/// The key under which the runtime stores event-time progress in a changelog. Its value is no state of the stage.
+const CHECKPOINT: &[u8] = b"\xff\xfftopology-checkpoint";
 
 /// Records by topic and partition, in their order.
 pub(super) type Latest = BTreeMap<String, BTreeMap<i32, Vec<Record>>>;
@@ -43,6 +47,9 @@ async fn read(cluster: &Cluster, partitions: &[PartitionId], latest: &mut Latest
     };
     let mut reader = Reader::open(cluster, bounds.into_iter().map(range).collect())?;
     while let Some(record) = reader.next().await? {
+        if record.key.as_deref() == Some(CHECKPOINT) {
+            continue;
+        }
         latest.entry(record.place.topic.clone()).or_default().entry(record.place.partition).or_default().push(record);
     }
     Ok(())

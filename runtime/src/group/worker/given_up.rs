@@ -75,7 +75,9 @@ impl Tools {
                                       before this record or any other"
                     .to_owned()
             }
-            Failure::Due { .. } => "fix the stage and start again: nothing was committed, and the result is due again".to_owned(),
+            Failure::Due { .. } => {
+                "fix the stage and start again: nothing was committed, and the result is due again".to_owned()
+            }
             _ if !raw.is_in_order() => format!(
                 "fix the cause and start again: the record was not committed and comes again. To continue without it, set \
                  `on_error: {{ then: dead_letter }}`. `topology offsets skip {} {topic}:{partition}:{offset}` works only if no \

@@ -8,7 +8,8 @@ use crate::format::{Long, Nullable, Utf8};
 use crate::group::bench::Room;
 use crate::group::{Given, Raw};
 use crate::processor::Processor;
-use crate::stream::{Part, State, Store, Table};
+use crate::stream::watermark::checkpoint::{self, Checkpoint};
+use crate::stream::{Pace, Part, Shuffle, State, Store, Table, Tick, Watermark, Windows, Writer};
 use crate::{HandlerError, OnError, Output, ServiceInfo, Then, Topic};
 
 const SALES: Topic<Utf8, Long> = Topic::new("sales");
@@ -114,4 +115,99 @@ async fn a_record_that_fails_is_left_out_only_where_the_service_gives_it_up() {
     lenient.run(&mut rows).await.expect("it is given up");
     lenient.flush(&mut rows).await.expect("it is in memory");
     assert_eq!((lenient.given_up, difference(&mut rows, CHANGELOG)), (1, Difference::default()));
+}
+
+const MINUTES_CHANGELOG: &str = "minutes-changelog";
+
+struct Minutes(Windows<Utf8, i64>);
+
+impl State for Minutes {
+    fn new() -> Self {
+        Self(Windows::new(1, Pace { size: 60, every: 60, grace: 0 }))
+    }
+
+    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+        see(MINUTES_CHANGELOG, &mut self.0);
+    }
+}
+
+fn add_to_minute(key: &str, value: &i64, minutes: &mut Minutes, output: &mut Output) -> Result<(), HandlerError> {
+    let window = minutes.0.of(output.time()).next().ok_or_else(|| HandlerError::reject("late"))?;
+    minutes.0.update(key, window, output.time(), |sum| *sum += value);
+    Ok(())
+}
+
+fn close_minutes(_: i64, minutes: &mut Minutes, output: &mut Output) -> Result<bool, HandlerError> {
+    let mut has_closed = false;
+    while let Some(closed) = minutes.0.next_final() {
+        has_closed = true;
+        output.send(&TOTALS, &format!("{}@{}", closed.key, closed.window.start.0), &Some(closed.value))?;
+    }
+    Ok(has_closed)
+}
+
+/// Final minutes downstream of a repartition. The source has two partitions, which end at these offsets on the cluster; `sales` are
+/// the partition and the time of those that the group has read.
+async fn replayed_minutes(sales: &[(i32, i64)], ends: [i64; 2]) -> (Flow, Rows) {
+    const INFO: ServiceInfo = ServiceInfo { topology: "shop", name: "revenue" };
+    const INPUTS: &[&str] = &[BY_REGION.name()];
+    const WRITERS: &[Writer] = &[Writer { inputs: &[SALES.name()], after: &[] }];
+    let (changelog, fire) = (Some(MINUTES_CHANGELOG), Some(close_minutes as Tick<Minutes>));
+    let watermark =
+        Watermark { stage: "minutes", changelog, inputs: INPUTS, delay: 0, after: &[], drops_late: true, fire };
+    let processor = Processor::new(INFO, "revenue")
+        .flow(SALES, |key, value, output| output.send(&BY_REGION, key, value))
+        .part(Part::new().input(BY_REGION, add_to_minute).watermark(watermark))
+        .shuffle(Shuffle { topic: BY_REGION.name(), writers: WRITERS, is_timed: true })
+        .repartition(BY_REGION)
+        .sink(TOTALS);
+    let parts = processor.into_reader().without_a_cluster();
+    let room = Room { folder: std::env::temp_dir(), values: 1 };
+    let mut rows = Rows::of(&parts.changelogs, &[TOTALS.name()], room.folder.join("replay"));
+    let mut flow = Flow::of(&parts, crate::testing::context(INFO), HashMap::new(), room);
+    flow.set_cluster_ends(HashMap::from([(SALES.name(), ends.map(Some).to_vec())]));
+    let mut offsets = [0; 2];
+    for (partition, time) in sales.iter().copied() {
+        let offset = &mut offsets[partition as usize];
+        flow.push(SALES.name(), Given { offset: *offset, timestamp: Some(time), ..record(partition, "tea", Some(1)) });
+        *offset += 1;
+        flow.run(&mut rows).await.expect("no record is late");
+    }
+    drain(&mut flow, &mut rows).await;
+    (flow, rows)
+}
+
+async fn drain(flow: &mut Flow, rows: &mut Rows) {
+    loop {
+        flow.run(rows).await.expect("no record is late");
+        if !flow.flush(rows).await.expect("it is in memory") && !flow.catch_up(rows).await.expect("nothing fails") {
+            return;
+        }
+    }
+}
+
+/// How many minutes are closed, and how many are open.
+fn minutes(rows: &mut Rows) -> [u64; 2] {
+    [TOTALS.name(), MINUTES_CHANGELOG].map(|topic| difference(rows, topic).rows)
+}
+
+#[tokio::test]
+async fn a_replay_closes_the_windows_that_the_idle_timeout_of_the_service_has_closed() {
+    let (mut flow, mut rows) = replayed_minutes(&[(0, 10), (0, 70), (0, 130), (1, 20)], [3, 1]).await;
+    assert_eq!(minutes(&mut rows), [2, 1]);
+    let mut kept = Checkpoint::default();
+    kept.watermark = Some(180);
+    let checkpoint = Given { key: Some(checkpoint::KEY.to_vec()), value: Some(kept.to_bytes()), ..Given::default() };
+    rows.keep(MINUTES_CHANGELOG, &Raw::given(&checkpoint));
+    drain(&mut flow, &mut rows).await;
+    assert_eq!(minutes(&mut rows), [3, 0]);
+}
+
+#[tokio::test]
+async fn a_replay_keeps_the_windows_open_that_unread_records_belong_to() {
+    let (mut flow, mut rows) = replayed_minutes(&[(0, 10), (0, 70), (0, 130), (1, 20)], [3, 5]).await;
+    assert_eq!(minutes(&mut rows), [0, 1]);
+    flow.force();
+    drain(&mut flow, &mut rows).await;
+    assert_eq!(minutes(&mut rows), [0, 3]);
 }
