@@ -64,7 +64,7 @@ pub(crate) struct Desk<S> {
     sizes: Sizes,
     /// What the state contained when it had come back.
     marks: Marks,
-    /// Tells whoever follows other instances that this partition is none of theirs.
+    /// Marks this partition as local, so that no standby replica of it is maintained here.
     here: Option<Here<Checkpointed<S>>>,
     /// There until then.
     waiting: Option<Waiting>,

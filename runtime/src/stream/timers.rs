@@ -29,7 +29,7 @@
 //! }
 //!
 //! fn sale(key: &str, event: &i64, state: &mut State, output: &mut Output) -> Result<(), HandlerError> {
-//!     state.sales.pass(output.time());
+//!     state.sales.pass_record(key, output.time());
 //!     while let Some(due) = state.sales.next_due()? {
 //!         output.at(due.time, |output| call(&due.key, None, state, output))?;
 //!     }
@@ -73,6 +73,8 @@ pub struct Timers<K, V> {
     agenda: Agenda,
     /// The time of the timer whose call is in work.
     rings: Option<i64>,
+    /// The key and the time of the record in flight, while it is ahead of the watermark and its own timer may be due.
+    ahead: Option<(Arc<[u8]>, i64)>,
     clock: Clock,
     /// What time it is by the changelog.
     logged: i64,
@@ -124,6 +126,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
             slots: Slots::default(),
             agenda: Agenda::default(),
             rings: None,
+            ahead: None,
             clock: Clock::default(),
             logged: i64::MIN,
             form: Form(form),
@@ -143,6 +146,15 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
         }
     }
 
+    /// As [`pass`](Self::pass), for a record of this key. Its own timer is due up to the time of the record, even where the watermark
+    /// trails the records: otherwise the record could replace a timer that precedes it.
+    pub fn pass_record(&mut self, key: &K::Borrowed, time: i64) {
+        self.pass(time);
+        if time > self.clock.now() && self.agenda.order.first().is_some_and(|(first, _)| *first <= time) {
+            self.ahead = Some((written::<K>(&mut self.key, key).into(), time));
+        }
+    }
+
     /// The next key whose time has come, the earliest first. All of them must be called before the record is handled.
     ///
     /// # Errors
@@ -151,7 +163,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
     pub fn next_due(&mut self) -> Result<Option<Due<K::Value>>, HandlerError> {
         let now = self.clock.now();
         self.rings = None;
-        while let Some((time, name)) = self.agenda.next_due(now) {
+        while let Some((time, name)) = self.agenda.next_due(now).or_else(|| self.due_ahead()) {
             let is_set = self.slots.get(&name).is_some_and(|((wake, _), _)| *wake == Some(time));
             let Some(key) = K::read(&name).filter(|_| is_set) else { continue };
             if self.agenda.ring(name) > MOST_RINGS {
@@ -161,6 +173,15 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
             return Ok(Some(Due { key, time }));
         }
         Ok(None)
+    }
+
+    /// Takes the timer of the record in flight off the agenda, if it is due by the time of that record.
+    fn due_ahead(&mut self) -> Option<(i64, Arc<[u8]>)> {
+        let (name, time) = self.ahead.take()?;
+        let wake = self.slots.get(&name).and_then(|((wake, _), _)| *wake).filter(|wake| *wake <= time)?;
+        let due = self.agenda.order.take(&(wake, Arc::clone(&name)))?;
+        self.ahead = Some((name, time));
+        Some(due)
     }
 
     /// The call for a key that was due, or else for a record.
@@ -257,7 +278,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Timers<K, V> {
     fn undo(&mut self) {
         self.slots.undo();
         self.clock.undo();
-        self.rings = None;
+        (self.rings, self.ahead) = (None, None);
         self.agenda.next.clear();
         for (name, _) in std::mem::take(&mut self.agenda.changed) {
             if let Some(wake) = self.slots.get(&name).and_then(|((wake, _), _)| *wake) {
@@ -373,7 +394,7 @@ mod tests {
         again: fn(i64) -> Option<i64>,
     ) -> Vec<(String, i64)> {
         let mut rung = Vec::new();
-        timers.pass(time);
+        timers.pass_record(key, time);
         while let Some(due) = timers.next_due().expect("there is an end") {
             call(timers, &due.key, due.time, || again(due.time));
             rung.push((due.key, due.time));
@@ -407,6 +428,16 @@ mod tests {
         assert_eq!(record(&mut timers, "c", 9, None), []);
         assert_eq!(record(&mut timers, "c", 20, None), rung(&[("b", 10), ("a", 20)]));
         assert_eq!(record(&mut timers, "c", 30, None), []);
+    }
+
+    #[test]
+    fn a_record_ahead_of_the_watermark_fires_only_its_own_timer() {
+        let mut timers = Counts::new(1);
+        timers.advance(0);
+        record(&mut timers, "a", 0, Some(10));
+        record(&mut timers, "b", 0, Some(5));
+        assert_eq!(record(&mut timers, "a", 20, Some(30)), rung(&[("a", 10)]));
+        assert_eq!(record(&mut timers, "a", 29, Some(39)), []);
     }
 
     #[test]

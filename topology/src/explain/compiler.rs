@@ -61,6 +61,7 @@ macro_rules! partitioned_test {
             "producers: { site: { topics: [clicks] } }\n",
             "processors:\n",
             "  count:\n",
+            "    idle: 1h\n",
             "    flow:\n",
             "      clicks: { source: clicks }\n",
             "      minutes: { from: clicks, window: { tumbling: 1m, emit: final }, aggregate: count(), into: long }\n",

@@ -21,7 +21,7 @@ impl Flow<'_> {
         let (deletes, event) =
             if self.facts[from.0].tombstones { (Some(deletes), quote!(event)) } else { (None, quote!(Some(event))) };
         let body = quote! {
-            state.#store.pass(output.time());
+            state.#store.pass_record(key, output.time());
             #timers
             #deletes
             #call(key, #event, state, output)

@@ -112,7 +112,7 @@ async fn a_record_that_fails_is_left_out_only_where_the_service_gives_it_up() {
     assert!(strict.run(&mut rows).await.is_err());
     let (mut lenient, mut rows) = flow(Then::Skip);
     lenient.push(SALES.name(), record);
-    lenient.run(&mut rows).await.expect("it is given up");
+    lenient.run(&mut rows).await.expect("it is skipped");
     lenient.flush(&mut rows).await.expect("it is in memory");
     assert_eq!((lenient.given_up, difference(&mut rows, CHANGELOG)), (1, Difference::default()));
 }

@@ -97,12 +97,12 @@ fn of_key(operator: Operator, own: &[&Event], side: &[&Event]) -> Vec<(i64, i64)
             let matches = |left: &Event, right: &Event| (left.time - before..=left.time + after).contains(&right.time);
             let all = own.iter().flat_map(|left| side.iter().map(move |right| (left, right)));
             let pairs = all.filter(|(left, right)| matches(left, right));
-            let lefts = own.iter().filter(|left| is_left && !side.iter().any(|right| matches(left, right)));
-            let rights = side.iter().filter(|right| is_right && !own.iter().any(|left| matches(left, right)));
+            let unmatched_left = own.iter().filter(|left| is_left && !side.iter().any(|right| matches(left, right)));
+            let unmatched_right = side.iter().filter(|right| is_right && !own.iter().any(|left| matches(left, right)));
             pairs
                 .map(|(left, right)| (left.time.max(right.time), mixed(left.value, right.value)))
-                .chain(lefts.map(|left| (left.time, mixed(left.value, -1))))
-                .chain(rights.map(|right| (right.time, mixed(-1, right.value))))
+                .chain(unmatched_left.map(|left| (left.time, mixed(left.value, -1))))
+                .chain(unmatched_right.map(|right| (right.time, mixed(-1, right.value))))
                 .collect()
         }
     }

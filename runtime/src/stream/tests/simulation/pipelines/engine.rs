@@ -111,7 +111,8 @@ impl Stage {
                 let events = pairs.left(key, time, event.value).map(joined).collect();
                 return Ok((!pairs.was_late()).then_some(events));
             }
-            Self::Timeout(..) => {
+            Self::Timeout(timers, _) => {
+                timers.pass_record(key, time);
                 let fired = self.due(time)?;
                 let Self::Timeout(timers, wait) = self else { unreachable!("it has just matched") };
                 let mut turn = timers.turn::<i64>(key, time);
