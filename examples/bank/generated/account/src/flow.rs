@@ -4,32 +4,33 @@
 #![allow(
     unused_variables,
     clippy::clone_on_copy,
-    reason = "stages get what their part keeps, whether they need it or not, and keep a number as they keep a record"
+    clippy::collapsible_if,
+    reason = "every stage gets the state, and is generated in the same way for any type and any number of functions"
 )]
 
 use crate::{events, state, topics};
 use topology_runtime::{HandlerError, Output, stream};
 
 /// Stage `commands`: reads the topic `account-commands`.
-pub(crate) fn commands(
+pub(crate) fn stage_commands(
     key: &str,
     event: &events::AccountCommands,
     state: &mut state::State2State,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(0);
-    state_2(key, event, state, output)
+    stage_state(key, event, state, output)
 }
 
 /// Stage `state`: lets `Account` decide about each command, and passes on its events.
-fn state_2(
+fn stage_state(
     key: &str,
     event: &events::AccountCommands,
     state: &mut state::State2State,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(1);
-    stream::decide::<crate::Account, _>(&mut state.state_2, key, event, output)
+    stream::decide::<crate::Account, _>(&mut state.stage_state, key, event, output)
         .into_iter()
         .try_for_each(|(version, event)| {
             output
@@ -37,14 +38,14 @@ fn state_2(
                     version,
                     |output| {
                         let event = events::AccountEvents::from(event);
-                        history(key, &event, state, output)
+                        stage_history(key, &event, state, output)
                     },
                 )
         })
 }
 
 /// An event of `Account` again, when its history is gone through.
-pub(crate) fn state_again(
+pub(crate) fn stage_state_again(
     key: &str,
     event: &events::AccountEvents,
     state: &mut state::State2State,
@@ -53,11 +54,11 @@ pub(crate) fn state_again(
     stream::happen::<
         crate::Account,
         _,
-    >(&mut state.state_2, key, &crate::AccountEvent::from(event.clone()), output)
+    >(&mut state.stage_state, key, &crate::AccountEvent::from(event.clone()), output)
 }
 
 /// Stage `history`: writes the topic `account-events`.
-fn history(
+fn stage_history(
     key: &str,
     event: &events::AccountEvents,
     state: &mut state::State2State,

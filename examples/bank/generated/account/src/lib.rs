@@ -52,10 +52,10 @@ pub fn processor() -> Processor {
         })
         .part(
             topology_runtime::stream::Part::<state::State2State>::new()
-                .input(topics::ACCOUNT_COMMANDS, flow::commands)
+                .input(topics::ACCOUNT_COMMANDS, flow::stage_commands)
                 .past_as(
                     topics::ACCOUNT_EVENTS,
-                    flow::state_again,
+                    flow::stage_state_again,
                     |event| crate::AccountEvent::from(event).into(),
                 ),
         )

@@ -15,23 +15,26 @@ use topology_runtime::{format, stream};
 /// What the part of the flow from `commands` on keeps for a partition.
 #[derive(Debug)]
 pub(crate) struct State2State {
-    pub(crate) state_2: stream::Table<format::Utf8, stream::Sourced<events::Account>>,
+    pub(crate) stage_state: stream::Table<
+        format::Utf8,
+        stream::Sourced<events::Account>,
+    >,
 }
 
 impl stream::State for State2State {
     fn new() -> Self {
         Self {
-            state_2: stream::Table::new(2824830091),
+            stage_state: stream::Table::new(2824830091),
         }
     }
 
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
-        see("bank-account-state-changelog", &mut self.state_2);
+        see("bank-account-state-changelog", &mut self.stage_state);
     }
 
     fn show(&self, query: &mut stream::Query) {
         query
-            .stage("state", &self.state_2)
+            .stage("state", &self.stage_state)
             .gives::<
                 format::Avro<events::Account>,
             >(|_, (), row| {

@@ -16,6 +16,10 @@ use crate::events::*;
 use crate::functions::*;
 
 /// The aggregate of stage `balances`.
-pub(crate) fn balances(key: &str, event: &AccountEvents) -> impl Into<i64> {
-    change(event)
+pub(crate) fn stage_balances(
+    key: &str,
+    event: &AccountEvents,
+) -> ::topology_runtime::nullable::Nullable<impl Into<i64>> {
+    use ::topology_runtime::nullable::NotNull as _;
+    ::topology_runtime::nullable::Evaluated(change(event)).nullable()
 }

@@ -4,25 +4,26 @@
 #![allow(
     unused_variables,
     clippy::clone_on_copy,
-    reason = "stages get what their part keeps, whether they need it or not, and keep a number as they keep a record"
+    clippy::collapsible_if,
+    reason = "every stage gets the state, and is generated in the same way for any type and any number of functions"
 )]
 
 use crate::{events, expressions, state, topics};
 use topology_runtime::{HandlerError, Output, Topic, format};
 
 /// Stage `events`: reads the topic `account-events`.
-pub(crate) fn events(
+pub(crate) fn stage_events(
     key: &str,
     event: &events::AccountEvents,
     state: &mut state::BalancesState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(0);
-    balances(key, event, state, output)
+    stage_balances(key, event, state, output)
 }
 
 /// Stage `balances`: puts the records of each key together.
-fn balances(
+fn stage_balances(
     key: &str,
     event: &events::AccountEvents,
     state: &mut state::BalancesState,
@@ -31,25 +32,27 @@ fn balances(
     output.count(1);
     let time = output.time();
     let (kept, time) = state
-        .balances
+        .stage_balances
         .update(
             key,
             time,
             |kept| {
-                kept.value.add(expressions::balances(key, event));
+                expressions::stage_balances(key, event)
+                    .unless_null(|value| kept.value.add(value));
             },
         );
-    let event = balances_made(key, kept);
-    output.at(time, |output| { out(key, &event, state, output) })
+    kept.value.check("the sum of stage `balances`").map_err(HandlerError::reject)?;
+    let event = stage_balances_made(key, kept);
+    output.at(time, |output| { stage_out(key, &event, state, output) })
 }
 
 /// Stage `balances`: what its records have come to.
-pub(crate) fn balances_made(key: &str, kept: &state::BalancesKept) -> i64 {
+pub(crate) fn stage_balances_made(key: &str, kept: &state::BalancesKept) -> i64 {
     kept.value.value()
 }
 
 /// Stage `out`: writes the topic `balances`.
-fn out(
+fn stage_out(
     key: &str,
     event: &i64,
     state: &mut state::BalancesState,

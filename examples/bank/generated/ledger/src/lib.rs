@@ -50,7 +50,7 @@ pub fn processor() -> Processor {
         })
         .part(
             topology_runtime::stream::Part::<state::BalancesState>::new()
-                .input(topics::ACCOUNT_EVENTS, flow::events),
+                .input(topics::ACCOUNT_EVENTS, flow::stage_events),
         )
         .stages(&["events", "balances", "out"])
         .sink(topics::BALANCES)

@@ -35,25 +35,25 @@ impl Decode for BalancesKept {
 /// What the part of the flow from `events` on keeps for a partition.
 #[derive(Debug)]
 pub(crate) struct BalancesState {
-    pub(crate) balances: stream::Table<format::Utf8, BalancesKept>,
+    pub(crate) stage_balances: stream::Table<format::Utf8, BalancesKept>,
 }
 
 impl stream::State for BalancesState {
     fn new() -> Self {
         Self {
-            balances: stream::Table::new(2014004129),
+            stage_balances: stream::Table::new(2014004129),
         }
     }
 
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
-        see("bank-ledger-balances-changelog", &mut self.balances);
+        see("bank-ledger-balances-changelog", &mut self.stage_balances);
     }
 
     fn show(&self, query: &mut stream::Query) {
         query
-            .stage("balances", &self.balances)
+            .stage("balances", &self.stage_balances)
             .gives::<
                 format::Long,
-            >(|key, (), kept| crate::flow::balances_made(key, kept));
+            >(|key, (), kept| crate::flow::stage_balances_made(key, kept));
     }
 }

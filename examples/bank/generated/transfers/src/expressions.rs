@@ -16,32 +16,39 @@ use crate::events::*;
 use crate::functions::*;
 
 /// The flat map of stage `sent`.
-pub(crate) fn sent(
+pub(crate) fn stage_sent(
     key: &str,
     event: &AccountEvents,
 ) -> impl IntoIterator<Item = Credit> {
-    use crate::functions::sent;
     sent(key, event)
 }
 
 /// The key of stage `by-to`.
-pub(crate) fn by_to(key: &str, event: &Credit) -> impl ::core::fmt::Display {
+pub(crate) fn stage_by_to(
+    key: &str,
+    event: &Credit,
+) -> ::topology_runtime::nullable::Nullable<impl ::core::fmt::Display> {
+    use ::topology_runtime::nullable::NotNull as _;
     let to = event.to.as_str();
-    to
+    ::topology_runtime::nullable::Evaluated(to).nullable()
 }
 
 /// The filter of stage `refused`.
-pub(crate) fn refused(key: &str, event: &AccountEvents) -> bool {
+pub(crate) fn stage_refused(key: &str, event: &AccountEvents) -> bool {
     payer(event).is_some()
 }
 
 /// The key of stage `by-from`.
-pub(crate) fn by_from(key: &str, event: &AccountEvents) -> impl ::core::fmt::Display {
-    payer(event).unwrap_or_default()
+pub(crate) fn stage_by_from(
+    key: &str,
+    event: &AccountEvents,
+) -> ::topology_runtime::nullable::Nullable<impl ::core::fmt::Display> {
+    use ::topology_runtime::nullable::NotNull as _;
+    ::topology_runtime::nullable::Evaluated(payer(event).unwrap_or_default()).nullable()
 }
 
 /// The flat map of stage `refunds`.
-pub(crate) fn refunds(
+pub(crate) fn stage_refunds(
     key: &str,
     event: &AccountEvents,
 ) -> impl IntoIterator<Item = Deposit> {

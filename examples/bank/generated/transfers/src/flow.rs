@@ -6,42 +6,44 @@ use crate::{events, expressions, topics};
 use topology_runtime::{HandlerError, Output};
 
 /// Stage `events`: reads the topic `account-events`.
-pub(crate) fn events(
+pub(crate) fn stage_events(
     key: &str,
     event: &events::AccountEvents,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(0);
-    sent(key, event, output)?;
-    refused(key, event, output)
+    stage_refused(key, event, output)?;
+    stage_sent(key, event, output)
 }
 
 /// Stage `sent`: passes on each of `sent(key, event)`.
-fn sent(
+fn stage_sent(
     key: &str,
     event: &events::AccountEvents,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(1);
-    for event in expressions::sent(key, event) {
-        by_to(key, &event, output)?;
+    for event in expressions::stage_sent(key, event) {
+        stage_by_to(key, &event, output)?;
     }
     Ok(())
 }
 
 /// Stage `by-to`: makes `to` the key.
-fn by_to(
+fn stage_by_to(
     key: &str,
     event: &events::Credit,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(2);
-    let key = expressions::by_to(key, event).to_string();
-    credits(&key, event, output)
+    let Some(key) = expressions::stage_by_to(key, event)
+        .into_option()
+        .map(|key| key.to_string()) else { return Ok(()) };
+    stage_credits(&key, event, output)
 }
 
 /// Stage `credits`: writes the topic `account-commands`.
-fn credits(
+fn stage_credits(
     key: &str,
     event: &events::Credit,
     output: &mut Output,
@@ -56,44 +58,46 @@ fn credits(
 }
 
 /// Stage `refused`: passes on what `payer(event).is_some()` holds for.
-fn refused(
+fn stage_refused(
     key: &str,
     event: &events::AccountEvents,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(4);
-    if !expressions::refused(key, event) {
+    if !expressions::stage_refused(key, event) {
         return Ok(());
     }
-    by_from(key, event, output)
+    stage_by_from(key, event, output)
 }
 
 /// Stage `by-from`: makes `payer(event).unwrap_or_default()` the key.
-fn by_from(
+fn stage_by_from(
     key: &str,
     event: &events::AccountEvents,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(5);
-    let key = expressions::by_from(key, event).to_string();
-    refunds(&key, event, output)
+    let Some(key) = expressions::stage_by_from(key, event)
+        .into_option()
+        .map(|key| key.to_string()) else { return Ok(()) };
+    stage_refunds(&key, event, output)
 }
 
 /// Stage `refunds`: passes on each of `refund(event)`.
-fn refunds(
+fn stage_refunds(
     key: &str,
     event: &events::AccountEvents,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(6);
-    for event in expressions::refunds(key, event) {
-        back(key, &event, output)?;
+    for event in expressions::stage_refunds(key, event) {
+        stage_back(key, &event, output)?;
     }
     Ok(())
 }
 
 /// Stage `back`: writes the topic `account-commands`.
-fn back(
+fn stage_back(
     key: &str,
     event: &events::Deposit,
     output: &mut Output,

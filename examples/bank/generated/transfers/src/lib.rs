@@ -48,7 +48,7 @@ pub fn processor() -> Processor {
             then: Then::Stop,
         })
         .exactly_once()
-        .flow(topics::ACCOUNT_EVENTS, flow::events)
+        .flow(topics::ACCOUNT_EVENTS, flow::stage_events)
         .stages(
             &[
                 "events",

@@ -15,47 +15,47 @@
 use crate::events::*;
 
 /// The filter of stage `addressed`.
-pub(crate) fn addressed(key: &Parcel, event: &Dispatch) -> bool {
+pub(crate) fn stage_addressed(key: &Parcel, event: &Dispatch) -> bool {
     let customer = event.customer.as_str();
     let to = &event.to;
     to.is_some() && !customer.is_empty()
 }
 
 /// The field `parcel` of stage `sent`.
-pub(crate) fn sent_parcel(key: &Parcel, event: &Dispatch) -> impl Into<String> {
+pub(crate) fn stage_sent_parcel(key: &Parcel, event: &Dispatch) -> impl Into<String> {
     key.number.as_str()
 }
 
 /// The field `city` of stage `sent`.
-pub(crate) fn sent_city(key: &Parcel, event: &Dispatch) -> impl Into<String> {
+pub(crate) fn stage_sent_city(key: &Parcel, event: &Dispatch) -> impl Into<String> {
     let to = &event.to;
     to.as_ref().map_or("", |place| place.city.as_str())
 }
 
 /// The field `express` of stage `sent`.
-pub(crate) fn sent_express(key: &Parcel, event: &Dispatch) -> bool {
+pub(crate) fn stage_sent_express(key: &Parcel, event: &Dispatch) -> bool {
     event.speed() == protobuf::parcels::v1::Speed::Express
 }
 
 /// The field `at` of stage `sent`.
-pub(crate) fn sent_at(key: &Parcel, event: &Dispatch) -> TimestampMillis {
+pub(crate) fn stage_sent_at(key: &Parcel, event: &Dispatch) -> TimestampMillis {
     let at = &event.at;
     TimestampMillis(at.as_ref().map_or(0, |at| at.seconds * 1_000))
 }
 
 /// The field `parcel` of stage `told`.
-pub(crate) fn told_parcel(key: &Parcel, event: &Dispatch) -> impl Into<String> {
+pub(crate) fn stage_told_parcel(key: &Parcel, event: &Dispatch) -> impl Into<String> {
     key.number.as_str()
 }
 
 /// The field `customer` of stage `told`.
-pub(crate) fn told_customer(key: &Parcel, event: &Dispatch) -> impl Into<String> {
+pub(crate) fn stage_told_customer(key: &Parcel, event: &Dispatch) -> impl Into<String> {
     let customer = event.customer.as_str();
     customer
 }
 
 /// The field `channel` of stage `told`.
-pub(crate) fn told_channel(
+pub(crate) fn stage_told_channel(
     key: &Parcel,
     event: &Dispatch,
 ) -> crate::events::json::notification::NotificationChannel {
@@ -69,41 +69,44 @@ pub(crate) fn told_channel(
 }
 
 /// The field `text` of stage `told`.
-pub(crate) fn told_text(key: &Parcel, event: &Dispatch) -> impl Into<String> {
+pub(crate) fn stage_told_text(key: &Parcel, event: &Dispatch) -> impl Into<String> {
     format!("your parcel {} is on its way", key.number)
 }
 
 /// The filter of stage `gone`.
-pub(crate) fn gone(key: &Parcel, event: &Complaint) -> bool {
+pub(crate) fn stage_gone(key: &Parcel, event: &Complaint) -> bool {
     let kind = event.kind;
     kind == json::complaint::ComplaintKind::Lost
 }
 
 /// The field `parcel` of stage `lost`.
-pub(crate) fn lost_parcel(key: &Parcel, event: &Complaint) -> impl Into<String> {
+pub(crate) fn stage_lost_parcel(key: &Parcel, event: &Complaint) -> impl Into<String> {
     key.number.as_str()
 }
 
 /// The field `customer` of stage `lost`.
-pub(crate) fn lost_customer(key: &Parcel, event: &Complaint) -> impl Into<String> {
+pub(crate) fn stage_lost_customer(key: &Parcel, event: &Complaint) -> impl Into<String> {
     let customer = event.customer.as_str();
     customer
 }
 
 /// The field `reason` of stage `lost`.
-pub(crate) fn lost_reason(key: &Parcel, event: &Complaint) -> impl Into<String> {
+pub(crate) fn stage_lost_reason(key: &Parcel, event: &Complaint) -> impl Into<String> {
     let message = event.message.as_str();
     message
 }
 
 /// The field `customer` of stage `claim`.
-pub(crate) fn claim_customer(key: &Parcel, event: &Complaint) -> impl Into<String> {
+pub(crate) fn stage_claim_customer(
+    key: &Parcel,
+    event: &Complaint,
+) -> impl Into<String> {
     let customer = event.customer.as_str();
     customer
 }
 
 /// The field `amount` of stage `claim`.
-pub(crate) fn claim_amount(
+pub(crate) fn stage_claim_amount(
     key: &Parcel,
     event: &Complaint,
 ) -> ::core::option::Option<crate::events::protobuf::parcels::v1::Money> {
@@ -115,12 +118,12 @@ pub(crate) fn claim_amount(
 }
 
 /// The field `state` of stage `claim`.
-pub(crate) fn claim_state(key: &Parcel, event: &Complaint) -> impl Into<i32> {
+pub(crate) fn stage_claim_state(key: &Parcel, event: &Complaint) -> impl Into<i32> {
     protobuf::parcels::v1::claim::State::Open
 }
 
 /// The field `voucher` of stage `claim`.
-pub(crate) fn claim_voucher(key: &Parcel, event: &Complaint) -> bool {
+pub(crate) fn stage_claim_voucher(key: &Parcel, event: &Complaint) -> bool {
     let value = event.value;
     value.is_none()
 }

@@ -6,47 +6,47 @@ use crate::{events, expressions, topics};
 use topology_runtime::{HandlerError, Output};
 
 /// Stage `dispatches`: reads the topic `dispatches`.
-pub(crate) fn dispatches(
+pub(crate) fn stage_dispatches(
     key: &events::Parcel,
     event: &events::Dispatch,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(0);
-    addressed(key, event, output)
+    stage_addressed(key, event, output)
 }
 
 /// Stage `addressed`: passes on what `to.is_some() && !customer.is_empty()` holds for.
-fn addressed(
+fn stage_addressed(
     key: &events::Parcel,
     event: &events::Dispatch,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(1);
-    if !expressions::addressed(key, event) {
+    if !expressions::stage_addressed(key, event) {
         return Ok(());
     }
-    sent(key, event, output)?;
-    told(key, event, output)
+    stage_told(key, event, output)?;
+    stage_sent(key, event, output)
 }
 
 /// Stage `sent`: makes a `sent` of each value.
-fn sent(
+fn stage_sent(
     key: &events::Parcel,
     event: &events::Dispatch,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(2);
     let event = events::Sent {
-        parcel: expressions::sent_parcel(key, event).into(),
-        city: expressions::sent_city(key, event).into(),
-        express: expressions::sent_express(key, event),
-        at: expressions::sent_at(key, event),
+        parcel: expressions::stage_sent_parcel(key, event).into(),
+        city: expressions::stage_sent_city(key, event).into(),
+        express: expressions::stage_sent_express(key, event),
+        at: expressions::stage_sent_at(key, event),
     };
-    tracked(key, &event, output)
+    stage_tracked(key, &event, output)
 }
 
 /// Stage `tracked`: writes the topic `tracking`.
-fn tracked(
+fn stage_tracked(
     key: &events::Parcel,
     event: &events::Sent,
     output: &mut Output,
@@ -61,24 +61,24 @@ fn tracked(
 }
 
 /// Stage `told`: makes a `notification` of each value.
-fn told(
+fn stage_told(
     key: &events::Parcel,
     event: &events::Dispatch,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(4);
     let event = events::Notification {
-        parcel: expressions::told_parcel(key, event).into(),
-        customer: expressions::told_customer(key, event).into(),
-        channel: expressions::told_channel(key, event),
-        text: expressions::told_text(key, event).into(),
+        parcel: expressions::stage_told_parcel(key, event).into(),
+        customer: expressions::stage_told_customer(key, event).into(),
+        channel: expressions::stage_told_channel(key, event),
+        text: expressions::stage_told_text(key, event).into(),
         ..::core::default::Default::default()
     };
-    notified(key, &event, output)
+    stage_notified(key, &event, output)
 }
 
 /// Stage `notified`: writes the topic `notifications`.
-fn notified(
+fn stage_notified(
     key: &events::Parcel,
     event: &events::Notification,
     output: &mut Output,
@@ -88,46 +88,46 @@ fn notified(
 }
 
 /// Stage `complaints`: reads the topic `complaints`.
-pub(crate) fn complaints(
+pub(crate) fn stage_complaints(
     key: &events::Parcel,
     event: &events::Complaint,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(6);
-    gone(key, event, output)
+    stage_gone(key, event, output)
 }
 
 /// Stage `gone`: passes on what `kind == json::complaint::ComplaintKind::Lost` holds for.
-fn gone(
+fn stage_gone(
     key: &events::Parcel,
     event: &events::Complaint,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(7);
-    if !expressions::gone(key, event) {
+    if !expressions::stage_gone(key, event) {
         return Ok(());
     }
-    lost(key, event, output)?;
-    claim(key, event, output)
+    stage_claim(key, event, output)?;
+    stage_lost(key, event, output)
 }
 
 /// Stage `lost`: makes a `lost` of each value.
-fn lost(
+fn stage_lost(
     key: &events::Parcel,
     event: &events::Complaint,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(8);
     let event = events::Lost {
-        parcel: expressions::lost_parcel(key, event).into(),
-        customer: expressions::lost_customer(key, event).into(),
-        reason: expressions::lost_reason(key, event).into(),
+        parcel: expressions::stage_lost_parcel(key, event).into(),
+        customer: expressions::stage_lost_customer(key, event).into(),
+        reason: expressions::stage_lost_reason(key, event).into(),
     };
-    tracked_too(key, &event, output)
+    stage_tracked_too(key, &event, output)
 }
 
 /// Stage `tracked-too`: writes the topic `tracking`.
-fn tracked_too(
+fn stage_tracked_too(
     key: &events::Parcel,
     event: &events::Lost,
     output: &mut Output,
@@ -142,27 +142,27 @@ fn tracked_too(
 }
 
 /// Stage `claim`: makes a `claim` of each value.
-fn claim(
+fn stage_claim(
     key: &events::Parcel,
     event: &events::Complaint,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(10);
     let event = events::Claim {
-        customer: expressions::claim_customer(key, event).into(),
-        amount: expressions::claim_amount(key, event),
-        state: expressions::claim_state(key, event).into(),
+        customer: expressions::stage_claim_customer(key, event).into(),
+        amount: expressions::stage_claim_amount(key, event),
+        state: expressions::stage_claim_state(key, event).into(),
         payout: Some(
             crate::events::protobuf::parcels::v1::claim::Payout::Voucher(
-                expressions::claim_voucher(key, event),
+                expressions::stage_claim_voucher(key, event),
             ),
         ),
     };
-    claimed(key, &event, output)
+    stage_claimed(key, &event, output)
 }
 
 /// Stage `claimed`: writes the topic `claims`.
-fn claimed(
+fn stage_claimed(
     key: &events::Parcel,
     event: &events::Claim,
     output: &mut Output,

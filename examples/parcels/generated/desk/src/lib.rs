@@ -45,8 +45,8 @@ pub fn processor() -> Processor {
             backoff_max: Duration::from_secs(30),
             then: Then::Skip,
         })
-        .flow(topics::DISPATCHES, flow::dispatches)
-        .flow(topics::COMPLAINTS, flow::complaints)
+        .flow(topics::DISPATCHES, flow::stage_dispatches)
+        .flow(topics::COMPLAINTS, flow::stage_complaints)
         .stages(
             &[
                 "dispatches",

@@ -15,13 +15,17 @@
 use crate::events::*;
 
 /// The key of stage `by-region`.
-pub(crate) fn by_region(key: &str, event: &Payment) -> impl ::core::fmt::Display {
+pub(crate) fn stage_by_region(
+    key: &str,
+    event: &Payment,
+) -> ::topology_runtime::nullable::Nullable<impl ::core::fmt::Display> {
+    use ::topology_runtime::nullable::NotNull as _;
     let region = event.region;
-    region
+    ::topology_runtime::nullable::Evaluated(region).nullable()
 }
 
 /// The field `region` of stage `minutes`.
-pub(crate) fn minutes_region(
+pub(crate) fn stage_minutes_region(
     key: &str,
     window: ::topology_runtime::stream::Window,
 ) -> impl Into<String> {
@@ -29,21 +33,25 @@ pub(crate) fn minutes_region(
 }
 
 /// The field `minute` of stage `minutes`.
-pub(crate) fn minutes_minute(
+pub(crate) fn stage_minutes_minute(
     key: &str,
     window: ::topology_runtime::stream::Window,
 ) -> TimestampMillis {
-    window.start
+    window.start.clone()
 }
 
 /// The field `total` of stage `minutes`.
-pub(crate) fn minutes_total(key: &str, event: &Payment) -> impl Into<f64> {
+pub(crate) fn stage_minutes_total(
+    key: &str,
+    event: &Payment,
+) -> ::topology_runtime::nullable::Nullable<impl Into<f64>> {
+    use ::topology_runtime::nullable::NotNull as _;
     let amount = event.amount;
-    amount
+    ::topology_runtime::nullable::Evaluated(amount).nullable()
 }
 
 /// The flat map of stage `words`.
-pub(crate) fn words(
+pub(crate) fn stage_words(
     key: &str,
     event: &Order,
 ) -> impl IntoIterator<Item = impl AsRef<str>> {
@@ -52,6 +60,10 @@ pub(crate) fn words(
 }
 
 /// The key of stage `by-word`.
-pub(crate) fn by_word(key: &str, event: &str) -> impl ::core::fmt::Display {
-    event.to_lowercase()
+pub(crate) fn stage_by_word(
+    key: &str,
+    event: &str,
+) -> ::topology_runtime::nullable::Nullable<impl ::core::fmt::Display> {
+    use ::topology_runtime::nullable::NotNull as _;
+    ::topology_runtime::nullable::Evaluated(event.to_lowercase()).nullable()
 }

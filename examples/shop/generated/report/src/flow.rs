@@ -4,35 +4,38 @@
 #![allow(
     unused_variables,
     clippy::clone_on_copy,
-    reason = "stages get what their part keeps, whether they need it or not, and keep a number as they keep a record"
+    clippy::collapsible_if,
+    reason = "every stage gets the state, and is generated in the same way for any type and any number of functions"
 )]
 
 use crate::{events, expressions, state, topics};
 use topology_runtime::{HandlerError, Output, Topic, format, stream};
 
 /// Stage `payments`: reads the topic `payments`.
-pub(crate) fn payments(
+pub(crate) fn stage_payments(
     key: &str,
     event: &events::Payment,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(0);
-    by_region(key, event, output)
+    stage_by_region(key, event, output)
 }
 
 /// Stage `by-region`: makes `region` the key.
-fn by_region(
+fn stage_by_region(
     key: &str,
     event: &events::Payment,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(1);
-    let key = expressions::by_region(key, event).to_string();
-    output.send(&state::BY_REGION, &key, event)
+    let Some(key) = expressions::stage_by_region(key, event)
+        .into_option()
+        .map(|key| key.to_string()) else { return Ok(()) };
+    output.send(&state::STAGE_BY_REGION, &key, event)
 }
 
 /// Stage `minutes`: puts the records of each key and window together, and passes on what that is when the window is over.
-fn minutes(
+fn stage_minutes(
     key: &str,
     event: &events::Payment,
     state: &mut state::MinutesState,
@@ -40,52 +43,59 @@ fn minutes(
 ) -> Result<(), HandlerError> {
     output.count(2);
     let time = output.time();
-    let mut windows = state.minutes.of(time).peekable();
+    let mut windows = state.stage_minutes.of(time).peekable();
     if windows.peek().is_none() {
         output.late("minutes");
     }
     for window in windows {
-        state
-            .minutes
+        let (kept, _) = state
+            .stage_minutes
             .update(
                 key,
                 window,
                 time,
                 |kept| {
-                    kept.total.add(expressions::minutes_total(key, event));
+                    expressions::stage_minutes_total(key, event)
+                        .unless_null(|value| kept.total.add(value));
                     kept.payments.add();
                 },
             );
+        kept.total
+            .check("the sum in field `total` of stage `minutes`")
+            .map_err(HandlerError::reject)?;
     }
-    while let Some(closed) = state.minutes.next_final() {
+    while let Some(closed) = state.stage_minutes.next_final() {
         let (key, window, kept, time) = (
             closed.key.as_str(),
             closed.window,
             &closed.value,
             closed.time,
         );
-        let event = minutes_made(key, window, kept);
-        output.at(time, |output| { revenue(key, &event, state, output) })?;
+        kept.total
+            .check("the sum in field `total` of stage `minutes`")
+            .map_err(HandlerError::reject)?;
+        let event = stage_minutes_made(key, window, kept);
+        output.at(time, |output| { stage_revenue(key, &event, state, output) })?;
     }
     Ok(())
 }
 
 /// Stage `minutes`: what its records have come to.
-pub(crate) fn minutes_made(
+pub(crate) fn stage_minutes_made(
     key: &str,
     window: stream::Window,
     kept: &state::MinutesKept,
 ) -> events::Revenue {
     events::Revenue {
-        region: expressions::minutes_region(key, window).into(),
-        minute: expressions::minutes_minute(key, window),
+        region: expressions::stage_minutes_region(key, window).into(),
+        minute: expressions::stage_minutes_minute(key, window),
         total: kept.total.value(),
         payments: kept.payments.value(),
     }
 }
 
 /// Stage `revenue`: writes the topic `revenue-per-minute`.
-fn revenue(
+fn stage_revenue(
     key: &str,
     event: &events::Revenue,
     state: &mut state::MinutesState,
@@ -96,37 +106,43 @@ fn revenue(
 }
 
 /// Stage `orders`: reads the topic `orders`.
-pub(crate) fn orders(
+pub(crate) fn stage_orders(
     key: &str,
     event: &events::Order,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(4);
-    words(key, event, output)
+    stage_words(key, event, output)
 }
 
 /// Stage `words`: passes on each of `note.iter().flat_map(|note| note.split_whitespace())`.
-fn words(
+fn stage_words(
     key: &str,
     event: &events::Order,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(5);
-    for event in expressions::words(key, event) {
-        by_word(key, event.as_ref(), output)?;
+    for event in expressions::stage_words(key, event) {
+        stage_by_word(key, event.as_ref(), output)?;
     }
     Ok(())
 }
 
 /// Stage `by-word`: makes `event.to_lowercase()` the key.
-fn by_word(key: &str, event: &str, output: &mut Output) -> Result<(), HandlerError> {
+fn stage_by_word(
+    key: &str,
+    event: &str,
+    output: &mut Output,
+) -> Result<(), HandlerError> {
     output.count(6);
-    let key = expressions::by_word(key, event).to_string();
-    output.send(&state::BY_WORD, &key, event)
+    let Some(key) = expressions::stage_by_word(key, event)
+        .into_option()
+        .map(|key| key.to_string()) else { return Ok(()) };
+    output.send(&state::STAGE_BY_WORD, &key, event)
 }
 
 /// Stage `counts`: puts the records of each key together.
-fn counts(
+fn stage_counts(
     key: &str,
     event: &str,
     state: &mut state::CountsState,
@@ -135,7 +151,7 @@ fn counts(
     output.count(7);
     let time = output.time();
     let (kept, time) = state
-        .counts
+        .stage_counts
         .update(
             key,
             time,
@@ -143,17 +159,17 @@ fn counts(
                 kept.value.add();
             },
         );
-    let event = counts_made(key, kept);
-    output.at(time, |output| { count(key, &event, state, output) })
+    let event = stage_counts_made(key, kept);
+    output.at(time, |output| { stage_count(key, &event, state, output) })
 }
 
 /// Stage `counts`: what its records have come to.
-pub(crate) fn counts_made(key: &str, kept: &state::CountsKept) -> i64 {
+pub(crate) fn stage_counts_made(key: &str, kept: &state::CountsKept) -> i64 {
     kept.value.value()
 }
 
 /// Stage `count`: writes the topic `note-words`.
-fn count(
+fn stage_count(
     key: &str,
     event: &i64,
     state: &mut state::CountsState,
@@ -166,48 +182,48 @@ fn count(
     output.update(&VALUES, key, event)
 }
 
-/// The records of stage `by-region` again, in the partitions of their keys.
-pub(crate) fn by_region_again(
-    key: &str,
-    event: &events::Payment,
-    state: &mut state::MinutesState,
-    output: &mut Output,
-) -> Result<(), HandlerError> {
-    minutes(key, event, state, output)
-}
-
 /// The records of stage `by-word` again, in the partitions of their keys.
-pub(crate) fn by_word_again(
+pub(crate) fn stage_by_word_again(
     key: &str,
     event: &stream::Subtotal<String, state::CountsKept>,
     state: &mut state::CountsState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     match event {
-        stream::Subtotal::One(event) => counts(key, event, state, output),
+        stream::Subtotal::One(event) => stage_counts(key, event, state, output),
         stream::Subtotal::Of(other) => {
             let (kept, time) = state
-                .counts
+                .stage_counts
                 .update(
                     key,
                     output.time(),
                     |kept| stream::Total::merge(kept, other.clone()),
                 );
-            let event = counts_made(key, kept);
-            output.at(time, |output| { count(key, &event, state, output) })
+            let event = stage_counts_made(key, kept);
+            output.at(time, |output| { stage_count(key, &event, state, output) })
         }
     }
 }
 
-/// Time has passed without a record: what is due from stage `minutes` on.
-pub(crate) fn minutes_tick(
+/// The records of stage `by-region` again, in the partitions of their keys.
+pub(crate) fn stage_by_region_again(
+    key: &str,
+    event: &events::Payment,
+    state: &mut state::MinutesState,
+    output: &mut Output,
+) -> Result<(), HandlerError> {
+    stage_minutes(key, event, state, output)
+}
+
+/// Stage `minutes`: emits what is due at the watermark `time`.
+pub(crate) fn stage_minutes_tick(
     time: i64,
     state: &mut state::MinutesState,
     output: &mut Output,
 ) -> Result<bool, HandlerError> {
     let mut passes = false;
-    state.minutes.pass(time);
-    while let Some(closed) = state.minutes.next_final() {
+    state.stage_minutes.pass(time);
+    while let Some(closed) = state.stage_minutes.next_final() {
         passes = true;
         let (key, window, kept, time) = (
             closed.key.as_str(),
@@ -215,8 +231,11 @@ pub(crate) fn minutes_tick(
             &closed.value,
             closed.time,
         );
-        let event = minutes_made(key, window, kept);
-        output.at(time, |output| { revenue(key, &event, state, output) })?;
+        kept.total
+            .check("the sum in field `total` of stage `minutes`")
+            .map_err(HandlerError::reject)?;
+        let event = stage_minutes_made(key, window, kept);
+        output.at(time, |output| { stage_revenue(key, &event, state, output) })?;
     }
     Ok(passes)
 }

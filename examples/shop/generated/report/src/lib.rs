@@ -46,20 +46,39 @@ pub fn processor() -> Processor {
             backoff_max: Duration::from_secs(30),
             then: Then::Skip,
         })
-        .flow(topics::ORDERS, flow::orders)
-        .flow(topics::PAYMENTS, flow::payments)
-        .part(
-            topology_runtime::stream::Part::<state::MinutesState>::new()
-                .input(state::BY_REGION, flow::by_region_again)
-                .idle(Duration::from_secs(30), flow::minutes_tick),
-        )
+        .flow(topics::ORDERS, flow::stage_orders)
+        .flow(topics::PAYMENTS, flow::stage_payments)
         .part(
             topology_runtime::stream::Part::<state::CountsState>::new()
                 .input(
-                    state::BY_WORD.with_subtotals::<state::CountsKept>(),
-                    flow::by_word_again,
+                    state::STAGE_BY_WORD.with_subtotals::<state::CountsKept>(),
+                    flow::stage_by_word_again,
                 ),
         )
+        .part(
+            topology_runtime::stream::Part::<state::MinutesState>::new()
+                .input(state::STAGE_BY_REGION, flow::stage_by_region_again)
+                .watermark(topology_runtime::stream::Watermark {
+                    stage: "minutes",
+                    changelog: Some("shop-report-minutes-changelog"),
+                    inputs: &["shop-report-by-region-repartition"],
+                    after: &[],
+                    delay: 0,
+                    drops_late: true,
+                    fire: Some(flow::stage_minutes_tick),
+                })
+                .idle_timeout(Duration::from_secs(30)),
+        )
+        .shuffle(topology_runtime::stream::Shuffle {
+            topic: "shop-report-by-region-repartition",
+            writers: &[
+                topology_runtime::stream::Writer {
+                    inputs: &["payments"],
+                    after: &[],
+                },
+            ],
+            is_timed: true,
+        })
         .stages(
             &[
                 "payments",
@@ -75,6 +94,6 @@ pub fn processor() -> Processor {
         )
         .sink(topics::REVENUE_PER_MINUTE)
         .sink(topics::NOTE_WORDS)
-        .repartition(state::BY_REGION)
-        .repartition(state::BY_WORD)
+        .repartition(state::STAGE_BY_REGION)
+        .repartition(state::STAGE_BY_WORD)
 }

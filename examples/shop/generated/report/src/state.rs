@@ -13,13 +13,13 @@ use topology_runtime::stream::aggregate;
 use topology_runtime::{format, stream};
 
 /// The records of stage `by-region` by their new keys.
-pub(crate) const BY_REGION: topology_runtime::Topic<
+pub(crate) const STAGE_BY_REGION: topology_runtime::Topic<
     format::Utf8,
     format::Avro<events::Payment>,
 > = topology_runtime::Topic::new("shop-report-by-region-repartition");
 
 /// The records of stage `by-word` by their new keys.
-pub(crate) const BY_WORD: topology_runtime::Topic<format::Utf8, format::Utf8> = topology_runtime::Topic::new(
+pub(crate) const STAGE_BY_WORD: topology_runtime::Topic<format::Utf8, format::Utf8> = topology_runtime::Topic::new(
     "shop-report-by-word-repartition",
 );
 
@@ -74,16 +74,42 @@ impl Decode for CountsKept {
     }
 }
 
+/// What the part of the flow from `counts` on keeps for a partition.
+#[derive(Debug)]
+pub(crate) struct CountsState {
+    pub(crate) stage_counts: stream::Table<format::Utf8, CountsKept>,
+}
+
+impl stream::State for CountsState {
+    fn new() -> Self {
+        Self {
+            stage_counts: stream::Table::new(801519965),
+        }
+    }
+
+    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
+        see("shop-report-counts-changelog", &mut self.stage_counts);
+    }
+
+    fn show(&self, query: &mut stream::Query) {
+        query
+            .stage("counts", &self.stage_counts)
+            .gives::<
+                format::Long,
+            >(|key, (), kept| crate::flow::stage_counts_made(key, kept));
+    }
+}
+
 /// What the part of the flow from `minutes` on keeps for a partition.
 #[derive(Debug)]
 pub(crate) struct MinutesState {
-    pub(crate) minutes: stream::Windows<format::Utf8, MinutesKept>,
+    pub(crate) stage_minutes: stream::Windows<format::Utf8, MinutesKept>,
 }
 
 impl stream::State for MinutesState {
     fn new() -> Self {
         Self {
-            minutes: stream::Windows::new(
+            stage_minutes: stream::Windows::new(
                 1547219302,
                 stream::Pace {
                     size: 60000,
@@ -95,36 +121,12 @@ impl stream::State for MinutesState {
     }
 
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
-        see("shop-report-minutes-changelog", &mut self.minutes);
+        see("shop-report-minutes-changelog", &mut self.stage_minutes);
     }
 
     fn show(&self, query: &mut stream::Query) {
         query
-            .stage("minutes", &self.minutes)
-            .gives::<format::Avro<events::Revenue>>(crate::flow::minutes_made);
-    }
-}
-
-/// What the part of the flow from `counts` on keeps for a partition.
-#[derive(Debug)]
-pub(crate) struct CountsState {
-    pub(crate) counts: stream::Table<format::Utf8, CountsKept>,
-}
-
-impl stream::State for CountsState {
-    fn new() -> Self {
-        Self {
-            counts: stream::Table::new(801519965),
-        }
-    }
-
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
-        see("shop-report-counts-changelog", &mut self.counts);
-    }
-
-    fn show(&self, query: &mut stream::Query) {
-        query
-            .stage("counts", &self.counts)
-            .gives::<format::Long>(|key, (), kept| crate::flow::counts_made(key, kept));
+            .stage("minutes", &self.stage_minutes)
+            .gives::<format::Avro<events::Revenue>>(crate::flow::stage_minutes_made);
     }
 }

@@ -6,47 +6,47 @@ use crate::{events, expressions, topics};
 use topology_runtime::{HandlerError, Output};
 
 /// Stage `orders`: reads the topic `orders`.
-pub(crate) fn orders(
+pub(crate) fn stage_orders(
     key: &str,
     event: &events::Order,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(0);
-    paid(key, event, output)
+    stage_paid(key, event, output)
 }
 
 /// Stage `paid`: passes on what `status == Status::Paid && amount > 0.0` holds for.
-fn paid(
+fn stage_paid(
     key: &str,
     event: &events::Order,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(1);
-    if !expressions::paid(key, event) {
+    if !expressions::stage_paid(key, event) {
         return Ok(());
     }
-    payment(key, event, output)
+    stage_payment(key, event, output)
 }
 
 /// Stage `payment`: makes a `payment` of each value.
-fn payment(
+fn stage_payment(
     key: &str,
     event: &events::Order,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(2);
     let event = events::Payment {
-        order_id: expressions::payment_order_id(key, event).into(),
-        customer: expressions::payment_customer(key, event).into(),
-        region: expressions::payment_region(key, event),
-        amount: expressions::payment_amount(key, event),
-        paid_at: expressions::payment_paid_at(key, event),
+        order_id: expressions::stage_payment_order_id(key, event).into(),
+        customer: expressions::stage_payment_customer(key, event).into(),
+        region: expressions::stage_payment_region(key, event),
+        amount: expressions::stage_payment_amount(key, event),
+        paid_at: expressions::stage_payment_paid_at(key, event),
     };
-    out(key, &event, output)
+    stage_out(key, &event, output)
 }
 
 /// Stage `out`: writes the topic `payments`.
-fn out(
+fn stage_out(
     key: &str,
     event: &events::Payment,
     output: &mut Output,

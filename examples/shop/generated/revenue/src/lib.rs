@@ -45,7 +45,7 @@ pub fn processor() -> Processor {
             backoff_max: Duration::from_secs(30),
             then: Then::Stop,
         })
-        .flow(topics::ORDERS, flow::orders)
+        .flow(topics::ORDERS, flow::stage_orders)
         .stages(&["orders", "paid", "payment", "out"])
         .sink(topics::PAYMENTS)
 }

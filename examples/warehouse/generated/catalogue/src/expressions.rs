@@ -15,19 +15,23 @@
 use crate::events::*;
 
 /// The filter of stage `listed`.
-pub(crate) fn listed(key: &str, event: &Article) -> bool {
+pub(crate) fn stage_listed(key: &str, event: &Article) -> bool {
     let is_listed = event.is_listed;
     is_listed
 }
 
 /// What stage `offers` joins on.
-pub(crate) fn offers_on(key: &str, event: &Article) -> impl Into<i64> {
+pub(crate) fn stage_offers_on(
+    key: &str,
+    event: &Article,
+) -> ::topology_runtime::nullable::Nullable<impl Into<i64>> {
+    use ::topology_runtime::nullable::NotNull as _;
     let supplier = event.supplier;
-    supplier
+    ::topology_runtime::nullable::Evaluated(supplier).nullable()
 }
 
 /// The field `title` of stage `offers`.
-pub(crate) fn offers_title(
+pub(crate) fn stage_offers_title(
     key: &str,
     event: &Article,
     other: &Supplier,
@@ -36,7 +40,7 @@ pub(crate) fn offers_title(
 }
 
 /// The field `supplier` of stage `offers`.
-pub(crate) fn offers_supplier(
+pub(crate) fn stage_offers_supplier(
     key: &str,
     event: &Article,
     other: &Supplier,
@@ -45,6 +49,6 @@ pub(crate) fn offers_supplier(
 }
 
 /// The field `days` of stage `offers`.
-pub(crate) fn offers_days(key: &str, event: &Article, other: &Supplier) -> i32 {
-    other.days
+pub(crate) fn stage_offers_days(key: &str, event: &Article, other: &Supplier) -> i32 {
+    other.days.clone()
 }

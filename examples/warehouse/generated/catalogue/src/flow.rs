@@ -4,14 +4,15 @@
 #![allow(
     unused_variables,
     clippy::clone_on_copy,
-    reason = "stages get what their part keeps, whether they need it or not, and keep a number as they keep a record"
+    clippy::collapsible_if,
+    reason = "every stage gets the state, and is generated in the same way for any type and any number of functions"
 )]
 
 use crate::{events, expressions, state, topics};
 use topology_runtime::{HandlerError, Output, Topic, format, stream};
 
 /// Stage `articles`: keeps what `articles` has for each key.
-pub(crate) fn articles(
+pub(crate) fn stage_articles(
     key: &str,
     event: &Option<events::Article>,
     state: &mut state::ArticlesState,
@@ -19,12 +20,12 @@ pub(crate) fn articles(
 ) -> Result<(), HandlerError> {
     let event = event.as_ref();
     output.count(0);
-    let change = state.articles.change(key, output.time(), event.cloned());
-    listed(key, &change, state, output)
+    let change = state.stage_articles.change(key, output.time(), event.cloned());
+    stage_listed(key, &change, state, output)
 }
 
 /// Stage `listed`: passes on what `is_listed` holds for.
-fn listed(
+fn stage_listed(
     key: &str,
     change: &stream::Change<events::Article>,
     state: &mut state::ArticlesState,
@@ -34,13 +35,13 @@ fn listed(
     let Some(change) = change
         .then(|event| {
             let row = event;
-            expressions::listed(key, event).then(|| row.clone())
+            expressions::stage_listed(key, event).then(|| row.clone())
         }) else { return Ok(()) };
-    offers(key, &change, state, output)
+    stage_offers(key, &change, state, output)
 }
 
 /// Stage `suppliers`: keeps what `suppliers` has for each key.
-pub(crate) fn suppliers(
+pub(crate) fn stage_suppliers(
     key: &i64,
     event: &Option<events::Supplier>,
     state: &mut state::SuppliersState,
@@ -48,85 +49,92 @@ pub(crate) fn suppliers(
 ) -> Result<(), HandlerError> {
     let event = event.as_ref();
     output.count(2);
-    let change = state.suppliers.change(key, output.time(), event.cloned());
-    offers_other(key, &change, state, output)
+    let change = state.stage_suppliers.change(key, output.time(), event.cloned());
+    stage_offers_other(key, &change, state, output)
 }
 
 /// Stage `offers`: asks for the row that another refers to.
-fn offers(
+fn stage_offers(
     key: &str,
     change: &stream::Change<events::Article>,
     state: &mut state::ArticlesState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(3);
-    let questions = stream::references::ask::<
+    let mut awaits_answer = false;
+    for (other, question) in stream::references::ask::<
         format::Utf8,
         _,
         _,
     >(
         key,
         change,
-        stream::Join::Inner,
-        |event| { Some(Into::<i64>::into(expressions::offers_on(key, event))) },
-    );
-    for (other, question) in questions {
-        output.send(&state::OFFERS_QUESTIONS, &other, &question)?;
+        stream::Join::Left,
+        |event| {
+            expressions::stage_offers_on(key, event).into_option().map(Into::<i64>::into)
+        },
+    ) {
+        awaits_answer |= question.subscribes();
+        output.send(&state::STAGE_OFFERS_QUESTIONS, &other, &question)?;
     }
-    if change.new.is_some() {
+    if awaits_answer {
         return Ok(());
     }
-    let change = state.offers.change(key, output.time(), None);
-    if change.old.is_none() {
+    let row = change
+        .new
+        .as_ref()
+        .and_then(|event| stage_offers_pair(key, Some(event), None));
+    let change = state.stage_offers.change(key, output.time(), row);
+    if change.old.is_none() && change.new.is_none() {
         return Ok(());
     }
     let event = change.new.as_ref();
-    out(key, event, state, output)
+    stage_out(key, event, state, output)
 }
 
 /// Stage `offers`: answers who asks for a row.
-pub(crate) fn offers_questions(
+pub(crate) fn stage_offers_questions(
     key: &i64,
     question: &stream::references::Question,
     state: &mut state::SuppliersState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
-    let row = suppliers_row(key, i64::MAX, state);
+    let row = stage_suppliers_row(key, i64::MAX, state);
     let row = row.as_ref().map(|(row, time)| (row, *time));
     let Some((by, answer, time)) = state
-        .offers_references
+        .stage_offers_references
         .ask(key, question, output.time(), row) else {
         return Ok(());
     };
-    output.at(time, |output| output.send(&state::OFFERS_ANSWERS, &by, &answer))
+    output.at(time, |output| output.send(&state::STAGE_OFFERS_ANSWERS, &by, &answer))
 }
 
 /// Stage `offers`: tells a changed row to all that refer to it.
-fn offers_other(
+fn stage_offers_other(
     key: &i64,
     change: &stream::Change<events::Supplier>,
     state: &mut state::SuppliersState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
-    for (by, answer) in state.offers_references.answers(key, change.new.as_ref()) {
-        output.send(&state::OFFERS_ANSWERS, &by, &answer)?;
+    for (by, answer) in state.stage_offers_references.answers(key, change.new.as_ref()) {
+        output.send(&state::STAGE_OFFERS_ANSWERS, &by, &answer)?;
     }
     Ok(())
 }
 
 /// Stage `offers`: joins a row with the one that it refers to.
-pub(crate) fn offers_answers(
+pub(crate) fn stage_offers_answers(
     key: &str,
     answer: &stream::references::Answer<events::Supplier>,
     state: &mut state::ArticlesState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
-    let row = listed_row(key, i64::MAX, state);
+    let row = stage_listed_row(key, i64::MAX, state);
     let Some((event, time)) = row.filter(|(event, _)| answer.is_for(event)) else {
         return Ok(())
     };
-    let row = offers_pair(key, Some(&event), answer.row.as_ref());
-    let change = state.offers.change(key, time.max(output.time()), row);
+    let row = stage_offers_pair(key, Some(&event), answer.row.as_ref());
+    let change = state.stage_offers.change(key, time.max(output.time()), row);
     if change.old.is_none() && change.new.is_none() {
         return Ok(());
     }
@@ -135,27 +143,27 @@ pub(crate) fn offers_answers(
             change.time,
             |output| {
                 let event = change.new.as_ref();
-                out(key, event, state, output)
+                stage_out(key, event, state, output)
             },
         )
 }
 
 /// Stage `offers`: the row that two others make.
-fn offers_pair(
+fn stage_offers_pair(
     key: &str,
     event: Option<&events::Article>,
     other: Option<&events::Supplier>,
 ) -> Option<events::Offer> {
     let (event, other) = (event?, other?);
     Some(events::Offer {
-        title: expressions::offers_title(key, event, other).into(),
-        supplier: expressions::offers_supplier(key, event, other).into(),
-        days: expressions::offers_days(key, event, other),
+        title: expressions::stage_offers_title(key, event, other).into(),
+        supplier: expressions::stage_offers_supplier(key, event, other).into(),
+        days: expressions::stage_offers_days(key, event, other),
     })
 }
 
 /// Stage `out`: writes the topic `offers`.
-fn out(
+fn stage_out(
     key: &str,
     event: Option<&events::Offer>,
     state: &mut state::ArticlesState,
@@ -175,34 +183,34 @@ fn out(
 }
 
 /// Stage `articles`: the row of a key, and when it came.
-fn articles_row(
+fn stage_articles_row(
     key: &str,
     time: i64,
     state: &mut state::ArticlesState,
 ) -> Option<(events::Article, i64)> {
-    state.articles.row(key).map(|(row, time)| (row.clone(), time))
+    state.stage_articles.row(key).map(|(row, time)| (row.clone(), time))
 }
 
 /// Stage `listed`: the row of a key, and when it came.
-fn listed_row(
+fn stage_listed_row(
     key: &str,
     time: i64,
     state: &mut state::ArticlesState,
 ) -> Option<(events::Article, i64)> {
-    let (row, time) = articles_row(key, time, state)?;
+    let (row, time) = stage_articles_row(key, time, state)?;
     let event = &row;
     let row = {
         let row = event;
-        expressions::listed(key, event).then(|| row.clone())
+        expressions::stage_listed(key, event).then(|| row.clone())
     }?;
     Some((row, time))
 }
 
 /// Stage `suppliers`: the row of a key, and when it came.
-fn suppliers_row(
+fn stage_suppliers_row(
     key: &i64,
     time: i64,
     state: &mut state::SuppliersState,
 ) -> Option<(events::Supplier, i64)> {
-    state.suppliers.row(key).map(|(row, time)| (row.clone(), time))
+    state.stage_suppliers.row(key).map(|(row, time)| (row.clone(), time))
 }

@@ -47,17 +47,17 @@ pub fn processor() -> Processor {
             then: Then::Stop,
         })
         .part(
-            topology_runtime::stream::Part::<state::ArticlesState>::new()
-                .input(topics::ARTICLES, flow::articles)
-                .input(state::OFFERS_ANSWERS, flow::offers_answers),
+            topology_runtime::stream::Part::<state::SuppliersState>::new()
+                .input(topics::SUPPLIERS, flow::stage_suppliers)
+                .input(state::STAGE_OFFERS_QUESTIONS, flow::stage_offers_questions),
         )
         .part(
-            topology_runtime::stream::Part::<state::SuppliersState>::new()
-                .input(topics::SUPPLIERS, flow::suppliers)
-                .input(state::OFFERS_QUESTIONS, flow::offers_questions),
+            topology_runtime::stream::Part::<state::ArticlesState>::new()
+                .input(topics::ARTICLES, flow::stage_articles)
+                .input(state::STAGE_OFFERS_ANSWERS, flow::stage_offers_answers),
         )
         .stages(&["articles", "listed", "suppliers", "offers", "out"])
         .sink(topics::OFFERS)
-        .repartition(state::OFFERS_QUESTIONS)
-        .repartition(state::OFFERS_ANSWERS)
+        .repartition(state::STAGE_OFFERS_QUESTIONS)
+        .repartition(state::STAGE_OFFERS_ANSWERS)
 }

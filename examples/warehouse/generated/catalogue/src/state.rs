@@ -13,73 +13,73 @@ use topology_runtime::stream::aggregate;
 use topology_runtime::{format, stream};
 
 /// Who asks for rows in stage `offers`.
-pub(crate) const OFFERS_QUESTIONS: topology_runtime::Topic<
+pub(crate) const STAGE_OFFERS_QUESTIONS: topology_runtime::Topic<
     format::Long,
     format::Plain<stream::references::Question>,
 > = topology_runtime::Topic::new("warehouse-catalogue-offers-questions");
 
 /// What those are that were asked for in stage `offers`.
-pub(crate) const OFFERS_ANSWERS: topology_runtime::Topic<
+pub(crate) const STAGE_OFFERS_ANSWERS: topology_runtime::Topic<
     format::Utf8,
     format::Plain<stream::references::Answer<events::Supplier>>,
 > = topology_runtime::Topic::new("warehouse-catalogue-offers-answers");
 
-/// What the part of the flow from `articles` on keeps for a partition.
-#[derive(Debug)]
-pub(crate) struct ArticlesState {
-    pub(crate) articles: stream::Table<format::Utf8, events::Article>,
-    pub(crate) offers: stream::Table<format::Utf8, events::Offer>,
-}
-
-impl stream::State for ArticlesState {
-    fn new() -> Self {
-        Self {
-            articles: stream::Table::new(2686755698),
-            offers: stream::Table::new(3198845805),
-        }
-    }
-
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
-        see("warehouse-catalogue-articles-changelog", &mut self.articles);
-        see("warehouse-catalogue-offers-changelog", &mut self.offers);
-    }
-
-    fn show(&self, query: &mut stream::Query) {
-        query
-            .stage("articles", &self.articles)
-            .gives::<format::Avro<events::Article>>(|_, (), row| row.clone());
-        query
-            .stage("offers", &self.offers)
-            .gives::<format::Avro<events::Offer>>(|_, (), row| row.clone());
-    }
-}
-
 /// What the part of the flow from `suppliers` on keeps for a partition.
 #[derive(Debug)]
 pub(crate) struct SuppliersState {
-    pub(crate) suppliers: stream::Table<format::Long, events::Supplier>,
-    pub(crate) offers_references: stream::References<format::Long, format::Utf8>,
+    pub(crate) stage_suppliers: stream::Table<format::Long, events::Supplier>,
+    pub(crate) stage_offers_references: stream::References<format::Long, format::Utf8>,
 }
 
 impl stream::State for SuppliersState {
     fn new() -> Self {
         Self {
-            suppliers: stream::Table::new(647284292),
-            offers_references: stream::References::new(3021250845),
+            stage_suppliers: stream::Table::new(647284292),
+            stage_offers_references: stream::References::new(3021250845),
         }
     }
 
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
-        see("warehouse-catalogue-suppliers-changelog", &mut self.suppliers);
+        see("warehouse-catalogue-suppliers-changelog", &mut self.stage_suppliers);
         see(
             "warehouse-catalogue-offers-references-changelog",
-            &mut self.offers_references,
+            &mut self.stage_offers_references,
         );
     }
 
     fn show(&self, query: &mut stream::Query) {
         query
-            .stage("suppliers", &self.suppliers)
+            .stage("suppliers", &self.stage_suppliers)
             .gives::<format::Avro<events::Supplier>>(|_, (), row| row.clone());
+    }
+}
+
+/// What the part of the flow from `articles` on keeps for a partition.
+#[derive(Debug)]
+pub(crate) struct ArticlesState {
+    pub(crate) stage_articles: stream::Table<format::Utf8, events::Article>,
+    pub(crate) stage_offers: stream::Table<format::Utf8, events::Offer>,
+}
+
+impl stream::State for ArticlesState {
+    fn new() -> Self {
+        Self {
+            stage_articles: stream::Table::new(2686755698),
+            stage_offers: stream::Table::new(3198845805),
+        }
+    }
+
+    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
+        see("warehouse-catalogue-articles-changelog", &mut self.stage_articles);
+        see("warehouse-catalogue-offers-changelog", &mut self.stage_offers);
+    }
+
+    fn show(&self, query: &mut stream::Query) {
+        query
+            .stage("articles", &self.stage_articles)
+            .gives::<format::Avro<events::Article>>(|_, (), row| row.clone());
+        query
+            .stage("offers", &self.stage_offers)
+            .gives::<format::Avro<events::Offer>>(|_, (), row| row.clone());
     }
 }

@@ -15,37 +15,52 @@
 use crate::events::*;
 
 /// The field `sold` of stage `moves`.
-pub(crate) fn moves_sold(key: &str, event: i64) -> impl Into<i64> {
-    event
+pub(crate) fn stage_moves_sold(
+    key: &str,
+    event: i64,
+) -> ::topology_runtime::nullable::Nullable<impl Into<i64>> {
+    use ::topology_runtime::nullable::NotNull as _;
+    ::topology_runtime::nullable::Evaluated(event).nullable()
 }
 
 /// The field `left` of stage `moves`.
-pub(crate) fn moves_left(key: &str, event: &Delivery) -> impl Into<i64> {
+pub(crate) fn stage_moves_left(
+    key: &str,
+    event: &Delivery,
+) -> ::topology_runtime::nullable::Nullable<impl Into<i64>> {
+    use ::topology_runtime::nullable::NotNull as _;
     let pieces = event.pieces;
-    pieces
+    ::topology_runtime::nullable::Evaluated(pieces).nullable()
 }
 
 /// The field `town` of stage `moves`.
-pub(crate) fn moves_town(key: &str, event: &Delivery) -> impl Into<String> {
+pub(crate) fn stage_moves_town(
+    key: &str,
+    event: &Delivery,
+) -> ::topology_runtime::nullable::Nullable<impl Into<String>> {
+    use ::topology_runtime::nullable::NotNull as _;
     let town = event.town.as_str();
-    town
+    ::topology_runtime::nullable::Evaluated(town).nullable()
 }
 
 /// The map of stage `owed`.
-pub(crate) fn owed(key: &str, event: &Moves, other: i64) -> i64 {
+pub(crate) fn stage_owed(key: &str, event: &Moves, other: i64) -> i64 {
     let sold = event.sold;
     let left = event.left;
     (sold - left) * other
 }
 
 /// The topic of stage `ramps`.
-pub(crate) fn ramps(key: &str, event: &Delivery) -> impl AsRef<str> {
+pub(crate) fn stage_ramps(key: &str, event: &Delivery) -> impl AsRef<str> {
     let pieces = event.pieces;
     if pieces < 100 { "vans" } else { "trucks" }
 }
 
 /// The partition of stage `ramps`.
-pub(crate) fn ramps_partition(key: &str, event: &Delivery) -> impl TryInto<i128> {
+pub(crate) fn stage_ramps_partition(
+    key: &str,
+    event: &Delivery,
+) -> impl ::core::convert::TryInto<i128> {
     let town = event.town.as_str();
     match town {
         "Bonn" => 0,

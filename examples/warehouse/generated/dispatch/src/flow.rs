@@ -4,96 +4,108 @@
 #![allow(
     unused_variables,
     clippy::clone_on_copy,
-    reason = "stages get what their part keeps, whether they need it or not, and keep a number as they keep a record"
+    clippy::collapsible_if,
+    reason = "every stage gets the state, and is generated in the same way for any type and any number of functions"
 )]
 
 use crate::{events, expressions, state, topics};
 use topology_runtime::{HandlerError, Output, Topic, format, stream};
 
 /// Stage `sales`: reads the topic `sales`.
-pub(crate) fn sales(
+pub(crate) fn stage_sales(
     key: &str,
     event: &i64,
-    state: &mut state::MovesState,
+    state: &mut state::PricesState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(0);
-    moves_of_sales(key, event, state, output)
+    stage_moves_of_sales(key, event, state, output)
 }
 
 /// Stage `deliveries`: reads the topic `deliveries`.
-pub(crate) fn deliveries(
+pub(crate) fn stage_deliveries(
     key: &str,
     event: &events::Delivery,
-    state: &mut state::MovesState,
+    state: &mut state::PricesState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(1);
-    moves_of_deliveries(key, event, state, output)?;
-    ramps(key, event, state, output)
+    stage_moves_of_deliveries(key, event, state, output)?;
+    stage_ramps(key, event, state, output)
 }
 
 /// Stage `moves`: puts the records of each key together.
-fn moves_of_sales(
+fn stage_moves_of_sales(
     key: &str,
     event: &i64,
-    state: &mut state::MovesState,
+    state: &mut state::PricesState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(2);
     let time = output.time();
     let (kept, time) = state
-        .moves
+        .stage_moves
         .update(
             key,
             time,
             |kept| {
-                kept.sold.add(expressions::moves_sold(key, *event));
+                expressions::stage_moves_sold(key, *event)
+                    .unless_null(|value| kept.sold.add(value));
             },
         );
-    let event = moves_made(key, kept);
+    kept.sold
+        .check("the sum in field `sold` of stage `moves`")
+        .and(kept.left.check("the sum in field `left` of stage `moves`"))
+        .map_err(HandlerError::reject)?;
+    let event = stage_moves_made(key, kept);
     output
         .at(
             time,
             |output| {
-                moves_out(key, &event, state, output)?;
-                latest(key, &event, state, output)
+                stage_moves_out(key, &event, state, output)?;
+                stage_latest(key, &event, state, output)
             },
         )
 }
 
 /// Stage `moves`: puts the records of each key together.
-fn moves_of_deliveries(
+fn stage_moves_of_deliveries(
     key: &str,
     event: &events::Delivery,
-    state: &mut state::MovesState,
+    state: &mut state::PricesState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(2);
     let time = output.time();
     let (kept, time) = state
-        .moves
+        .stage_moves
         .update(
             key,
             time,
             |kept| {
-                kept.left.add(expressions::moves_left(key, event));
-                kept.town.add(time, expressions::moves_town(key, event));
+                expressions::stage_moves_left(key, event)
+                    .unless_null(|value| kept.left.add(value));
+                expressions::stage_moves_town(key, event)
+                    .unless_null(|value| kept.town.add(time, value));
             },
         );
-    let event = moves_made(key, kept);
+    kept.sold
+        .check("the sum in field `sold` of stage `moves`")
+        .and(kept.left.check("the sum in field `left` of stage `moves`"))
+        .map_err(HandlerError::reject)?;
+    let event = stage_moves_made(key, kept);
     output
         .at(
             time,
             |output| {
-                moves_out(key, &event, state, output)?;
-                latest(key, &event, state, output)
+                stage_moves_out(key, &event, state, output)?;
+                stage_latest(key, &event, state, output)
             },
         )
 }
 
 /// Stage `moves`: what its records have come to.
-pub(crate) fn moves_made(key: &str, kept: &state::MovesKept) -> events::Moves {
+pub(crate) fn stage_moves_made(key: &str, kept: &state::MovesKept) -> events::Moves {
     events::Moves {
         sold: kept.sold.value(),
         left: kept.left.value(),
@@ -102,10 +114,10 @@ pub(crate) fn moves_made(key: &str, kept: &state::MovesKept) -> events::Moves {
 }
 
 /// Stage `moves-out`: writes the topic `moves`.
-fn moves_out(
+fn stage_moves_out(
     key: &str,
     event: &events::Moves,
-    state: &mut state::MovesState,
+    state: &mut state::PricesState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(3);
@@ -116,91 +128,95 @@ fn moves_out(
 }
 
 /// Stage `latest`: keeps what `moves` has for each key.
-fn latest(
+fn stage_latest(
     key: &str,
     event: &events::Moves,
-    state: &mut state::MovesState,
+    state: &mut state::PricesState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(4);
-    let change = state.latest.change(key, output.time(), Some(event.clone()));
-    owed(key, &change, state, output)
+    let change = state.stage_latest.change(key, output.time(), Some(event.clone()));
+    stage_owed(key, &change, state, output)
 }
 
 /// Stage `prices`: keeps what `prices` has for each key.
-pub(crate) fn prices(
+pub(crate) fn stage_prices(
     key: &str,
     event: &Option<i64>,
-    state: &mut state::MovesState,
+    state: &mut state::PricesState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     let event = event.as_ref();
     output.count(5);
-    let change = state.prices.change(key, output.time(), event.copied());
-    owed_other(key, &change, state, output)?;
+    let change = state.stage_prices.change(key, output.time(), event.copied());
     let event = change.new.as_ref();
-    changes(key, event, state, output)
+    stage_changes(key, event, state, output)?;
+    stage_owed_other(key, &change, state, output)
 }
 
 /// Stage `owed`: puts each changed row of `latest` beside that of `prices`.
-fn owed(
+fn stage_owed(
     key: &str,
     change: &stream::Change<events::Moves>,
-    state: &mut state::MovesState,
+    state: &mut state::PricesState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(6);
-    let row = prices_row(key, i64::MAX, state);
+    let row = stage_prices_row(key, i64::MAX, state);
     let row = row.as_ref().map(|(row, time)| (row, *time));
-    let Some(change) = change.join(row, |event, other| owed_pair(key, event, other))
-    else { return Ok(()) };
+    let Some(change) = change
+        .join(row, |event, other| stage_owed_pair(key, event, other)) else {
+        return Ok(())
+    };
     output
         .at(
             change.time,
             |output| {
                 let event = change.new.as_ref();
-                owed_out(key, event, state, output)
+                stage_owed_out(key, event, state, output)
             },
         )
 }
 
 /// Stage `owed`: puts each changed row of `prices` beside that of `latest`.
-fn owed_other(
+fn stage_owed_other(
     key: &str,
     change: &stream::Change<i64>,
-    state: &mut state::MovesState,
+    state: &mut state::PricesState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(6);
-    let row = latest_row(key, i64::MAX, state);
+    let row = stage_latest_row(key, i64::MAX, state);
     let row = row.as_ref().map(|(row, time)| (row, *time));
-    let Some(change) = change.join(row, |other, event| owed_pair(key, event, other))
-    else { return Ok(()) };
+    let Some(change) = change
+        .join(row, |other, event| stage_owed_pair(key, event, other)) else {
+        return Ok(())
+    };
     output
         .at(
             change.time,
             |output| {
                 let event = change.new.as_ref();
-                owed_out(key, event, state, output)
+                stage_owed_out(key, event, state, output)
             },
         )
 }
 
 /// Stage `owed`: the row that two others make.
-fn owed_pair(
+fn stage_owed_pair(
     key: &str,
     event: Option<&events::Moves>,
     other: Option<&i64>,
 ) -> Option<i64> {
     let (event, other) = (event?, other.copied()?);
-    Some(expressions::owed(key, event, other))
+    Some(expressions::stage_owed(key, event, other))
 }
 
 /// Stage `owed-out`: writes the topic `owed`.
-fn owed_out(
+fn stage_owed_out(
     key: &str,
     event: Option<&i64>,
-    state: &mut state::MovesState,
+    state: &mut state::PricesState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(7);
@@ -215,28 +231,28 @@ fn owed_out(
 }
 
 /// Stage `changes`: passes on each change of a row.
-fn changes(
+fn stage_changes(
     key: &str,
     event: Option<&i64>,
-    state: &mut state::MovesState,
+    state: &mut state::PricesState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(8);
-    repricings(key, event, state, output)
+    stage_repricings(key, event, state, output)
 }
 
 /// Stage `repricings`: puts the records of each key together.
-fn repricings(
+fn stage_repricings(
     key: &str,
     event: Option<&i64>,
-    state: &mut state::MovesState,
+    state: &mut state::PricesState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(9);
     let Some(event) = event else { return Ok(()) };
     let time = output.time();
     let (kept, time) = state
-        .repricings
+        .stage_repricings
         .update(
             key,
             time,
@@ -244,20 +260,20 @@ fn repricings(
                 kept.value.add();
             },
         );
-    let event = repricings_made(key, kept);
-    output.at(time, |output| { counted(key, &event, state, output) })
+    let event = stage_repricings_made(key, kept);
+    output.at(time, |output| { stage_counted(key, &event, state, output) })
 }
 
 /// Stage `repricings`: what its records have come to.
-pub(crate) fn repricings_made(key: &str, kept: &state::RepricingsKept) -> i64 {
+pub(crate) fn stage_repricings_made(key: &str, kept: &state::RepricingsKept) -> i64 {
     kept.value.value()
 }
 
 /// Stage `counted`: writes the topic `repricings`.
-fn counted(
+fn stage_counted(
     key: &str,
     event: &i64,
-    state: &mut state::MovesState,
+    state: &mut state::PricesState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(10);
@@ -268,22 +284,22 @@ fn counted(
 }
 
 /// Stage `ramps`: writes each record to one of `vans`, `trucks`.
-fn ramps(
+fn stage_ramps(
     key: &str,
     event: &events::Delivery,
-    state: &mut state::MovesState,
+    state: &mut state::PricesState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(11);
-    match expressions::ramps(key, event).as_ref() {
+    match expressions::stage_ramps(key, event).as_ref() {
         "vans" => {
             output.send(&topics::VANS, key, event)?;
-            output.partition(expressions::ramps_partition(key, event), 3);
+            output.partition(expressions::stage_ramps_partition(key, event), 3);
             Ok(())
         }
         "trucks" => {
             output.send(&topics::TRUCKS, key, event)?;
-            output.partition(expressions::ramps_partition(key, event), 3);
+            output.partition(expressions::stage_ramps_partition(key, event), 3);
             Ok(())
         }
         other => {
@@ -299,19 +315,19 @@ fn ramps(
 }
 
 /// Stage `latest`: the row of a key, and when it came.
-fn latest_row(
+fn stage_latest_row(
     key: &str,
     time: i64,
-    state: &mut state::MovesState,
+    state: &mut state::PricesState,
 ) -> Option<(events::Moves, i64)> {
-    state.latest.row(key).map(|(row, time)| (row.clone(), time))
+    state.stage_latest.row(key).map(|(row, time)| (row.clone(), time))
 }
 
 /// Stage `prices`: the row of a key, and when it came.
-fn prices_row(
+fn stage_prices_row(
     key: &str,
     time: i64,
-    state: &mut state::MovesState,
+    state: &mut state::PricesState,
 ) -> Option<(i64, i64)> {
-    state.prices.row(key).map(|(row, time)| (*row, time))
+    state.stage_prices.row(key).map(|(row, time)| (*row, time))
 }

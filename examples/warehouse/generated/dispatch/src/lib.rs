@@ -47,10 +47,10 @@ pub fn processor() -> Processor {
             then: Then::Stop,
         })
         .part(
-            topology_runtime::stream::Part::<state::MovesState>::new()
-                .input(topics::SALES, flow::sales)
-                .input(topics::DELIVERIES, flow::deliveries)
-                .input(topics::PRICES, flow::prices),
+            topology_runtime::stream::Part::<state::PricesState>::new()
+                .input(topics::PRICES, flow::stage_prices)
+                .input(topics::SALES, flow::stage_sales)
+                .input(topics::DELIVERIES, flow::stage_deliveries),
         )
         .stages(
             &[

@@ -58,46 +58,48 @@ impl Decode for RepricingsKept {
     }
 }
 
-/// What the part of the flow from `sales` on keeps for a partition.
+/// What the part of the flow from `prices` on keeps for a partition.
 #[derive(Debug)]
-pub(crate) struct MovesState {
-    pub(crate) moves: stream::Table<format::Utf8, MovesKept>,
-    pub(crate) latest: stream::Table<format::Utf8, events::Moves>,
-    pub(crate) prices: stream::Table<format::Utf8, i64>,
-    pub(crate) repricings: stream::Table<format::Utf8, RepricingsKept>,
+pub(crate) struct PricesState {
+    pub(crate) stage_prices: stream::Table<format::Utf8, i64>,
+    pub(crate) stage_repricings: stream::Table<format::Utf8, RepricingsKept>,
+    pub(crate) stage_moves: stream::Table<format::Utf8, MovesKept>,
+    pub(crate) stage_latest: stream::Table<format::Utf8, events::Moves>,
 }
 
-impl stream::State for MovesState {
+impl stream::State for PricesState {
     fn new() -> Self {
         Self {
-            moves: stream::Table::new(3868517042),
-            latest: stream::Table::new(4257969961),
-            prices: stream::Table::new(3963024434),
-            repricings: stream::Table::new(801519965),
+            stage_prices: stream::Table::new(3963024434),
+            stage_repricings: stream::Table::new(801519965),
+            stage_moves: stream::Table::new(3868517042),
+            stage_latest: stream::Table::new(4257969961),
         }
     }
 
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
-        see("warehouse-dispatch-moves-changelog", &mut self.moves);
-        see("warehouse-dispatch-latest-changelog", &mut self.latest);
-        see("warehouse-dispatch-prices-changelog", &mut self.prices);
-        see("warehouse-dispatch-repricings-changelog", &mut self.repricings);
+        see("warehouse-dispatch-prices-changelog", &mut self.stage_prices);
+        see("warehouse-dispatch-repricings-changelog", &mut self.stage_repricings);
+        see("warehouse-dispatch-moves-changelog", &mut self.stage_moves);
+        see("warehouse-dispatch-latest-changelog", &mut self.stage_latest);
     }
 
     fn show(&self, query: &mut stream::Query) {
         query
-            .stage("moves", &self.moves)
-            .gives::<
-                format::Avro<events::Moves>,
-            >(|key, (), kept| crate::flow::moves_made(key, kept));
+            .stage("prices", &self.stage_prices)
+            .gives::<format::Long>(|_, (), row| *row);
         query
-            .stage("latest", &self.latest)
-            .gives::<format::Avro<events::Moves>>(|_, (), row| row.clone());
-        query.stage("prices", &self.prices).gives::<format::Long>(|_, (), row| *row);
-        query
-            .stage("repricings", &self.repricings)
+            .stage("repricings", &self.stage_repricings)
             .gives::<
                 format::Long,
-            >(|key, (), kept| crate::flow::repricings_made(key, kept));
+            >(|key, (), kept| crate::flow::stage_repricings_made(key, kept));
+        query
+            .stage("moves", &self.stage_moves)
+            .gives::<
+                format::Avro<events::Moves>,
+            >(|key, (), kept| crate::flow::stage_moves_made(key, kept));
+        query
+            .stage("latest", &self.stage_latest)
+            .gives::<format::Avro<events::Moves>>(|_, (), row| row.clone());
     }
 }

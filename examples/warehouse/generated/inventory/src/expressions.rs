@@ -16,30 +16,37 @@ use crate::events::*;
 use crate::functions::*;
 
 /// The key of stage `by-article`.
-pub(crate) fn by_article(key: &str, event: &Shelf) -> impl ::core::fmt::Display {
+pub(crate) fn stage_by_article(
+    key: &str,
+    event: &Shelf,
+) -> ::topology_runtime::nullable::Nullable<impl ::core::fmt::Display> {
+    use ::topology_runtime::nullable::NotNull as _;
     let article = event.article.as_str();
-    article
+    ::topology_runtime::nullable::Evaluated(article).nullable()
 }
 
 /// The field `pieces` of stage `stock`.
-pub(crate) fn stock_pieces(key: &str, event: &Shelf) -> impl Into<i64> {
+pub(crate) fn stage_stock_pieces(
+    key: &str,
+    event: &Shelf,
+) -> ::topology_runtime::nullable::Nullable<impl Into<i64>> {
+    use ::topology_runtime::nullable::NotNull as _;
     let pieces = event.pieces;
-    pieces
+    ::topology_runtime::nullable::Evaluated(pieces).nullable()
 }
 
 /// The map of stage `missing`.
-pub(crate) fn missing(key: &str, event: &Stock) -> i64 {
+pub(crate) fn stage_missing(key: &str, event: &Stock) -> i64 {
     let pieces = event.pieces;
     (20 - pieces).max(0)
 }
 
 /// The process of stage `overdue`.
-pub(crate) fn overdue(
+pub(crate) fn stage_overdue(
     key: &str,
     event: Option<i64>,
     kept: &mut Option<i64>,
     stage: &mut ::topology_runtime::stream::Stage<i64>,
 ) -> impl ::topology_runtime::stream::Ending {
-    use crate::functions::overdue;
     overdue(event, kept, stage)
 }

@@ -4,14 +4,15 @@
 #![allow(
     unused_variables,
     clippy::clone_on_copy,
-    reason = "stages get what their part keeps, whether they need it or not, and keep a number as they keep a record"
+    clippy::collapsible_if,
+    reason = "every stage gets the state, and is generated in the same way for any type and any number of functions"
 )]
 
 use crate::{events, expressions, state, topics};
 use topology_runtime::{HandlerError, Output, Topic, format, stream};
 
 /// Stage `shelves`: keeps what `shelves` has for each key.
-pub(crate) fn shelves(
+pub(crate) fn stage_shelves(
     key: &str,
     event: &Option<events::Shelf>,
     state: &mut state::ShelvesState,
@@ -19,12 +20,12 @@ pub(crate) fn shelves(
 ) -> Result<(), HandlerError> {
     let event = event.as_ref();
     output.count(0);
-    let change = state.shelves.change(key, output.time(), event.cloned());
-    by_article(key, &change, state, output)
+    let change = state.stage_shelves.change(key, output.time(), event.cloned());
+    stage_by_article(key, &change, state, output)
 }
 
 /// Stage `by-article`: makes `article` the key.
-fn by_article(
+fn stage_by_article(
     key: &str,
     change: &stream::Change<events::Shelf>,
     state: &mut state::ShelvesState,
@@ -33,16 +34,21 @@ fn by_article(
     output.count(1);
     change
         .clone()
-        .by(|event| { expressions::by_article(key, event).to_string() })
+        .by(|event| {
+            expressions::stage_by_article(key, event)
+                .into_option()
+                .map(|key| key.to_string())
+        })
+        .filter_map(|(group, change)| Some((group?, change)))
         .try_for_each(|(group, change)| {
-            output.send(&state::BY_ARTICLE, &group, &change)?;
-            let Some(event) = change.new.as_ref() else { return Ok(()) };
-            places(&group, event, state, output)
+            output.send(&state::STAGE_BY_ARTICLE, &group, &change)?;
+            let event = change.new.as_ref();
+            event.map_or(Ok(()), |event| stage_places(&group, event, state, output))
         })
 }
 
 /// Stage `places`: writes the topic `places`.
-fn places(
+fn stage_places(
     key: &str,
     event: &events::Shelf,
     state: &mut state::ShelvesState,
@@ -55,45 +61,56 @@ fn places(
     output.send(&VALUES, key, event)
 }
 
-/// Stage `stock`: puts the rows of each key together.
-fn stock(
+/// Stage `stock`: retracts the old version of a row from the result of its key, and adds the new version.
+fn stage_stock(
     key: &str,
     change: &stream::Change<events::Shelf>,
     state: &mut state::StockState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(3);
+    let time = output.time();
     let updated = state
-        .stock
+        .stage_stock
         .update_by(
             key,
-            output.time(),
+            time,
             change,
             |kept| {
                 if let Some(event) = &change.old {
                     kept.shelves.remove();
-                    kept.pieces.remove(expressions::stock_pieces(key, event));
+                    expressions::stage_stock_pieces(key, event)
+                        .unless_null(|value| kept.pieces.remove(value));
                 }
                 if let Some(event) = &change.new {
                     kept.shelves.add();
-                    kept.pieces.add(expressions::stock_pieces(key, event));
+                    expressions::stage_stock_pieces(key, event)
+                        .unless_null(|value| kept.pieces.add(value));
                 }
             },
         );
     let Some((kept, time)) = updated else { return Err(stream::unknown_row("stock")) };
-    let event = stock_made(key, kept);
+    let fits = kept
+        .pieces
+        .check("the sum in field `pieces` of stage `stock`")
+        .inspect_err(stream::aggregate::OutOfRange::log)
+        .is_ok();
+    if !fits {
+        return Ok(());
+    }
+    let event = stage_stock_made(key, kept);
     output
         .at(
             time,
             |output| {
-                stock_out(key, &event, state, output)?;
-                missing(key, &event, state, output)
+                stage_missing(key, &event, state, output)?;
+                stage_stock_out(key, &event, state, output)
             },
         )
 }
 
 /// Stage `stock`: what its records have come to.
-pub(crate) fn stock_made(key: &str, kept: &state::StockKept) -> events::Stock {
+pub(crate) fn stage_stock_made(key: &str, kept: &state::StockKept) -> events::Stock {
     events::Stock {
         shelves: kept.shelves.value(),
         pieces: kept.pieces.value(),
@@ -101,7 +118,7 @@ pub(crate) fn stock_made(key: &str, kept: &state::StockKept) -> events::Stock {
 }
 
 /// Stage `stock-out`: writes the topic `stock`.
-fn stock_out(
+fn stage_stock_out(
     key: &str,
     event: &events::Stock,
     state: &mut state::StockState,
@@ -115,37 +132,37 @@ fn stock_out(
 }
 
 /// Stage `missing`: makes another value of each.
-fn missing(
+fn stage_missing(
     key: &str,
     event: &events::Stock,
     state: &mut state::StockState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(5);
-    let event = expressions::missing(key, event);
-    settled(key, &event, state, output)?;
-    overdue(key, &event, state, output)
+    let event = expressions::stage_missing(key, event);
+    stage_settled(key, &event, state, output)?;
+    stage_overdue(key, &event, state, output)
 }
 
 /// Stage `settled`: passes on the last value of each key that came within 60s.
-fn settled(
+fn stage_settled(
     key: &str,
     event: &i64,
     state: &mut state::StockState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(6);
-    state.settled.put(key, output.time(), Some(*event));
-    while let Some(due) = state.settled.next_due() {
+    state.stage_settled.put(key, output.time(), Some(*event));
+    while let Some(due) = state.stage_settled.next_due() {
         let key = due.key.as_str();
         let Some(event) = due.value.as_ref() else { continue };
-        output.at(due.time, |output| { orders(key, event, state, output) })?;
+        output.at(due.time, |output| { stage_orders(key, event, state, output) })?;
     }
     Ok(())
 }
 
 /// Stage `orders`: writes the topic `orders`.
-fn orders(
+fn stage_orders(
     key: &str,
     event: &i64,
     state: &mut state::StockState,
@@ -157,40 +174,43 @@ fn orders(
 }
 
 /// Stage `overdue`: `overdue(event, kept, stage)` for each record, and at the times that it asks for.
-fn overdue(
+fn stage_overdue(
     key: &str,
     event: &i64,
     state: &mut state::StockState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(8);
-    state.overdue.pass(output.time());
-    while let Some(due) = state.overdue.next_due()? {
+    state.stage_overdue.pass_record(key, output.time());
+    while let Some(due) = state.stage_overdue.next_due()? {
         output
-            .at(due.time, |output| overdue_call(due.key.as_str(), None, state, output))?;
+            .at(
+                due.time,
+                |output| stage_overdue_call(due.key.as_str(), None, state, output),
+            )?;
     }
-    overdue_call(key, Some(event), state, output)
+    stage_overdue_call(key, Some(event), state, output)
 }
 
 /// Stage `overdue`: one call, and what it sends.
-fn overdue_call(
+fn stage_overdue_call(
     key: &str,
     event: Option<&i64>,
     state: &mut state::StockState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
-    let mut kept = state.overdue.turn(key, output.time());
+    let mut kept = state.stage_overdue.turn(key, output.time());
     stream::Ending::result(
-        expressions::overdue(key, event.copied(), &mut kept.value, &mut kept.stage),
+        expressions::stage_overdue(key, event.copied(), &mut kept.value, &mut kept.stage),
     )?;
     state
-        .overdue
+        .stage_overdue
         .put(key, kept)
-        .try_for_each(|event| { reminders(key, &event, state, output) })
+        .try_for_each(|event| { stage_reminders(key, &event, state, output) })
 }
 
 /// Stage `reminders`: writes the topic `reminders`.
-fn reminders(
+fn stage_reminders(
     key: &str,
     event: &i64,
     state: &mut state::StockState,
@@ -201,34 +221,47 @@ fn reminders(
 }
 
 /// The records of stage `by-article` again, in the partitions of their keys.
-pub(crate) fn by_article_again(
+pub(crate) fn stage_by_article_again(
     key: &str,
     change: &stream::Change<events::Shelf>,
     state: &mut state::StockState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
-    stock(key, change, state, output)
+    stage_stock(key, change, state, output)
 }
 
-/// Time has passed without a record: what is due from stage `settled` on.
-pub(crate) fn settled_tick(
+/// Stage `settled`: emits what is due at the watermark `time`.
+pub(crate) fn stage_settled_tick(
     time: i64,
     state: &mut state::StockState,
     output: &mut Output,
 ) -> Result<bool, HandlerError> {
     let mut passes = false;
-    state.settled.pass(time);
-    while let Some(due) = state.settled.next_due() {
+    state.stage_settled.pass(time);
+    while let Some(due) = state.stage_settled.next_due() {
         passes = true;
         let key = due.key.as_str();
         let Some(event) = due.value.as_ref() else { continue };
-        output.at(due.time, |output| { orders(key, event, state, output) })?;
+        output.at(due.time, |output| { stage_orders(key, event, state, output) })?;
     }
-    state.overdue.pass(time);
-    while let Some(due) = state.overdue.next_due()? {
+    Ok(passes)
+}
+
+/// Stage `overdue`: emits what is due at the watermark `time`.
+pub(crate) fn stage_overdue_tick(
+    time: i64,
+    state: &mut state::StockState,
+    output: &mut Output,
+) -> Result<bool, HandlerError> {
+    let mut passes = false;
+    state.stage_overdue.pass(time);
+    while let Some(due) = state.stage_overdue.next_due()? {
         passes = true;
         output
-            .at(due.time, |output| overdue_call(due.key.as_str(), None, state, output))?;
+            .at(
+                due.time,
+                |output| stage_overdue_call(due.key.as_str(), None, state, output),
+            )?;
     }
     Ok(passes)
 }

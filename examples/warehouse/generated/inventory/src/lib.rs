@@ -50,13 +50,41 @@ pub fn processor() -> Processor {
         })
         .part(
             topology_runtime::stream::Part::<state::ShelvesState>::new()
-                .input(topics::SHELVES, flow::shelves),
+                .input(topics::SHELVES, flow::stage_shelves),
         )
         .part(
             topology_runtime::stream::Part::<state::StockState>::new()
-                .input(state::BY_ARTICLE, flow::by_article_again)
-                .idle(Duration::from_secs(3600), flow::settled_tick),
+                .input(state::STAGE_BY_ARTICLE, flow::stage_by_article_again)
+                .watermark(topology_runtime::stream::Watermark {
+                    stage: "settled",
+                    changelog: Some("warehouse-inventory-settled-changelog"),
+                    inputs: &["warehouse-inventory-by-article-repartition"],
+                    after: &[],
+                    delay: 0,
+                    drops_late: false,
+                    fire: Some(flow::stage_settled_tick),
+                })
+                .watermark(topology_runtime::stream::Watermark {
+                    stage: "overdue",
+                    changelog: Some("warehouse-inventory-overdue-changelog"),
+                    inputs: &["warehouse-inventory-by-article-repartition"],
+                    after: &[],
+                    delay: 0,
+                    drops_late: false,
+                    fire: Some(flow::stage_overdue_tick),
+                })
+                .idle_timeout(Duration::from_secs(3600)),
         )
+        .shuffle(topology_runtime::stream::Shuffle {
+            topic: "warehouse-inventory-by-article-repartition",
+            writers: &[
+                topology_runtime::stream::Writer {
+                    inputs: &["shelves"],
+                    after: &[],
+                },
+            ],
+            is_timed: true,
+        })
         .standby()
         .stages(
             &[
@@ -76,5 +104,5 @@ pub fn processor() -> Processor {
         .sink(topics::PLACES)
         .sink(topics::ORDERS)
         .sink(topics::REMINDERS)
-        .repartition(state::BY_ARTICLE)
+        .repartition(state::STAGE_BY_ARTICLE)
 }

@@ -13,7 +13,7 @@ use topology_runtime::stream::aggregate;
 use topology_runtime::{format, stream};
 
 /// The records of stage `by-article` by their new keys.
-pub(crate) const BY_ARTICLE: topology_runtime::Topic<
+pub(crate) const STAGE_BY_ARTICLE: topology_runtime::Topic<
     format::Utf8,
     format::Plain<stream::Change<events::Shelf>>,
 > = topology_runtime::Topic::new("warehouse-inventory-by-article-repartition");
@@ -44,23 +44,23 @@ impl Decode for StockKept {
 /// What the part of the flow from `shelves` on keeps for a partition.
 #[derive(Debug)]
 pub(crate) struct ShelvesState {
-    pub(crate) shelves: stream::Table<format::Utf8, events::Shelf>,
+    pub(crate) stage_shelves: stream::Table<format::Utf8, events::Shelf>,
 }
 
 impl stream::State for ShelvesState {
     fn new() -> Self {
         Self {
-            shelves: stream::Table::new(2109421095).on_disk(),
+            stage_shelves: stream::Table::new(2109421095).on_disk(),
         }
     }
 
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
-        see("warehouse-inventory-shelves-changelog", &mut self.shelves);
+        see("warehouse-inventory-shelves-changelog", &mut self.stage_shelves);
     }
 
     fn show(&self, query: &mut stream::Query) {
         query
-            .stage("shelves", &self.shelves)
+            .stage("shelves", &self.stage_shelves)
             .gives::<format::Avro<events::Shelf>>(|_, (), row| row.clone());
     }
 }
@@ -68,39 +68,41 @@ impl stream::State for ShelvesState {
 /// What the part of the flow from `stock` on keeps for a partition.
 #[derive(Debug)]
 pub(crate) struct StockState {
-    pub(crate) stock: stream::Table<format::Utf8, StockKept>,
-    pub(crate) settled: stream::Held<format::Utf8, i64>,
-    pub(crate) overdue: stream::Timers<format::Utf8, i64>,
+    pub(crate) stage_stock: stream::Table<format::Utf8, StockKept>,
+    pub(crate) stage_settled: stream::Held<format::Utf8, i64>,
+    pub(crate) stage_overdue: stream::Timers<format::Utf8, i64>,
 }
 
 impl stream::State for StockState {
     fn new() -> Self {
         Self {
-            stock: stream::Table::new(1815715337).on_disk(),
-            settled: stream::Held::new(
+            stage_stock: stream::Table::new(1815715337).on_disk(),
+            stage_settled: stream::Held::new(
                 4246494337,
                 stream::Hold {
                     wait: 60000,
                     most: usize::MAX,
                 },
             ),
-            overdue: stream::Timers::new(1176981861),
+            stage_overdue: stream::Timers::new(1176981861),
         }
     }
 
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
-        see("warehouse-inventory-stock-changelog", &mut self.stock);
-        see("warehouse-inventory-settled-changelog", &mut self.settled);
-        see("warehouse-inventory-overdue-changelog", &mut self.overdue);
+        see("warehouse-inventory-stock-changelog", &mut self.stage_stock);
+        see("warehouse-inventory-settled-changelog", &mut self.stage_settled);
+        see("warehouse-inventory-overdue-changelog", &mut self.stage_overdue);
     }
 
     fn show(&self, query: &mut stream::Query) {
         query
-            .stage("stock", &self.stock)
+            .stage("stock", &self.stage_stock)
             .gives::<
                 format::Avro<events::Stock>,
-            >(|key, (), kept| crate::flow::stock_made(key, kept));
-        query.size("settled", &self.settled);
-        query.stage("overdue", &self.overdue).gives::<format::Long>(|_, (), row| *row);
+            >(|key, (), kept| crate::flow::stage_stock_made(key, kept));
+        query.size("settled", &self.stage_settled);
+        query
+            .stage("overdue", &self.stage_overdue)
+            .gives::<format::Long>(|_, (), row| *row);
     }
 }

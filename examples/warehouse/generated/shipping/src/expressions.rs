@@ -15,7 +15,7 @@
 use crate::events::*;
 
 /// The time of stage `deliveries`.
-pub(crate) fn deliveries(
+pub(crate) fn stage_deliveries(
     key: &str,
     event: &Delivery,
 ) -> impl ::topology_runtime::Moment {
@@ -24,29 +24,44 @@ pub(crate) fn deliveries(
 }
 
 /// The filter of stage `sent`.
-pub(crate) fn sent(key: &str, event: &Delivery) -> bool {
+pub(crate) fn stage_sent(key: &str, event: &Delivery) -> bool {
     use ::topology_runtime::header;
     header("carrier").is_some()
 }
 
 /// The header `currency` of stage `charged`.
-pub(crate) fn charged_currency(key: &str, event: i64) -> impl ::core::fmt::Display {
+pub(crate) fn stage_charged_currency(
+    key: &str,
+    event: i64,
+) -> impl ::core::fmt::Display {
     "EUR"
 }
 
 /// The key of stage `by-town`.
-pub(crate) fn by_town(key: &str, event: &Delivery) -> impl ::core::fmt::Display {
+pub(crate) fn stage_by_town(
+    key: &str,
+    event: &Delivery,
+) -> ::topology_runtime::nullable::Nullable<impl ::core::fmt::Display> {
+    use ::topology_runtime::nullable::NotNull as _;
     let town = event.town.as_str();
-    town
+    ::topology_runtime::nullable::Evaluated(town).nullable()
 }
 
 /// The aggregate of stage `loads`.
-pub(crate) fn loads(key: &str, event: &Delivery) -> impl Into<i64> {
+pub(crate) fn stage_loads(
+    key: &str,
+    event: &Delivery,
+) -> ::topology_runtime::nullable::Nullable<impl Into<i64>> {
+    use ::topology_runtime::nullable::NotNull as _;
     let pieces = event.pieces;
-    pieces
+    ::topology_runtime::nullable::Evaluated(pieces).nullable()
 }
 
 /// The aggregate of stage `days`.
-pub(crate) fn days(key: &str, event: i64) -> impl Into<i64> {
-    event
+pub(crate) fn stage_days(
+    key: &str,
+    event: i64,
+) -> ::topology_runtime::nullable::Nullable<impl Into<i64>> {
+    use ::topology_runtime::nullable::NotNull as _;
+    ::topology_runtime::nullable::Evaluated(event).nullable()
 }

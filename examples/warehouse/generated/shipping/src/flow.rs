@@ -4,79 +4,86 @@
 #![allow(
     unused_variables,
     clippy::clone_on_copy,
-    reason = "stages get what their part keeps, whether they need it or not, and keep a number as they keep a record"
+    clippy::collapsible_if,
+    reason = "every stage gets the state, and is generated in the same way for any type and any number of functions"
 )]
 
 use crate::{events, expressions, state, topics};
 use topology_runtime::{HandlerError, Output, stream};
 
 /// Stage `deliveries`: reads the topic `deliveries`.
-pub(crate) fn deliveries(
+pub(crate) fn stage_deliveries(
     key: &str,
     event: &events::Delivery,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output
         .timed(
-            expressions::deliveries(key, event),
+            expressions::stage_deliveries(key, event),
             |output| {
                 output.count(0);
-                sent(key, event, output)?;
-                by_town(key, event, output)
+                stage_sent(key, event, output)?;
+                stage_by_town(key, event, output)
             },
         )
 }
 
 /// Stage `sent`: passes on what `header("carrier").is_some()` holds for.
-fn sent(
+fn stage_sent(
     key: &str,
     event: &events::Delivery,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(1);
-    if !expressions::sent(key, event) {
+    if !expressions::stage_sent(key, event) {
         return Ok(());
     }
-    postage(key, event, output)
+    stage_postage(key, event, output)
 }
 
 /// Stage `postage`: passes on what its method has made of each value.
-fn postage(
+fn stage_postage(
     key: &str,
     event: &events::Delivery,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(2);
     let answer = output.enriched::<i64>(0)?;
-    charged(key, &answer, output)
+    stage_charged(key, &answer, output)
 }
 
 /// Stage `postage`: whether a record will come to it.
-pub(crate) fn postage_call(key: &str, event: &events::Delivery) -> bool {
-    expressions::sent(key, event)
+pub(crate) fn stage_postage_call(key: &str, event: &events::Delivery) -> bool {
+    expressions::stage_sent(key, event)
 }
 
 /// Stage `charged`: writes the topic `postage`.
-fn charged(key: &str, event: &i64, output: &mut Output) -> Result<(), HandlerError> {
+fn stage_charged(
+    key: &str,
+    event: &i64,
+    output: &mut Output,
+) -> Result<(), HandlerError> {
     output.count(3);
     output.send(&topics::POSTAGE, key, event)?;
-    output.header("currency", expressions::charged_currency(key, *event));
+    output.header("currency", expressions::stage_charged_currency(key, *event));
     Ok(())
 }
 
 /// Stage `by-town`: makes `town` the key.
-fn by_town(
+fn stage_by_town(
     key: &str,
     event: &events::Delivery,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(4);
-    let key = expressions::by_town(key, event).to_string();
-    output.send(&state::BY_TOWN, &key, event)
+    let Some(key) = expressions::stage_by_town(key, event)
+        .into_option()
+        .map(|key| key.to_string()) else { return Ok(()) };
+    output.send(&state::STAGE_BY_TOWN, &key, event)
 }
 
 /// Stage `loads`: puts the records of each key and window together, and passes on what that is when the window is over.
-fn loads(
+fn stage_loads(
     key: &str,
     event: &events::Delivery,
     state: &mut state::LoadsState,
@@ -84,36 +91,39 @@ fn loads(
 ) -> Result<(), HandlerError> {
     output.count(5);
     let time = output.time();
-    let mut windows = state.loads.of(time).peekable();
+    let mut windows = state.stage_loads.of(time).peekable();
     if windows.peek().is_none() {
         output.late("loads");
     }
     for window in windows {
-        state
-            .loads
+        let (kept, _) = state
+            .stage_loads
             .update(
                 key,
                 window,
                 time,
                 |kept| {
-                    kept.value.add(expressions::loads(key, event));
+                    expressions::stage_loads(key, event)
+                        .unless_null(|value| kept.value.add(value));
                 },
             );
+        kept.value.check("the sum of stage `loads`").map_err(HandlerError::reject)?;
     }
-    while let Some(closed) = state.loads.next_final() {
+    while let Some(closed) = state.stage_loads.next_final() {
         let (key, window, kept, time) = (
             closed.key.as_str(),
             closed.window,
             &closed.value,
             closed.time,
         );
-        let event = loads_made(key, window, kept);
+        kept.value.check("the sum of stage `loads`").map_err(HandlerError::reject)?;
+        let event = stage_loads_made(key, window, kept);
         output
             .at(
                 time,
                 |output| {
-                    loads_out(key, &event, state, output)?;
-                    days(key, &event, state, output)
+                    stage_days(key, &event, state, output)?;
+                    stage_loads_out(key, &event, state, output)
                 },
             )?;
     }
@@ -121,7 +131,7 @@ fn loads(
 }
 
 /// Stage `loads`: what its records have come to.
-pub(crate) fn loads_made(
+pub(crate) fn stage_loads_made(
     key: &str,
     window: stream::Window,
     kept: &state::LoadsKept,
@@ -130,7 +140,7 @@ pub(crate) fn loads_made(
 }
 
 /// Stage `loads-out`: writes the topic `loads`.
-fn loads_out(
+fn stage_loads_out(
     key: &str,
     event: &i64,
     state: &mut state::LoadsState,
@@ -141,7 +151,7 @@ fn loads_out(
 }
 
 /// Stage `days`: puts the records of each key and window together.
-fn days(
+fn stage_days(
     key: &str,
     event: &i64,
     state: &mut state::LoadsState,
@@ -149,30 +159,37 @@ fn days(
 ) -> Result<(), HandlerError> {
     output.count(7);
     let time = output.time();
-    let mut windows = state.days.of(time).peekable();
+    let mut windows = state.stage_days.of(time).peekable();
     if windows.peek().is_none() {
         output.late("days");
     }
     for window in windows {
         let (kept, time) = state
-            .days
+            .stage_days
             .update(
                 key,
                 window,
                 time,
                 |kept| {
-                    kept.value.add(expressions::days(key, *event));
+                    expressions::stage_days(key, *event)
+                        .unless_null(|value| kept.value.add(value));
                 },
             );
-        let event = days_made(key, window, kept);
-        output.set_window(window);
-        output.at(time, |output| { seldom(key, &event, state, output) })?;
+        kept.value.check("the sum of stage `days`").map_err(HandlerError::reject)?;
+        let event = stage_days_made(key, window, kept);
+        stream::in_window(
+            output,
+            window,
+            |output| {
+                output.at(time, |output| { stage_seldom(key, &event, state, output) })
+            },
+        )?;
     }
     Ok(())
 }
 
 /// Stage `days`: what its records have come to.
-pub(crate) fn days_made(
+pub(crate) fn stage_days_made(
     key: &str,
     window: stream::Window,
     kept: &state::DaysKept,
@@ -181,24 +198,24 @@ pub(crate) fn days_made(
 }
 
 /// Stage `seldom`: passes on the last value of each key that came within 60s.
-fn seldom(
+fn stage_seldom(
     key: &str,
     event: &i64,
     state: &mut state::LoadsState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(8);
-    state.seldom.put_in(key, output.window(), output.time(), Some(*event));
-    while let Some(due) = state.seldom.next_due() {
+    state.stage_seldom.put_in(key, output.window(), output.time(), Some(*event));
+    while let Some(due) = state.stage_seldom.next_due() {
         let key = due.key.as_str();
         let Some(event) = due.value.as_ref() else { continue };
-        output.at(due.time, |output| { days_out(key, event, state, output) })?;
+        output.at(due.time, |output| { stage_days_out(key, event, state, output) })?;
     }
     Ok(())
 }
 
 /// Stage `days-out`: writes the topic `days`.
-fn days_out(
+fn stage_days_out(
     key: &str,
     event: &i64,
     state: &mut state::LoadsState,
@@ -209,24 +226,24 @@ fn days_out(
 }
 
 /// The records of stage `by-town` again, in the partitions of their keys.
-pub(crate) fn by_town_again(
+pub(crate) fn stage_by_town_again(
     key: &str,
     event: &events::Delivery,
     state: &mut state::LoadsState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
-    loads(key, event, state, output)
+    stage_loads(key, event, state, output)
 }
 
-/// Time has passed without a record: what is due from stage `loads` on.
-pub(crate) fn loads_tick(
+/// Stage `loads`: emits what is due at the watermark `time`.
+pub(crate) fn stage_loads_tick(
     time: i64,
     state: &mut state::LoadsState,
     output: &mut Output,
 ) -> Result<bool, HandlerError> {
     let mut passes = false;
-    state.loads.pass(time);
-    while let Some(closed) = state.loads.next_final() {
+    state.stage_loads.pass(time);
+    while let Some(closed) = state.stage_loads.next_final() {
         passes = true;
         let (key, window, kept, time) = (
             closed.key.as_str(),
@@ -234,22 +251,33 @@ pub(crate) fn loads_tick(
             &closed.value,
             closed.time,
         );
-        let event = loads_made(key, window, kept);
+        kept.value.check("the sum of stage `loads`").map_err(HandlerError::reject)?;
+        let event = stage_loads_made(key, window, kept);
         output
             .at(
                 time,
                 |output| {
-                    loads_out(key, &event, state, output)?;
-                    days(key, &event, state, output)
+                    stage_days(key, &event, state, output)?;
+                    stage_loads_out(key, &event, state, output)
                 },
             )?;
     }
-    state.seldom.pass(time.saturating_sub(10000));
-    while let Some(due) = state.seldom.next_due() {
+    Ok(passes)
+}
+
+/// Stage `seldom`: emits what is due at the watermark `time`.
+pub(crate) fn stage_seldom_tick(
+    time: i64,
+    state: &mut state::LoadsState,
+    output: &mut Output,
+) -> Result<bool, HandlerError> {
+    let mut passes = false;
+    state.stage_seldom.pass(time);
+    while let Some(due) = state.stage_seldom.next_due() {
         passes = true;
         let key = due.key.as_str();
         let Some(event) = due.value.as_ref() else { continue };
-        output.at(due.time, |output| { days_out(key, event, state, output) })?;
+        output.at(due.time, |output| { stage_days_out(key, event, state, output) })?;
     }
     Ok(passes)
 }

@@ -61,12 +61,60 @@ pub fn processor(handler: impl Shipping) -> Processor {
             backoff_max: Duration::from_secs(30),
             then: Then::Stop,
         })
-        .flow(topics::DELIVERIES, flow::deliveries)
+        .flow(topics::DELIVERIES, flow::stage_deliveries)
         .part(
             topology_runtime::stream::Part::<state::LoadsState>::new()
-                .input(state::BY_TOWN, flow::by_town_again)
-                .idle(Duration::from_secs(2), flow::loads_tick),
+                .input(state::STAGE_BY_TOWN, flow::stage_by_town_again)
+                .watermark(topology_runtime::stream::Watermark {
+                    stage: "loads",
+                    changelog: Some("warehouse-shipping-loads-changelog"),
+                    inputs: &["warehouse-shipping-by-town-repartition"],
+                    after: &[],
+                    delay: 0,
+                    drops_late: true,
+                    fire: Some(flow::stage_loads_tick),
+                })
+                .watermark(topology_runtime::stream::Watermark {
+                    stage: "days",
+                    changelog: Some("warehouse-shipping-days-changelog"),
+                    inputs: &["warehouse-shipping-by-town-repartition"],
+                    after: &["loads"],
+                    delay: 10000,
+                    drops_late: true,
+                    fire: None,
+                })
+                .watermark(topology_runtime::stream::Watermark {
+                    stage: "seldom",
+                    changelog: Some("warehouse-shipping-seldom-changelog"),
+                    inputs: &["warehouse-shipping-by-town-repartition"],
+                    after: &["loads"],
+                    delay: 10000,
+                    drops_late: false,
+                    fire: Some(flow::stage_seldom_tick),
+                })
+                .idle_timeout(Duration::from_secs(2)),
         )
+        .event_time(
+            topics::DELIVERIES,
+            |key, event, timestamp| {
+                Some(
+                    topology_runtime::stream::event_time(
+                        expressions::stage_deliveries(key, event),
+                        timestamp,
+                    ),
+                )
+            },
+        )
+        .shuffle(topology_runtime::stream::Shuffle {
+            topic: "warehouse-shipping-by-town-repartition",
+            writers: &[
+                topology_runtime::stream::Writer {
+                    inputs: &["deliveries"],
+                    after: &[],
+                },
+            ],
+            is_timed: true,
+        })
         .enrich(
             topics::DELIVERIES,
             topology_runtime::Bounds {
@@ -77,8 +125,10 @@ pub fn processor(handler: impl Shipping) -> Processor {
                 let handler = std::sync::Arc::clone(&handler);
                 move |key, event| {
                     let handler = std::sync::Arc::clone(&handler);
-                    flow::postage_call(&key, &event)
-                        .then_some(async move { handler.postage(&key, &event).await })
+                    flow::stage_postage_call(&key, &event)
+                        .then_some(async move {
+                            Shipping::postage(&*handler, &key, &event).await
+                        })
                 }
             },
         )
@@ -100,5 +150,5 @@ pub fn processor(handler: impl Shipping) -> Processor {
         .sink(topics::POSTAGE)
         .sink(topics::LOADS)
         .sink(topics::DAYS)
-        .repartition(state::BY_TOWN)
+        .repartition(state::STAGE_BY_TOWN)
 }

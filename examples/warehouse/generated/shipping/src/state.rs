@@ -13,7 +13,7 @@ use topology_runtime::stream::aggregate;
 use topology_runtime::{format, stream};
 
 /// The records of stage `by-town` by their new keys.
-pub(crate) const BY_TOWN: topology_runtime::Topic<
+pub(crate) const STAGE_BY_TOWN: topology_runtime::Topic<
     format::Utf8,
     format::Avro<events::Delivery>,
 > = topology_runtime::Topic::new("warehouse-shipping-by-town-repartition");
@@ -61,15 +61,15 @@ impl Decode for DaysKept {
 /// What the part of the flow from `loads` on keeps for a partition.
 #[derive(Debug)]
 pub(crate) struct LoadsState {
-    pub(crate) loads: stream::Windows<format::Utf8, LoadsKept>,
-    pub(crate) days: stream::Windows<format::Utf8, DaysKept>,
-    pub(crate) seldom: stream::Held<format::Utf8, i64, i64>,
+    pub(crate) stage_loads: stream::Windows<format::Utf8, LoadsKept>,
+    pub(crate) stage_days: stream::Windows<format::Utf8, DaysKept>,
+    pub(crate) stage_seldom: stream::Held<format::Utf8, i64, i64>,
 }
 
 impl stream::State for LoadsState {
     fn new() -> Self {
         Self {
-            loads: stream::Windows::new(
+            stage_loads: stream::Windows::new(
                 687438899,
                 stream::Pace {
                     size: 10000,
@@ -77,7 +77,7 @@ impl stream::State for LoadsState {
                     grace: 0,
                 },
             ),
-            days: stream::Windows::new(
+            stage_days: stream::Windows::new(
                 4118098359,
                 stream::Pace {
                     size: 86400000,
@@ -85,7 +85,7 @@ impl stream::State for LoadsState {
                     grace: 0,
                 },
             ),
-            seldom: stream::Held::empty(
+            stage_seldom: stream::Held::empty(
                 1087576311,
                 stream::Hold {
                     wait: 60000,
@@ -96,14 +96,18 @@ impl stream::State for LoadsState {
     }
 
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
-        see("warehouse-shipping-loads-changelog", &mut self.loads);
-        see("warehouse-shipping-days-changelog", &mut self.days);
-        see("warehouse-shipping-seldom-changelog", &mut self.seldom);
+        see("warehouse-shipping-loads-changelog", &mut self.stage_loads);
+        see("warehouse-shipping-days-changelog", &mut self.stage_days);
+        see("warehouse-shipping-seldom-changelog", &mut self.stage_seldom);
     }
 
     fn show(&self, query: &mut stream::Query) {
-        query.stage("loads", &self.loads).gives::<format::Long>(crate::flow::loads_made);
-        query.stage("days", &self.days).gives::<format::Long>(crate::flow::days_made);
-        query.size("seldom", &self.seldom);
+        query
+            .stage("loads", &self.stage_loads)
+            .gives::<format::Long>(crate::flow::stage_loads_made);
+        query
+            .stage("days", &self.stage_days)
+            .gives::<format::Long>(crate::flow::stage_days_made);
+        query.size("seldom", &self.stage_seldom);
     }
 }

@@ -16,36 +16,44 @@ use crate::events::*;
 use crate::functions::*;
 
 /// The map of stage `paid`.
-pub(crate) fn paid(key: &str, event: i64, other: i64) -> i64 {
+pub(crate) fn stage_paid(key: &str, event: i64, other: i64) -> i64 {
     total(event, other)
 }
 
 /// The map of stage `named`.
-pub(crate) fn named(key: &str, event: i64, other: &Article) -> impl Into<String> {
+pub(crate) fn stage_named(key: &str, event: i64, other: &Article) -> impl Into<String> {
     format!("{event} x {}", other.title)
 }
 
 /// The filter of stage `bulk`.
-pub(crate) fn bulk(key: &str, event: i64) -> bool {
+pub(crate) fn stage_bulk(key: &str, event: i64) -> bool {
     event >= 100
 }
 
 /// The peek of stage `told`.
-pub(crate) fn told(key: &str, event: i64) {
+pub(crate) fn stage_told(key: &str, event: i64) {
     let _ = tracing::info!(article = key, pieces = event, "sold in bulk");
 }
 
 /// The aggregate of stage `usual`.
-pub(crate) fn usual(key: &str, event: i64, before: Option<i64>) -> impl Into<i64> {
+pub(crate) fn stage_usual(key: &str, event: i64, before: Option<i64>) -> impl Into<i64> {
     (3 * before.unwrap_or(event) + event) / 4
 }
 
 /// The aggregate of stage `rush`.
-pub(crate) fn rush(key: &str, event: i64, before: Option<String>) -> impl Into<String> {
+pub(crate) fn stage_rush(
+    key: &str,
+    event: i64,
+    before: Option<String>,
+) -> impl Into<String> {
     list(before, event)
 }
 
 /// The `merge` of the aggregate of stage `rush`.
-pub(crate) fn rush_merge(key: &str, before: String, other: String) -> impl Into<String> {
+pub(crate) fn stage_rush_merge(
+    key: &str,
+    before: String,
+    other: String,
+) -> impl Into<String> {
     before + ", " + &other
 }

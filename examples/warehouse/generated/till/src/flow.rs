@@ -4,60 +4,60 @@
 #![allow(
     unused_variables,
     clippy::clone_on_copy,
-    reason = "stages get what their part keeps, whether they need it or not, and keep a number as they keep a record"
+    clippy::collapsible_if,
+    reason = "every stage gets the state, and is generated in the same way for any type and any number of functions"
 )]
 
 use crate::{expressions, state, topics};
 use topology_runtime::{HandlerError, Output, Topic, format, stream};
 
 /// Stage `prices`: keeps what `prices` has for each key.
-pub(crate) fn prices(
+pub(crate) fn stage_prices(
     key: &str,
     event: &Option<i64>,
-    state: &mut state::PricesState,
+    state: &mut state::UsualState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     let event = event.as_ref();
     output.count(0);
-    let Some(change) = state.prices.change(key, output.time(), event.copied()) else {
-        return Ok(())
-    };
+    let Some(change) = state.stage_prices.change(key, output.time(), event.copied())
+    else { return Ok(()) };
     Ok(())
 }
 
 /// Stage `sales`: reads the topic `sales`.
-pub(crate) fn sales(
+pub(crate) fn stage_sales(
     key: &str,
     event: &i64,
-    state: &mut state::PricesState,
+    state: &mut state::UsualState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(1);
-    paid(key, event, state, output)?;
-    named(key, event, state, output)?;
-    bulk(key, event, state, output)
+    stage_bulk(key, event, state, output)?;
+    stage_paid(key, event, state, output)?;
+    stage_named(key, event, state, output)
 }
 
 /// Stage `paid`: puts each record beside what `prices` has for its key.
-fn paid(
+fn stage_paid(
     key: &str,
     event: &i64,
-    state: &mut state::PricesState,
+    state: &mut state::UsualState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(2);
-    let Some(other) = state.prices.get(key, output.time()).copied() else {
+    let Some(other) = state.stage_prices.get(key, output.time()).copied() else {
         return Ok(())
     };
-    let event = expressions::paid(key, *event, other);
-    out(key, &event, state, output)
+    let event = expressions::stage_paid(key, *event, other);
+    stage_out(key, &event, state, output)
 }
 
 /// Stage `out`: writes the topic `takings`.
-fn out(
+fn stage_out(
     key: &str,
     event: &i64,
-    state: &mut state::PricesState,
+    state: &mut state::UsualState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(3);
@@ -65,24 +65,24 @@ fn out(
 }
 
 /// Stage `named`: puts each record beside what `articles` has for its key.
-fn named(
+fn stage_named(
     key: &str,
     event: &i64,
-    state: &mut state::PricesState,
+    state: &mut state::UsualState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(4);
     let row = output.look_up(&topics::ARTICLES, key);
     let Some(other) = row.as_deref().and_then(Option::as_ref) else { return Ok(()) };
-    let event = Into::<String>::into(expressions::named(key, *event, other));
-    receipts(key, &event, state, output)
+    let event = Into::<String>::into(expressions::stage_named(key, *event, other));
+    stage_receipts(key, &event, state, output)
 }
 
 /// Stage `receipts`: writes the topic `receipts`.
-fn receipts(
+fn stage_receipts(
     key: &str,
     event: &str,
-    state: &mut state::PricesState,
+    state: &mut state::UsualState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(5);
@@ -90,76 +90,76 @@ fn receipts(
 }
 
 /// Stage `bulk`: passes on what `event >= 100` holds for.
-fn bulk(
+fn stage_bulk(
     key: &str,
     event: &i64,
-    state: &mut state::PricesState,
+    state: &mut state::UsualState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(6);
-    if expressions::bulk(key, *event) {
-        told(key, event, state, output)
+    if expressions::stage_bulk(key, *event) {
+        stage_told(key, event, state, output)
     } else {
-        retail(key, event, state, output)
+        stage_retail(key, event, state, output)
     }
 }
 
 /// Stage `told`: evaluates `tracing::info!(article = key, pieces = event, "sold in bulk")`, and passes on everything.
-fn told(
+fn stage_told(
     key: &str,
     event: &i64,
-    state: &mut state::PricesState,
+    state: &mut state::UsualState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(7);
-    expressions::told(key, *event);
+    expressions::stage_told(key, *event);
     Ok(())
 }
 
 /// Stage `retail`: passes on what `bulk` leaves out.
-fn retail(
+fn stage_retail(
     key: &str,
     event: &i64,
-    state: &mut state::PricesState,
+    state: &mut state::UsualState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(8);
-    usual(key, event, state, output)?;
-    rush(key, event, state, output)
+    stage_usual(key, event, state, output)?;
+    stage_rush(key, event, state, output)
 }
 
 /// Stage `usual`: puts the records of each key together.
-fn usual(
+fn stage_usual(
     key: &str,
     event: &i64,
-    state: &mut state::PricesState,
+    state: &mut state::UsualState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(9);
     let time = output.time();
     let (kept, time) = state
-        .usual
+        .stage_usual
         .update(
             key,
             time,
             |kept| {
-                kept.value.add(|before| expressions::usual(key, *event, before));
+                kept.value.add(|before| expressions::stage_usual(key, *event, before));
             },
         );
-    let event = usual_made(key, kept);
-    output.at(time, |output| { demand(key, &event, state, output) })
+    let event = stage_usual_made(key, kept);
+    output.at(time, |output| { stage_demand(key, &event, state, output) })
 }
 
 /// Stage `usual`: what its records have come to.
-pub(crate) fn usual_made(key: &str, kept: &state::UsualKept) -> i64 {
+pub(crate) fn stage_usual_made(key: &str, kept: &state::UsualKept) -> i64 {
     kept.value.value()
 }
 
 /// Stage `demand`: writes the topic `demand`.
-fn demand(
+fn stage_demand(
     key: &str,
     event: &i64,
-    state: &mut state::PricesState,
+    state: &mut state::UsualState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(10);
@@ -168,16 +168,16 @@ fn demand(
 }
 
 /// Stage `rush`: puts the records of each key and window together.
-fn rush(
+fn stage_rush(
     key: &str,
     event: &i64,
-    state: &mut state::PricesState,
+    state: &mut state::UsualState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(11);
     let time = output.time();
     let mut windows = state
-        .rush
+        .stage_rush
         .of(key, time, |all, one| all.merge(key, one))
         .peekable();
     if windows.peek().is_none() {
@@ -185,23 +185,24 @@ fn rush(
     }
     for window in windows {
         let (kept, time) = state
-            .rush
+            .stage_rush
             .update(
                 key,
                 window,
                 time,
                 |kept| {
-                    kept.value.add(|before| expressions::rush(key, *event, before));
+                    kept.value
+                        .add(|before| expressions::stage_rush(key, *event, before));
                 },
             );
-        let event = rush_made(key, window, kept);
-        output.at(time, |output| { rushes(key, &event, state, output) })?;
+        let event = stage_rush_made(key, window, kept);
+        output.at(time, |output| { stage_rushes(key, &event, state, output) })?;
     }
     Ok(())
 }
 
 /// Stage `rush`: what its records have come to.
-pub(crate) fn rush_made(
+pub(crate) fn stage_rush_made(
     key: &str,
     window: stream::Window,
     kept: &state::RushKept,
@@ -210,10 +211,10 @@ pub(crate) fn rush_made(
 }
 
 /// Stage `rushes`: writes the topic `rushes`.
-fn rushes(
+fn stage_rushes(
     key: &str,
     event: &str,
-    state: &mut state::PricesState,
+    state: &mut state::UsualState,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(12);

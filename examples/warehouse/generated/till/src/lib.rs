@@ -49,10 +49,20 @@ pub fn processor() -> Processor {
             then: Then::Stop,
         })
         .part(
-            topology_runtime::stream::Part::<state::PricesState>::new()
-                .input(topics::PRICES, flow::prices)
-                .input(topics::SALES, flow::sales),
+            topology_runtime::stream::Part::<state::UsualState>::new()
+                .input(topics::PRICES, flow::stage_prices)
+                .input(topics::SALES, flow::stage_sales)
+                .watermark(topology_runtime::stream::Watermark {
+                    stage: "rush",
+                    changelog: Some("warehouse-till-rush-changelog"),
+                    inputs: &["sales"],
+                    after: &[],
+                    delay: 0,
+                    drops_late: true,
+                    fire: None,
+                }),
         )
+        .table_input("prices")
         .stages(
             &[
                 "prices",

@@ -44,7 +44,7 @@ impl RushKept {
         self.value
             .merge(
                 other.value,
-                |before, other| crate::expressions::rush_merge(key, before, other),
+                |before, other| crate::expressions::stage_rush_merge(key, before, other),
             );
     }
 }
@@ -63,20 +63,20 @@ impl Decode for RushKept {
     }
 }
 
-/// What the part of the flow from `prices` on keeps for a partition.
+/// What the part of the flow from `sales` on keeps for a partition.
 #[derive(Debug)]
-pub(crate) struct PricesState {
-    pub(crate) prices: stream::Versions<format::Utf8, i64>,
-    pub(crate) usual: stream::Table<format::Utf8, UsualKept>,
-    pub(crate) rush: stream::Sessions<format::Utf8, RushKept>,
+pub(crate) struct UsualState {
+    pub(crate) stage_usual: stream::Table<format::Utf8, UsualKept>,
+    pub(crate) stage_prices: stream::Versions<format::Utf8, i64>,
+    pub(crate) stage_rush: stream::Sessions<format::Utf8, RushKept>,
 }
 
-impl stream::State for PricesState {
+impl stream::State for UsualState {
     fn new() -> Self {
         Self {
-            prices: stream::Versions::new(1270465823, 86400000),
-            usual: stream::Table::new(687830295),
-            rush: stream::Sessions::new(
+            stage_usual: stream::Table::new(687830295),
+            stage_prices: stream::Versions::new(1270465823, 86400000),
+            stage_rush: stream::Sessions::new(
                 1086242976,
                 stream::Gap {
                     gap: 300000,
@@ -87,16 +87,22 @@ impl stream::State for PricesState {
     }
 
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn stream::Store)) {
-        see("warehouse-till-prices-changelog", &mut self.prices);
-        see("warehouse-till-usual-changelog", &mut self.usual);
-        see("warehouse-till-rush-changelog", &mut self.rush);
+        see("warehouse-till-usual-changelog", &mut self.stage_usual);
+        see("warehouse-till-prices-changelog", &mut self.stage_prices);
+        see("warehouse-till-rush-changelog", &mut self.stage_rush);
     }
 
     fn show(&self, query: &mut stream::Query) {
-        query.stage("prices", &self.prices).gives::<format::Long>(|_, (), row| *row);
         query
-            .stage("usual", &self.usual)
-            .gives::<format::Long>(|key, (), kept| crate::flow::usual_made(key, kept));
-        query.stage("rush", &self.rush).gives::<format::Utf8>(crate::flow::rush_made);
+            .stage("usual", &self.stage_usual)
+            .gives::<
+                format::Long,
+            >(|key, (), kept| crate::flow::stage_usual_made(key, kept));
+        query
+            .stage("prices", &self.stage_prices)
+            .gives::<format::Long>(|_, (), row| *row);
+        query
+            .stage("rush", &self.stage_rush)
+            .gives::<format::Utf8>(crate::flow::stage_rush_made);
     }
 }
