@@ -40,7 +40,7 @@ fn a_restored_watermark_is_not_advanced_by_the_records_in_its_store() {
     for (time, value) in [(10, 1), (160, 2), (20, 4)] {
         assert_eq!(harness.send_at(time, &SALES, "eu", &value), Outcome::Done);
     }
-    assert_eq!(totals(&mut harness), []);
+    assert_eq!(totals(&mut harness), [0_i64; 0]);
     harness.send_at(170, &SALES, "eu", &0);
     assert_eq!(totals(&mut harness), [5]);
 }
