@@ -121,7 +121,8 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
                     site.updating_inputs().find_map(|input| site.stream_join(&input))
                 }
                 Operation::Join(join) => site.lookup(join),
-                Operation::Filter { .. } => site.filter(),
+                Operation::Filter { .. } => site.filter().or_else(|| site.filter_of_merge()),
+                Operation::KeyBy { .. } => site.key_by(),
                 Operation::Merge => site.merge(),
                 Operation::Suppress { .. } => site.suppress(),
                 _ => None,
@@ -292,6 +293,31 @@ impl<'p> Site<'p> {
             self.deletion(format!("stage `{}` does not delete a row that no longer passes", self.stage.name), &input)
                 .note("The last value that passed stays in the compacted topic or the table downstream.")
                 .help(format!("{fix}{}", or_to_stream(input.stage)))
+        })
+    }
+
+    /// A filter sees one row at a time, so it deletes a key although another input of a merge still has a row for it.
+    fn filter_of_merge(&self) -> Option<Diagnostic> {
+        let input = self.first_input().filter(|input| input.updates.row_key == RowKey::Merged)?;
+        self.retractions.stores_deletions(self.id).then(|| {
+            self.deletion(format!("stage `{}` can delete a key that still has a row", self.stage.name), &input)
+                .note(
+                    "If two inputs of the merge have a row for one key, the tombstone for one also deletes the other.",
+                )
+                .help("filter each input of the `merge`, and merge the results")
+        })
+    }
+
+    /// Rows can share their new key, so none is deleted when it moves to another key.
+    fn key_by(&self) -> Option<Diagnostic> {
+        let input = self.first_input().filter(|_| self.retractions.stores_deletions(self.id))?;
+        (input.updates.is_table || !input.keeps_rows(self.stage)).then(|| {
+            self.deletion(format!("stage `{}` leaves rows under their previous key", self.stage.name), &input)
+                .note("When a row is deleted or gets another key, its last value stays in the compacted topic or the table downstream.")
+                .help(format!(
+                    "aggregate the rows of each new key, for example with `collect`, and filter out empty results{}",
+                    or_to_stream(input.stage)
+                ))
         })
     }
 

@@ -52,8 +52,21 @@ fn a_stage_that_cannot_retract_is_a_warning() {
         "result: { merge: [many, few, sales] }",
     ];
     assert_eq!(findings(&branches), ["flow::wrong-deletion"]);
-    let shops = ["shops: { from: stock, key_by: \"&key[..2]\" }", "result: { from: shops, suppress: 1m }"];
+    let shops = ["shops: { from: sums, key_by: \"&key[..2]\" }", "result: { from: shops, suppress: 1m }"];
     assert_eq!(findings(&shops), ["flow::suppress-of-several"]);
+}
+
+#[test]
+fn a_row_that_would_stay_or_vanish_in_a_compacted_topic_is_a_warning() {
+    let wrong: &[&[&str]] = &[
+        &["result: { from: sums, key_by: event }"],
+        &["result: { from: stock, key_by: key.to_uppercase() }"],
+        &["both: { merge: [stock, sums] }", "result: { from: both, filter: event > 5 }"],
+    ];
+    for stages in wrong {
+        assert_eq!(findings(stages), ["flow::wrong-deletion"], "{stages:?}");
+    }
+    assert_eq!(findings(&["result: { from: sums, key_by: key.to_uppercase() }"]), [""; 0]);
 }
 
 #[test]
