@@ -82,6 +82,7 @@ processors:
     standby: true
     functions: overdue.rs
     idle: 1h
+    allow: { flow::wrong-deletion: "`places` is where an article was put last, even if it has gone since" }
     flow:
       shelves:    { table: shelves }
       by-article: { from: shelves, key_by: article }

@@ -173,7 +173,8 @@ impl Processor {
         self
     }
 
-    /// Names an input that updates a table: its records precede those of other inputs with the same event time.
+    /// Names an input that updates a table: among records of the same event time, its records precede those of inputs
+    /// that are named later, or not at all.
     #[cfg(feature = "streams")]
     #[must_use]
     pub fn table_input(mut self, topic: &'static str) -> Self {

@@ -60,8 +60,10 @@ pub struct EventTime {
     pub shuffles: Vec<Shuffle>,
     /// The stream-table joins.
     pub lookups: Vec<StageId>,
-    /// The inputs that update a table which records look up.
+    /// The inputs that update a table which records look up, in the order in which their records of one event time are processed.
     pub tables: Vec<InputTopic>,
+    /// The lookups that miss a row of their record's own time, because another lookup needs the opposite order.
+    pub mutual_lookups: Vec<StageId>,
     /// The inputs that are merged with only some of the other inputs of their sub-topology, each with those.
     pub waits: Vec<(InputTopic, Vec<InputTopic>)>,
     /// The lookups whose records and rows cannot be merged by event time, because one side is computed from the other's input.
@@ -102,9 +104,14 @@ impl Processor {
             waits.all(|(_, awaited)| inputs.iter().all(|input| awaited.contains(input)))
         };
         let lookups = || graph.stages().filter(|stage| graph.is_lookup(*stage));
+        let tables = graph.tables();
+        let rank = |input: InputTopic| tables.iter().position(|table| *table == input).unwrap_or(usize::MAX);
+        let is_mutual =
+            |stage: &StageId| graph.precedences(*stage).iter().any(|(first, then)| rank(*first) > rank(*then));
         EventTime {
             watermarks: graph.parts.iter().flat_map(|part| &part.stages).copied().filter_map(watermark).collect(),
-            tables: unique(lookups().flat_map(|stage| graph.through(stage, 1).inputs)),
+            mutual_lookups: lookups().filter(is_mutual).collect(),
+            tables,
             lookups: lookups().collect(),
             unordered_lookups: lookups().filter(|stage| !is_merged(stage)).collect(),
             shuffles,
@@ -153,6 +160,30 @@ impl<'a> Graph<'a> {
         let operation = &self.processor.stage(stage).operation;
         matches!(operation, Operation::Join(Join { within: None, on: None, is_global: false, .. }))
             && !self.modes[stage.0].is_queryable()
+    }
+
+    /// Pairs of inputs of a lookup, of which the first has the rows that records of the second must find.
+    fn precedences(&self, lookup: StageId) -> Vec<(InputTopic, InputTopic)> {
+        let (stream, table) = (self.through(lookup, 0), self.through(lookup, 1));
+        // The watermark emits a final window before any record of that time.
+        let is_window = |stage: &StageId| matches!(self.processor.stage(*stage).operation, Operation::Aggregate(_));
+        let firsts = table.inputs.iter().filter(|_| !table.after.iter().any(is_window));
+        let pairs = firsts.flat_map(|first| stream.inputs.iter().map(|then| (*first, *then)));
+        pairs.filter(|(first, then)| first != then).collect()
+    }
+
+    /// The inputs of tables that are looked up, sorted topologically by their precedences.
+    fn tables(&self) -> Vec<InputTopic> {
+        let lookups = || self.stages().filter(|stage| self.is_lookup(*stage));
+        let precedences: Vec<_> = lookups().flat_map(|stage| self.precedences(stage)).collect();
+        let (mut open, mut sorted) = (unique(lookups().flat_map(|stage| self.through(stage, 1).inputs)), Vec::new());
+        while !open.is_empty() {
+            let is_next =
+                |input: &InputTopic| !precedences.iter().any(|(first, then)| then == input && open.contains(first));
+            let next = open.iter().position(is_next).unwrap_or_default();
+            sorted.push(open.remove(next));
+        }
+        sorted
     }
 
     /// Whether the final result of a stage depends on the order of its records.

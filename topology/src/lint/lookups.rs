@@ -56,9 +56,10 @@ pub(super) const RULES: &[Rule] = &[MIXED_TIME, LOOP];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     for (_, processor) in topology.processors() {
-        let EventTime { lookups, unordered_lookups, .. } = processor.event_time();
+        let EventTime { lookups, unordered_lookups, mutual_lookups, .. } = processor.event_time();
         findings.extend(lookups.into_iter().filter_map(|join| mixed_time(processor, processor.stage(join))));
         findings.extend(unordered_lookups.into_iter().map(|join| in_loop(processor.stage(join))));
+        findings.extend(mutual_lookups.into_iter().map(|join| mutual(processor.stage(join))));
     }
 }
 
@@ -91,4 +92,11 @@ fn in_loop(join: &Stage) -> Diagnostic {
         .label(join.declared, "one side is repartitioned from records that this task processes")
         .note("On a backlog, a record then finds a row that is newer or older than the record.")
         .help("write the repartitioned side to a declared topic and join it in a second processor, or join a `global` table")
+}
+
+fn mutual(join: &Stage) -> Diagnostic {
+    LOOP.finding(format!("stage `{}` misses a row that has the same event time as its record", join.name))
+        .label(join.declared, "another join has its stream as the table, and its table as the stream")
+        .note("Of two records with the same event time, only one can be processed first.")
+        .help("move one of the two joins to a second processor")
 }

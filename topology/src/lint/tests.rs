@@ -3,6 +3,7 @@
 
 mod expressions;
 mod formats;
+mod lookups;
 mod updates;
 
 use std::fmt::Write as _;

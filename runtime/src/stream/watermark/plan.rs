@@ -117,8 +117,10 @@ pub(super) struct InputPlan {
     /// The upstream tasks, if the topic carries watermarks.
     pub(super) writers: Option<&'static [Writer]>,
     pub(super) extractor: Option<Extractor>,
-    /// Whether its records come first among those of the same event time.
+    /// Whether records look up a table that it updates.
     pub(super) is_table: bool,
+    /// Among records of the same event time, those of the lowest rank come first.
+    pub(super) rank: usize,
     /// The inputs that must have reached the event time of a record before it is processed, this one included.
     pub(super) waits: Vec<usize>,
     /// Whether markers report its position.
@@ -183,6 +185,7 @@ impl Plan {
                 writers: declared.shuffle(topic).map(|shuffle| shuffle.writers),
                 extractor: declared.extractors.iter().find(|(of, _)| *of == topic).map(|(_, time)| Arc::clone(time)),
                 is_table: declared.tables.contains(&topic),
+                rank: declared.tables.iter().position(|table| *table == topic).unwrap_or(usize::MAX),
                 waits: positions(waits, &topics),
                 is_reported: outputs.iter().any(|output| output.upstream.inputs.contains(&index)),
             }

@@ -49,7 +49,7 @@ struct Input {
 
 #[derive(Debug)]
 enum Reader {
-    Direct(Direct),
+    Direct(Box<Direct>),
     Shuffled(Box<Shuffled>),
 }
 
@@ -74,7 +74,7 @@ impl Sequencer {
                 Some(_) => {
                     Reader::Shuffled(Box::new(Shuffled::new(supply, input.schemas.topic, restored, ends.buffer)))
                 }
-                None => Reader::Direct(Direct::new(supply, tracker.horizon)),
+                None => Reader::Direct(Box::new(Direct::new(supply, tracker.horizon))),
             };
             Input { reader, end: None, settled: None, is_closed: false }
         };
@@ -167,8 +167,8 @@ impl Sequencer {
 
     /// The order of items: a table has its row before a stream record of the same time looks it up.
     #[inline]
-    fn rank(&self, input: usize, time: i64) -> (i64, bool, usize) {
-        (time, !self.plan.inputs[input].is_table, input)
+    fn rank(&self, input: usize, time: i64) -> (i64, usize, usize) {
+        (time, self.plan.inputs[input].rank, input)
     }
 
     #[inline]
@@ -194,7 +194,7 @@ impl Sequencer {
             Reader::Shuffled(shuffled) => {
                 let awaited = shuffled.summary.awaited[usize::from(candidate.is_settled)];
                 // Equal times have no order, and a busy channel can stay at one time for long.
-                let wins_ties = self.plan.inputs[input].is_table && !self.plan.inputs[candidate.input].is_table;
+                let wins_ties = self.plan.inputs[input].rank < self.plan.inputs[candidate.input].rank;
                 let has_passed = awaited > candidate.time || (awaited == candidate.time && !wins_ties);
                 (has_passed || candidate.is_unstamped) && shuffled.summary.head.is_none_or(|head| is_later(head.time))
             }
