@@ -3,6 +3,6 @@
 use topology_tests::{binary, project};
 
 #[test]
-fn the_manifest_tests_of_nulls_and_sums_pass() {
+fn flows_over_nulls_and_sums_compile_and_pass_their_tests() {
     binary::run(&project::fixture("sql", "it-sql"), &["test"]).expect_code(0);
 }
