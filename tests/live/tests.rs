@@ -124,5 +124,5 @@ pub(crate) fn tests_of_services_pass(story: &mut Story) {
         cargo.current_dir(story.shop()).env("CARGO_TARGET_DIR", binary::target()).output().expect("cargo starts");
     let (stdout, stderr) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
     assert!(output.status.success(), "{stdout}\n{stderr}");
-    assert_eq!(stdout.matches("test result: ok. 1 passed").count(), 3, "{stdout}");
+    assert_eq!(stdout.matches(" ... ok").count(), 4, "{stdout}");
 }
