@@ -2,7 +2,7 @@
 //! dead letters, while the others go on.
 //!
 //! * `letter`: such a record as it travels, with the headers that say where it was and what went wrong.
-//! * `streak`: when everything fails, the service waits instead of emptying its topics.
+//! * `streak`: the circuit breaker, which keeps an outage from draining the source topics.
 //! * `again`: reads the records that are tried again, as what they were.
 
 mod again;
@@ -142,9 +142,12 @@ impl Aside {
         self.producer.write_for(&record, tally).await
     }
 
-    /// A record is about to be set aside. Says whether so many were, and none succeeded, that something else must be wrong.
-    pub(crate) fn all_fail(&self) -> bool {
-        self.streak.failed()
+    /// Counts a record of `topic` that has used up its retries. Returns whether the circuit breaker holds it back.
+    ///
+    /// Only a failure that can pass is evidence of an outage. A retry topic is no evidence either: it contains nothing but records
+    /// that have failed.
+    pub(crate) fn trips_breaker(&self, topic: &str, failure: &Failure) -> bool {
+        failure.is_retryable() && failure.is_the_records_fault() && !self.has(topic) && self.streak.failed()
     }
 
     /// Waits until that record may be tried for the last time: see [`Streak::turn`]. `backoff` is the longest pause between

@@ -121,6 +121,27 @@ impl SendError {
     }
 }
 
+/// Displays the key of a record: as text if it is printable, otherwise in hexadecimal. A long key is truncated.
+pub(crate) struct DisplayKey<'a>(pub(crate) &'a [u8]);
+
+impl fmt::Display for DisplayKey<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        const MAX_LENGTH: usize = 120;
+        let length = match str::from_utf8(self.0) {
+            Ok(text) if !text.contains(char::is_control) => {
+                write!(f, "`{text:.MAX_LENGTH$}`")?;
+                text.chars().count()
+            }
+            _ => {
+                f.write_str("0x")?;
+                self.0.iter().take(MAX_LENGTH).try_for_each(|byte| write!(f, "{byte:02x}"))?;
+                self.0.len()
+            }
+        };
+        if length > MAX_LENGTH { write!(f, "... ({} bytes)", self.0.len()) } else { Ok(()) }
+    }
+}
+
 /// Displays an error with its causes, each after a colon.
 pub(crate) struct Chain<'a>(pub(crate) &'a (dyn Error + 'static));
 
@@ -133,5 +154,17 @@ impl fmt::Display for Chain<'_> {
             source = cause.source();
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn displays_any_key_on_one_line() {
+        let display = |key: &[u8]| DisplayKey(key).to_string();
+        assert_eq!([display("zoë".as_bytes()), display(b"\0\0\n\xff")], ["`zoë`", "0x00000aff"]);
+        assert_eq!(display("ë".repeat(200).as_bytes()), format!("`{}`... (400 bytes)", "ë".repeat(120)));
     }
 }

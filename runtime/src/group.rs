@@ -34,10 +34,11 @@ use std::time::Duration;
 
 pub(crate) use failure::Failure;
 use fan::Fan;
-pub(crate) use member::{Membership, run};
+pub(crate) use member::Membership;
 pub(crate) use raw::{Given, Raw};
 use tokio::runtime;
 use tokio::task::JoinHandle;
+use tokio::time::sleep;
 use worker::{Tools, Worker};
 
 use crate::context::Context;
@@ -45,7 +46,30 @@ use crate::group::lane::Lane;
 use crate::group::supply::{Records, Supply};
 use crate::producer::Tally;
 use crate::schemas::TopicSchemas;
-use crate::service::ServiceError;
+use crate::service::{Service, ServiceError, ShutdownDeadline};
+
+/// Joins the group and processes records until the service shuts down.
+///
+/// The last commit and leaving the group wait for the coordinator without a timeout, so they are abandoned at a deadline.
+pub(crate) async fn run(
+    service: &Service,
+    membership: Membership,
+    routes: Vec<Arc<dyn Route>>,
+) -> Result<(), ServiceError> {
+    let (group, ending) = (membership.group, service.ending().clone());
+    // Handlers may block the timers of their own runtime.
+    let overdue = service.watch().spawn(async move {
+        ending.wait().await;
+        sleep(ShutdownDeadline::GROUP).await;
+    });
+    tokio::select! {
+        outcome = member::run(service, membership, routes) => outcome,
+        _ = overdue => {
+            tracing::warn!(group, "the group coordinator does not answer; uncommitted records are processed again after a restart");
+            Ok(())
+        }
+    }
+}
 
 /// What happens to the records of one topic.
 pub(crate) trait Handle: Send + Sync + 'static {

@@ -11,10 +11,12 @@
 //! * [`topic_ids`]: what a cluster knows topics by.
 //! * [`delete_records`]: frees partitions of what was read.
 //! * `places`: where keys and partitions are.
+//! * [`exit`](mod@exit): terminates a process whose clients hang.
 //! * [`memory`]: what a process has besides its clients.
 #![expect(unsafe_code, reason = "librdkafka is a C library")]
 
 mod delete_records;
+mod exit;
 mod fetch;
 mod headers;
 mod memory;
@@ -28,6 +30,7 @@ mod transactions;
 mod write;
 
 pub(crate) use delete_records::DeleteRecords;
+pub(crate) use exit::exit;
 pub(crate) use fetch::{Batch, Fetched, PartitionQueue};
 pub(crate) use headers::{Header, Headers};
 pub(crate) use memory::{share_arenas, wait_for_clients};

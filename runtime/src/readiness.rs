@@ -1,8 +1,8 @@
 //! Whether the service does its work, and if not, what it waits for: the answer of `/ready`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 /// What a service can wait for. The order is the order in which they are met.
@@ -19,8 +19,6 @@ pub(crate) enum Need {
     /// What is committed in a database is on its way.
     #[cfg_attr(not(feature = "outbox"), expect(dead_code, reason = "only services with an outbox have it"))]
     Outbox,
-    /// Not everything fails.
-    Success,
     Stop,
 }
 
@@ -33,10 +31,27 @@ pub(crate) struct Readiness {
 #[derive(Debug)]
 struct State {
     unmet: BTreeMap<Need, String>,
+    /// The reason of each [`Stall`], by its number.
+    stalls: BTreeMap<u64, String>,
+    next_stall: u64,
     last_error: Option<String>,
     stuck: Vec<Stuck>,
     /// When any client last told of a connection to a broker.
     connected: Option<Instant>,
+}
+
+/// Makes the service unready for as long as it exists. Any number of tasks can stall, and each can be cancelled meanwhile.
+#[derive(Debug)]
+#[must_use = "the service is ready again when this is dropped"]
+pub(crate) struct Stall {
+    readiness: Arc<Readiness>,
+    number: u64,
+}
+
+impl Drop for Stall {
+    fn drop(&mut self) {
+        self.readiness.state().stalls.remove(&self.number);
+    }
 }
 
 /// A record that its handler has been at for too long.
@@ -68,7 +83,22 @@ pub(crate) struct Report {
 impl Readiness {
     pub(crate) fn new() -> Self {
         let unmet = BTreeMap::from([(Need::Start, "starting".to_owned())]);
-        Self { state: Mutex::new(State { unmet, last_error: None, stuck: Vec::new(), connected: None }) }
+        let stalls = BTreeMap::new();
+        let state = State { unmet, stalls, next_stall: 0, last_error: None, stuck: Vec::new(), connected: None };
+        Self { state: Mutex::new(state) }
+    }
+
+    /// Reports why a task makes no progress. The reason is logged unless another stall has it already.
+    pub(crate) fn stall(self: &Arc<Self>, reason: String) -> Stall {
+        let mut state = self.state();
+        let (number, is_new) = (state.next_stall, !state.stalls.values().any(|known| *known == reason));
+        state.next_stall += 1;
+        state.stalls.insert(number, reason.clone());
+        drop(state);
+        if is_new {
+            tracing::warn!("{reason}");
+        }
+        Stall { readiness: Arc::clone(self), number }
     }
 
     /// Takes note of what the service waits for. Says whether that is news, so that it is logged once.
@@ -115,7 +145,8 @@ impl Readiness {
 
     pub(crate) fn report(&self) -> Report {
         let state = self.state();
-        let reasons = state.unmet.values().cloned().chain(state.stuck.iter().map(Stuck::to_string));
+        let stalls: BTreeSet<&String> = state.stalls.values().collect();
+        let reasons = state.unmet.values().chain(stalls).cloned().chain(state.stuck.iter().map(Stuck::to_string));
         Report { reasons: reasons.collect(), last_error: state.last_error.clone(), stuck: state.stuck.clone() }
     }
 
@@ -136,6 +167,18 @@ mod tests {
         readiness.started();
         assert_eq!(readiness.report().reasons, ["topic `a` does not exist"]);
         assert!(readiness.met(Need::Topics));
+        assert!(readiness.report().reasons.is_empty());
+    }
+
+    #[test]
+    fn is_unready_until_the_last_stall_with_a_reason_ends() {
+        let readiness = Arc::new(Readiness::new());
+        readiness.started();
+        let [first, second] = ["the registry"; 2].map(|reason| readiness.stall(reason.to_owned()));
+        assert_eq!(readiness.report().reasons, ["the registry"]);
+        drop(first);
+        assert_eq!(readiness.report().reasons, ["the registry"]);
+        drop(second);
         assert!(readiness.report().reasons.is_empty());
     }
 }

@@ -1,9 +1,11 @@
 //! The process around a service, the same for all three kinds: settings, logs, HTTP, signals, exit code.
 //!
 //! * [`look_up`]: the ids of its schemas.
+//! * [`shutdown`]: the time limits of a shutdown.
 //! * [`watch`]: the thread for HTTP and signals.
 
 mod look_up;
+mod shutdown;
 mod watch;
 
 use std::fmt;
@@ -30,22 +32,13 @@ use crate::stopping::Stopping;
 #[cfg(feature = "streams")]
 use crate::stream::queries::Queries;
 
+pub(crate) use shutdown::ShutdownDeadline;
+
 /// The exit code after a second signal, as shells count it for SIGINT.
 const ABORTED: u8 = 130;
 
 /// Handlers should not block their thread; when one does, the others have these left.
 const MIN_THREADS: usize = 4;
-
-/// How long each part of a graceful end may take.
-#[derive(Debug)]
-pub(crate) struct ShutdownDeadline;
-
-impl ShutdownDeadline {
-    /// The record in work, or the function of a producing service.
-    pub(crate) const WORK: Duration = Duration::from_secs(10);
-    /// What was sent and is not acknowledged yet.
-    pub(crate) const FLUSH: Duration = Duration::from_secs(10);
-}
 
 /// Why a service ended with exit code 1.
 #[derive(Debug, thiserror::Error)]
@@ -260,22 +253,25 @@ where
         Ok(watch) => watch,
         Err(error) => return failed(&ServiceError::Threads(error)),
     };
-    let code = runtime.block_on(run_until_ended(info, settings, watch, body));
+    let ending = Ending::new();
+    let watchdog = watch.spawn(shutdown::watchdog(ending.clone()));
+    let code = runtime.block_on(run_until_ended(info, settings, watch, ending, body));
     // A handler that blocks its thread must not keep the process.
     runtime.shutdown_timeout(Duration::from_millis(200));
     native::wait_for_clients(CLIENTS);
+    watchdog.abort();
     code
 }
 
-async fn run_until_ended<F>(info: ServiceInfo, settings: Settings, watch: Handle, body: F) -> ExitCode
+async fn run_until_ended<F>(info: ServiceInfo, settings: Settings, watch: Handle, ending: Ending, body: F) -> ExitCode
 where
     F: AsyncFnOnce(Service) -> Result<(), ServiceError>,
 {
-    let ending = Ending::new();
     let service = match open(info, settings, watch.clone(), ending.clone()).await {
         Ok(service) => service,
         Err(error) => return failed(&error),
     };
+    watch.spawn(watch::report_stopping(ending.clone(), Arc::clone(&service.readiness)));
     let second_signal = watch.spawn(watch::second_signal(ending.clone(), Arc::clone(&service.readiness)));
     let outcome = tokio::select! {
         outcome = body(service) => outcome,

@@ -42,7 +42,7 @@ use crate::group::supply::{Records, Supply};
 use crate::metrics::ConsumedTopic;
 use crate::policy::OnError;
 use crate::producer::{Handled, MAX_RECORDS, Tally, Transactions};
-use crate::readiness::Readiness;
+use crate::readiness::{Readiness, Stall};
 use crate::registry::Registry;
 use crate::service::Ending;
 
@@ -63,6 +63,8 @@ const BACKLOG: usize = 1000;
 const LINGER: Duration = Duration::from_millis(80);
 /// The longest run of records that is acknowledged as one: after a crash, no more than that comes again because of it.
 const LONGEST_RUN: Duration = Duration::from_millis(100);
+/// How long output may be unacknowledged before the service is unready. A leader election takes less.
+const ACK_OVERDUE: Duration = Duration::from_secs(15);
 
 const _: () = assert!(TAKEN <= MAX_RECORDS, "a tally can tell the records of a run apart");
 
@@ -146,6 +148,10 @@ pub(crate) struct Worker<H: Handle> {
     quiet: Option<Quiet>,
     /// Whether something was handled that is not in flight and will not be committed.
     has_failed: bool,
+    /// Set while the circuit breaker holds this task back.
+    outage: Option<Stall>,
+    /// Set while the oldest run in flight is overdue.
+    unacknowledged: Option<Stall>,
 }
 
 impl<H: Handle> Worker<H> {
@@ -176,6 +182,8 @@ impl<H: Handle> Worker<H> {
             laps: Laps::new(),
             quiet,
             has_failed: false,
+            outage: None,
+            unacknowledged: None,
         }
     }
 
@@ -222,7 +230,8 @@ impl<H: Handle> Worker<H> {
     }
 
     /// Everything of a run is done with.
-    fn finish(&self, run: &mut Run) {
+    fn finish(&mut self, run: &mut Run) {
+        self.unacknowledged = None;
         run.advance(&self.lanes);
         run.tally.keep_promises();
         self.topics.iter().zip(&run.counts).for_each(|(topic, count)| topic.metrics.done(*count));
@@ -248,6 +257,7 @@ impl<H: Handle> Worker<H> {
             if records.len() > 0 {
                 return self.work(Arc::new(records)).await;
             }
+            self.outage = None;
         }
         let lingers = self.open.as_ref().filter(|run| run.count >= BACKLOG).map(|run| run.began + LINGER);
         let lingers = lingers.filter(|until| has_room && *until > Instant::now());
@@ -261,14 +271,27 @@ impl<H: Handle> Worker<H> {
         if tick.is_some_and(|tick| tick <= Instant::now()) {
             return Box::pin(self.tick()).await;
         }
+        let wake = lingers.or(tick).into_iter().chain(self.report_overdue()).min();
         tokio::select! {
             biased;
-            () = quiet::until(lingers.or(tick)) => Ok(()),
+            () = quiet::until(wake) => Ok(()),
             () = self.settled.notified() => Ok(()),
             filled = self.supply.filled(), if has_room => filled.map_err(|_| Halted),
             () = self.handle.asked(&mut self.scratch) => Ok(()),
             () = self.lanes[0].halted() => Err(Halted),
         }
+    }
+
+    /// Makes the service unready if the oldest run in flight is overdue. Returns when it will be, if it is not yet.
+    fn report_overdue(&mut self) -> Option<Instant> {
+        let overdue = self.in_flight.front().filter(|_| self.unacknowledged.is_none())?.sent + ACK_OVERDUE;
+        if overdue > Instant::now() {
+            return Some(overdue);
+        }
+        let (topic, partition) = (self.handle.topic(0), self.lane().partition());
+        let reason = format!("the brokers have not accepted the output of {topic}[{partition}] for over {ACK_OVERDUE:?}");
+        self.unacknowledged = Some(self.tools.readiness.stall(reason));
+        None
     }
 
     /// Passes on what a sequencer has found while it read ahead.
@@ -412,7 +435,7 @@ impl<H: Handle> Worker<H> {
             self.has_failed = true;
             return Err(Halted);
         }
-        run.weight = self.weight(&run);
+        (run.weight, run.sent) = (self.weight(&run), Instant::now());
         match &self.tools.transactions {
             None => run.tally.close(),
             Some(transactions) => {

@@ -15,7 +15,7 @@ use rdkafka::config::{ClientConfig, RDKafkaLogLevel};
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use rdkafka::{ClientContext, Statistics};
 use tokio::sync::Notify;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 use super::delivery::{Delivery, Ticket, refusal};
 use super::lost::Lost;
@@ -26,7 +26,7 @@ use crate::kafka;
 use crate::metrics::ProducedTopic;
 use crate::native::{Outgoing, Receipt, Refused, Report, Reports, Writer, WriterContext};
 use crate::readiness::Readiness;
-use crate::service::{Ending, Service, ServiceError};
+use crate::service::{Ending, Service, ServiceError, ShutdownDeadline};
 
 /// How long the thread sleeps at most when nothing happens.
 const POLL: Duration = Duration::from_millis(500);
@@ -77,6 +77,7 @@ impl Client {
         // Who commits transactions learns it there, and may go on with another client.
         if config.get("transactional.id").is_none() {
             tokio::spawn(end_when_fatal(Arc::downgrade(&writer.writer), Arc::clone(&told), service.ending().clone()));
+            service.watch().spawn(fail_when_unacknowledged(Arc::downgrade(&writer.writer), service.ending().clone()));
         }
         Ok(Self { writer, told, config: config.clone() })
     }
@@ -197,6 +198,18 @@ async fn end_when_fatal(writer: Weak<Writer<Callbacks>>, told: Arc<Told>, ending
         if let Some((_, reason)) = fatal {
             return ending.fail(ServiceError::Fatal { reason });
         }
+    }
+}
+
+/// Fails the service if records are still unacknowledged when its shutdown runs out of time.
+async fn fail_when_unacknowledged(writer: Weak<Writer<Callbacks>>, ending: Ending) {
+    ending.wait().await;
+    let waited = ShutdownDeadline::ACKNOWLEDGEMENTS;
+    sleep(waited).await;
+    let Some(writer) = writer.upgrade() else { return };
+    let records = writer.in_flight() + writer.context().singly().map_or(0, Writer::in_flight);
+    if records > 0 {
+        ending.fail(ServiceError::Unflushed { records, waited });
     }
 }
 

@@ -26,6 +26,12 @@ pub(super) fn begin() -> io::Result<Handle> {
     Ok(handle)
 }
 
+/// Makes the service unready when it shuts down after a failure, as a signal does.
+pub(super) async fn report_stopping(ending: Ending, readiness: Arc<Readiness>) {
+    ending.wait().await;
+    readiness.waits(Need::Stop, "stopping");
+}
+
 /// The first signal begins the graceful end; this resolves with the second.
 pub(super) async fn second_signal(ending: Ending, readiness: Arc<Readiness>) {
     let (Ok(mut terminate), Ok(mut interrupt)) = (signal(SignalKind::terminate()), signal(SignalKind::interrupt()))

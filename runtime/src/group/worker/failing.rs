@@ -13,7 +13,6 @@ use crate::group::failure::Failure;
 use crate::group::raw::Raw;
 use crate::policy::OnError;
 use crate::producer::Tally;
-use crate::readiness::Need;
 use crate::registry::RegistryError;
 use crate::schemas::{Reading, SideSchemas};
 
@@ -45,10 +44,11 @@ impl<H: Handle> Worker<H> {
             } else {
                 self.topics[raw.input].metrics.failed();
                 if was_last || !failure.is_retryable() || tries > retries {
-                    if was_last || !self.all_fail(&failure) {
+                    if was_last || !self.trips_breaker(raw, &failure) {
                         return self.give_up(raw, &failure, tries, tally).await;
                     }
                     was_last = self.turn().await?;
+                    self.outage.take_if(|_| !was_last);
                 } else {
                     let pause = backoff.pause();
                     self.topics[raw.input].metrics.retried();
@@ -72,19 +72,17 @@ impl<H: Handle> Worker<H> {
         }
     }
 
-    /// Whether this is one of many records that were about to be set aside, with none that succeeded.
-    fn all_fail(&self, failure: &Failure) -> bool {
-        let is_long = self.tools.aside.as_ref().is_some_and(Aside::all_fail);
-        if is_long {
-            let reason = format!(
-                "all records fail: instead of setting them all aside, the service waits, and tries one now and then. The last \
-                 one: {failure}"
-            );
-            if self.tools.readiness.waits(Need::Success, &reason) {
-                tracing::error!("{reason}");
-            }
+    /// Whether the circuit breaker holds a record back. The service is unready until this task succeeds or runs out of records.
+    fn trips_breaker(&mut self, raw: &Raw<'_>, failure: &Failure) -> bool {
+        let topic = self.handle.topic(raw.input);
+        if !self.tools.aside.as_ref().is_some_and(|aside| aside.trips_breaker(topic, failure)) {
+            return false;
         }
-        is_long
+        let reason = "all records fail: the circuit breaker is open, and the service tries one record at intervals until one \
+                      succeeds. `last_error` has the cause";
+        self.tools.tell(topic, raw, &format!("held back by the circuit breaker: {failure}"));
+        self.outage = Some(self.tools.readiness.stall(reason.to_owned()));
+        true
     }
 
     /// Waits until the record may be tried for the last time, or until another one has succeeded: says which.
@@ -97,9 +95,9 @@ impl<H: Handle> Worker<H> {
     }
 
     /// A record has succeeded, perhaps after many that failed.
-    pub(super) fn succeeded(&self) {
-        let is_news = self.tools.aside.as_ref().is_some_and(Aside::succeeded);
-        if is_news && self.tools.readiness.met(Need::Success) {
+    pub(super) fn succeeded(&mut self) {
+        self.outage = None;
+        if self.tools.aside.as_ref().is_some_and(Aside::succeeded) {
             tracing::info!("records succeed again");
         }
     }
@@ -116,7 +114,7 @@ impl<H: Handle> Worker<H> {
 
     /// Asks the registry what `id` is until it answers. A registry that is down is no fault of the record.
     pub(super) async fn learn(&self, arrived: Instant, schemas: &SideSchemas, id: u32) -> Result<(), Halted> {
-        let mut backoff = Backoff::startup();
+        let (mut backoff, mut stall) = (Backoff::startup(), None);
         loop {
             match self.tools.registry.schema(id).await {
                 Ok(writer) => {
@@ -132,8 +130,8 @@ impl<H: Handle> Worker<H> {
                 }
                 Err(error) => {
                     let reason = format!("waiting for the registry to tell schema id {id}: {}", Chain(&error));
-                    tracing::warn!("{reason}");
-                    self.tools.readiness.note_error(reason);
+                    self.tools.readiness.note_error(&reason);
+                    stall.replace(self.tools.readiness.stall(reason));
                     self.pause(backoff.pause()).await?;
                 }
             }

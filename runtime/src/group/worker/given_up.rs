@@ -11,7 +11,7 @@ use tokio::sync::Notify;
 
 use super::Tools;
 use crate::aside::{Aside, Place};
-use crate::error::SendError;
+use crate::error::{DisplayKey, SendError};
 use crate::group::failure::Failure;
 use crate::group::raw::Raw;
 use crate::group::supply::Records;
@@ -71,8 +71,7 @@ impl Tools {
         let Raw { partition, offset, .. } = raw;
         let help = match failure {
             Failure::Timer { .. } => {
-                "repair what is called and start again: nothing was committed, and the timer rings again \
-                                      before this record or any other"
+                "fix the function and start again: nothing was committed, and the timer fires again before any record"
                     .to_owned()
             }
             Failure::Due { .. } => {
@@ -91,7 +90,8 @@ impl Tools {
                 self.context.service().name
             ),
         };
-        ServiceError::Record { record: format!("record at {topic}[{partition}] offset {offset}: {failure}"), help }
+        let key = raw.key.map(|key| format!(" with key {}", DisplayKey(key))).unwrap_or_default();
+        ServiceError::Record { record: format!("record at {topic}[{partition}] offset {offset}{key}: {failure}"), help }
     }
 
     /// Says what happened to a record, in the log and as the service's last error.

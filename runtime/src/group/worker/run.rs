@@ -25,11 +25,14 @@ pub(super) struct Run {
     /// The places of its records, if they were handled by one call: then nobody knows which of them has sent what.
     pub(super) together: Vec<usize>,
     pub(super) began: Instant,
+    /// When it began to wait for its acknowledgements.
+    pub(super) sent: Instant,
 }
 
 impl Run {
     /// One without records, of so many topics.
     pub(super) fn new(records: Arc<Records>, tally: Tally, topics: usize) -> Self {
+        let began = Instant::now();
         Self {
             records,
             tally,
@@ -39,7 +42,8 @@ impl Run {
             ends: vec![None; topics],
             has_moved: vec![false; topics],
             together: Vec::new(),
-            began: Instant::now(),
+            began,
+            sent: began,
         }
     }
 

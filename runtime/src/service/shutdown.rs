@@ -1,0 +1,38 @@
+//! Bounds the time that a service takes to shut down.
+//!
+//! Several calls of librdkafka wait for a broker without a timeout, and a handler can block its thread. So each phase has a deadline,
+//! and a watchdog terminates the process if it outlives the last one.
+
+use std::time::Duration;
+
+use tokio::time::sleep;
+
+use super::{Ending, failed};
+use crate::native;
+
+/// The time limits of a graceful shutdown.
+#[derive(Debug)]
+pub(crate) struct ShutdownDeadline;
+
+impl ShutdownDeadline {
+    /// For the record in flight, or the function of a producing service.
+    pub(crate) const WORK: Duration = Duration::from_secs(10);
+    /// For records that were sent and are not acknowledged yet.
+    pub(crate) const FLUSH: Duration = Duration::from_secs(10);
+    /// From the start of the shutdown until offsets are committed and the group is left.
+    pub(crate) const GROUP: Duration = Duration::from_secs(14);
+    /// From the start of the shutdown until unacknowledged records count as lost.
+    pub(crate) const ACKNOWLEDGEMENTS: Duration = Duration::from_millis(19_250);
+    /// From the start of the shutdown until the process is terminated. The documented limit is 20 s.
+    const PROCESS: Duration = Duration::from_millis(19_500);
+}
+
+/// Terminates the process at the last deadline, with the exit code that it would have had. Runs on the watch thread.
+pub(super) async fn watchdog(ending: Ending) {
+    ending.wait().await;
+    sleep(ShutdownDeadline::PROCESS).await;
+    tracing::warn!("the shutdown has reached its time limit; uncommitted records are processed again after a restart");
+    let Some(error) = ending.error() else { native::exit(0) };
+    failed(error);
+    native::exit(1)
+}
