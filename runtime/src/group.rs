@@ -14,6 +14,7 @@ mod assignment;
 pub(crate) mod bench;
 mod beside;
 mod callbacks;
+pub(crate) mod checkpointer;
 mod committed;
 mod failure;
 mod fan;
@@ -44,7 +45,7 @@ use worker::{Tools, Worker};
 use crate::context::Context;
 use crate::group::lane::Lane;
 use crate::group::supply::{Records, Supply};
-use crate::producer::Tally;
+use crate::producer::{Handled, Tally};
 use crate::schemas::TopicSchemas;
 use crate::service::{Service, ServiceError, ShutdownDeadline};
 
@@ -147,6 +148,15 @@ pub(crate) trait Handle: Send + Sync + 'static {
         _tally: &mut Tally,
     ) -> impl Future<Output = Result<(), ServiceError>> + Send {
         ready(Ok(()))
+    }
+
+    /// Adds a checkpoint of `ends` to the transaction that commits them. Called after [`finish`](Self::finish).
+    fn checkpoint(&self, _scratch: &mut Self::Scratch, ends: &[Handled], tally: &mut Tally) {
+        for end in ends {
+            if let Some(checkpointer) = &end.lane.checkpointer {
+                checkpointer.record(end, tally);
+            }
+        }
     }
 
     /// Takes state when its partition is given up. Called only where all that has changed it is committed.

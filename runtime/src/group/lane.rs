@@ -2,16 +2,22 @@
 //!
 //! The task writes here for every record, so everything is a plain store: the polling thread looks ten times a second.
 
+use std::ops::Range;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
+use crate::group::checkpointer::Checkpointer;
 use crate::stopping::Stopping;
 
 /// The state of one assignment of one partition. A new assignment is a new lane.
 #[derive(Debug)]
 pub(crate) struct Lane {
     partition: i32,
+    /// Set if the partition is an input of a stateful processor.
+    pub(crate) checkpointer: Option<Arc<dyn Checkpointer>>,
+    /// The offsets after the last fetched record that hold no record, such as those of transaction markers.
+    vacant: Mutex<Range<i64>>,
     /// The offset behind the last record that is done with; -1 before the first.
     next: AtomicI64,
     /// The last record that the task has taken; -1 before the first.
@@ -41,6 +47,8 @@ impl Lane {
     pub(crate) fn new(partition: i32) -> Self {
         Self {
             partition,
+            checkpointer: None,
+            vacant: Mutex::default(),
             next: AtomicI64::new(-1),
             last: AtomicI64::new(-1),
             time: AtomicI64::new(-1),
@@ -66,6 +74,13 @@ impl Lane {
     pub(crate) fn next(&self) -> Option<i64> {
         let next = self.next.load(Ordering::Acquire);
         (next >= 0).then_some(next)
+    }
+
+    /// The offset to commit once all records before `end` are processed: the transaction markers that follow are included, so that
+    /// their deletion is not mistaken for lost records.
+    pub(crate) fn past_markers(&self, end: i64) -> i64 {
+        let vacant = self.vacant.lock().unwrap_or_else(PoisonError::into_inner);
+        if vacant.contains(&end) { vacant.end } else { end }
     }
 
     /// The task takes the record at `offset`.

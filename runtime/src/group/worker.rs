@@ -264,7 +264,9 @@ impl<H: Handle> Worker<H> {
         if let Some(run) = self.open.take_if(|_| lingers.is_none()) {
             return self.close(run).await;
         }
-        if has_room && lingers.is_none() && self.handle.owes_commit(&mut self.scratch) {
+        // The first commit of a task checkpoints offsets that were moved, recovered, or committed by an earlier release.
+        let owes_checkpoint = self.lane().checkpointer.is_some() && self.sent.iter().all(Option::is_none);
+        if has_room && lingers.is_none() && (owes_checkpoint || self.handle.owes_commit(&mut self.scratch)) {
             Box::pin(self.commit_without_records()).await?;
         }
         let tick = self.quiet.as_ref().map(Quiet::next_tick).filter(|_| has_room && lingers.is_none());
@@ -439,13 +441,15 @@ impl<H: Handle> Worker<H> {
         match &self.tools.transactions {
             None => run.tally.close(),
             Some(transactions) => {
-                let ends = run.ends().map(|(input, end)| Handled {
+                let ends = run.ends().map(|(input, end)| (input, self.lanes[input].past_markers(end)));
+                let ends = ends.map(|(input, end)| Handled {
                     lane: Arc::clone(&self.lanes[input]),
                     topic: self.handle.topic(input),
                     end,
                     has_moved: self.sent[input].replace(end).map_or(run.has_moved[input], |sent| sent != end),
                 });
-                let ends = ends.collect();
+                let ends: Vec<Handled> = ends.collect();
+                self.handle.checkpoint(&mut self.scratch, &ends, &mut run.tally);
                 transactions.commit(ends, self.origins(&run), &mut run.tally);
             }
         }
