@@ -90,14 +90,14 @@ pub(crate) fn a_dead_letter_that_is_sent_back_is_tried_again() {
 
 pub(crate) fn a_service_for_which_everything_fails_waits() {
     let cluster = cluster();
-    admin::write(&cluster, "orders", 0, &["reject"; 100]);
+    admin::write(&cluster, "orders", 0, &["when open"; 100]);
     let service = Service::start("stubborn", &cluster, &[]);
     let ready = service.ready_until("it says that everything fails", |ready| {
         ready["reasons"][0].as_str().is_some_and(|reason| reason.starts_with("all records fail: "))
     });
     assert_eq!(ready["ready"], json!(false));
-    let letters = admin::read(&cluster, DEAD_LETTERS).len();
-    assert!((15..25).contains(&letters), "{letters} of 100 were given up");
+    let moved = admin::end(&cluster, "fragile-retry-1s", 0);
+    assert!((15..25).contains(&moved), "{moved} of 100 were sent to the retry topic");
     assert_eq!(service.end(), 0);
 }
 

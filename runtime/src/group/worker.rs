@@ -291,7 +291,8 @@ impl<H: Handle> Worker<H> {
             return Some(overdue);
         }
         let (topic, partition) = (self.handle.topic(0), self.lane().partition());
-        let reason = format!("the brokers have not accepted the output of {topic}[{partition}] for over {ACK_OVERDUE:?}");
+        let reason =
+            format!("the brokers have not accepted the output of {topic}[{partition}] for over {ACK_OVERDUE:?}");
         self.unacknowledged = Some(self.tools.readiness.stall(reason));
         None
     }
