@@ -3,6 +3,7 @@
 //! These are what the clients of generated services ask brokers for, and no more. Who may read, write or delete may describe
 //! too, so that right is here only where it is the only one; and who may write any topic may write it once, for which Kafka
 //! before 3.0 had a right of its own.
+//! `acl` has the bindings that these come to, and those that `access.acls` lists.
 //! What a cluster has granted is the business of `provision`.
 
 use std::fmt;
@@ -14,8 +15,11 @@ use crate::ir::{FailureRole, Granted, Guarantee, Processor, Producer, Reading, S
 use crate::name::{PrincipalName, ServiceName};
 use crate::source::Location;
 
+mod acl;
 #[cfg(test)]
 mod tests;
+
+pub use acl::{Acl, DeclaredAcl, declared, listed};
 
 /// A right that somebody needs.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -284,6 +288,10 @@ impl fmt::Display for Right {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { resource, name, pattern, operation } = self;
         match pattern {
+            // Without the remark this name would read like a prefix, and two ACLs would have one step id.
+            Pattern::Literal if name != "*" && name.ends_with('*') => {
+                write!(f, "{operation} {resource} {name} (literal)")
+            }
             Pattern::Literal => write!(f, "{operation} {resource} {name}"),
             Pattern::Prefixed => write!(f, "{operation} {resource} {name}*"),
         }

@@ -1,10 +1,10 @@
 //! The rights that principals of the manifest shall have, with users and quotas.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use topology::Topology;
-use topology::access::{Need, Right, needs};
+use topology::access::{Acl, DeclaredAcl, Need, Right, listed, needs};
 use topology::ir::{Access, Quota};
 use topology::name::{PrincipalName, UserName};
 use topology::source::Sources;
@@ -16,6 +16,9 @@ use super::{Desired, DesiredUser};
 pub struct DesiredAccess {
     /// What each principal needs; sorted, and each right once.
     pub rights: Vec<DesiredRight>,
+    /// The other ACLs of `access.acls`, each with its reason.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty", with = "without_reasons")]
+    pub acls: BTreeMap<Acl, String>,
     /// Who shall be able to log in.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub users: BTreeMap<UserName, DesiredUser>,
@@ -44,7 +47,7 @@ impl Desired {
     /// The same with the rights that follow from the manifest, if it decides about them.
     #[must_use]
     pub fn with_access(self, topology: &Topology, sources: &Sources) -> Self {
-        let access = topology.access.as_ref().map(|access| DesiredAccess::of(needs(topology), access, sources));
+        let access = topology.access.as_ref().map(|access| DesiredAccess::of(topology, access, sources));
         Self { access, ..self }
     }
 
@@ -68,20 +71,62 @@ impl Desired {
 }
 
 impl DesiredAccess {
-    /// Whether a principal needs exactly this right.
+    /// Every ACL that the cluster shall have, once, with its reason: those of services and grants, then the listed ones.
+    pub fn all(&self) -> impl Iterator<Item = (Acl, &str)> {
+        let needed = self.rights.iter();
+        let needed = needed.map(|need| (Acl::granted(need.principal.as_str(), need.right.clone()), &*need.reason));
+        needed.chain(self.acls.iter().map(|(acl, reason)| (acl.clone(), reason.as_str())))
+    }
+
+    /// Whether the manifest declares exactly this ACL.
+    pub fn declares(&self, acl: &Acl) -> bool {
+        self.acls.contains_key(acl) || (acl.is_plain() && self.needs(&acl.principal, &acl.right))
+    }
+
+    /// The principals that the manifest allows something. A denial alone does not make the manifest responsible for the
+    /// other ACLs of its principal.
+    pub fn principals(&self) -> BTreeSet<&str> {
+        let listed = self.acls.keys().filter(|acl| !acl.is_denial).map(|acl| acl.principal.as_str());
+        self.rights.iter().map(|need| need.principal.as_str()).chain(listed).collect()
+    }
+
+    /// Whether a service or a grant needs exactly this right.
     pub(crate) fn needs(&self, principal: &str, right: &Right) -> bool {
         self.rights.binary_search_by(|known| (known.principal.as_str(), &known.right).cmp(&(principal, right))).is_ok()
     }
 
-    fn of(needs: Vec<Need>, access: &Access, sources: &Sources) -> Self {
+    fn of(topology: &Topology, access: &Access, sources: &Sources) -> Self {
+        let with_line = |reason: &str, place| format!("{reason} (line {})", sources.line_column(place).line);
         let mut reasons: BTreeMap<(PrincipalName, Right), String> = BTreeMap::new();
-        for Need { principal, right, reason, place, .. } in needs {
-            let reason = || format!("{reason} (line {})", sources.line_column(place).line);
-            reasons.entry((principal, right)).or_insert_with(reason);
+        for Need { principal, right, reason, place, .. } in needs(topology) {
+            reasons.entry((principal, right)).or_insert_with(|| with_line(&reason, place));
         }
         let rights = reasons.into_iter().map(|((principal, right), reason)| DesiredRight { principal, right, reason });
         let users = access.users.iter().map(|user| (user.name.value.clone(), DesiredUser::of(user)));
         let quotas = access.quotas.iter().map(|quota| quota.value.clone());
-        Self { rights: rights.collect(), users: users.collect(), quotas: quotas.collect(), revokes: false }
+        let mut desired =
+            Self { rights: rights.collect(), users: users.collect(), quotas: quotas.collect(), ..Self::default() };
+        for DeclaredAcl { acl, reason, place } in listed(topology) {
+            if !desired.declares(&acl) {
+                desired.acls.insert(acl, with_line(&reason, place));
+            }
+        }
+        desired
+    }
+}
+
+/// Serializes ACLs as a list. Their reasons change when lines move, so they are not part of the digest.
+mod without_reasons {
+    use std::collections::BTreeMap;
+
+    use serde::{Deserialize as _, Deserializer, Serializer};
+    use topology::access::Acl;
+
+    pub(super) fn serialize<S: Serializer>(acls: &BTreeMap<Acl, String>, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_seq(acls.keys())
+    }
+
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<BTreeMap<Acl, String>, D::Error> {
+        Ok(Vec::<Acl>::deserialize(deserializer)?.into_iter().map(|acl| (acl, String::new())).collect())
     }
 }

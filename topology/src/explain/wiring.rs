@@ -53,6 +53,14 @@ pub(super) const RULES: &[Rule] = &[
         fix: "access: { users: { billing: { password_file: billing.txt } } }\n",
     },
     Rule {
+        code: "access::ambiguous-acl",
+        severity: Severity::Error,
+        summary: "An entry of `acls` with both `allow` and `deny`, or with several resource types.",
+        why: "Operations differ between resource types, so an entry has one permission and one resource type.",
+        example: "access: { acls: [{ principal: \"User:bi\", allow: read, topic: orders, group: bi }] }\n",
+        fix: "access: { acls: [{ principal: \"User:bi\", allow: read, topic: orders }, { principal: \"User:bi\", allow: read, group: bi }] }\n",
+    },
+    Rule {
         code: "access::quota-twice",
         severity: Severity::Error,
         summary: "Two quotas for the same clients.",

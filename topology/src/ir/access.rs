@@ -2,6 +2,7 @@
 //! the rest of it.
 
 use super::{Producer, Quota, Service, TopicId, Topology, User};
+use crate::access::Acl;
 use crate::name::{GroupId, PrincipalName};
 use crate::source::{Location, Spanned};
 
@@ -12,6 +13,8 @@ pub struct Access {
     pub declared: Location,
     /// Rights of others than services.
     pub grants: Vec<Grant>,
+    /// The ACLs that are written out, one for each operation, name and host of an entry.
+    pub acls: Vec<Spanned<Acl>>,
     /// Who can log in with a password.
     pub users: Vec<User>,
     /// How much clients may use.

@@ -1,5 +1,7 @@
 //! Rights that the manifest gives twice or that reach too far, and principals that nothing comes of.
 
+mod acls;
+
 use std::collections::BTreeMap;
 
 use crate::access::{Need, Pattern, Resource, needs};
@@ -91,14 +93,13 @@ access: {}
 ",
 };
 
-pub(super) const RULES: &[Rule] = &[HELD, UNUSED_PRINCIPAL, UNMATCHED, COVERED_TRANSACTIONS];
+pub(super) const RULES: &[Rule] = &[HELD, UNUSED_PRINCIPAL, UNMATCHED, COVERED_TRANSACTIONS, acls::DENIED, acls::INEFFECTIVE];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
-    if topology.access.is_none() {
-        return unused_principals(topology, findings);
-    }
+    let Some(access) = &topology.access else { return unused_principals(topology, findings) };
     unmatched_patterns(topology, findings);
     let needs = needs(topology);
+    acls::check(&access.acls, &needs, findings);
     covered_transactions(&needs, findings);
     let mut held: BTreeMap<&PrincipalName, Vec<&Need>> = BTreeMap::new();
     for need in &needs {

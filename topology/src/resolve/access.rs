@@ -1,7 +1,8 @@
 //! `access`: who may do what, besides what services need.
 //!
-//! * here: `grants`; `users`: who can log in; `quotas`: how much clients may use.
+//! * here: `grants`; `acls`: any Kafka ACL; `users`: who can log in; `quotas`: how much clients may use.
 
+mod acls;
 mod quotas;
 mod users;
 
@@ -14,7 +15,7 @@ use crate::name::{GroupId, TopicName};
 use crate::source::Spanned;
 use crate::syntax::Kind;
 
-const ACCESS: Shape = Shape { noun: "`access`", keys: &["grants", "users", "quotas"], later: &[] };
+const ACCESS: Shape = Shape { noun: "`access`", keys: &["grants", "acls", "users", "quotas"], later: &[] };
 const GRANT: Shape = Shape { noun: "the grant to", keys: &["principal", "read", "write", "group"], later: &["host"] };
 
 /// Reads `access`. Without anything in it, it still says that the manifest decides about rights.
@@ -30,11 +31,13 @@ pub(super) fn resolve<'t>(
         let grants = items.iter().filter_map(|value| grant(&Field { value, ..list }, topics, findings));
         grants.collect()
     });
+    let acls = fields.get("acls").map(|field| acls::resolve(&field, findings));
     let users = fields.get("users").map(|field| users::resolve(&field, findings));
     let quotas = fields.get("quotas").map(|field| quotas::resolve(&field, findings));
     Some(Access {
         declared: field.key.location(),
         grants: grants.unwrap_or_default(),
+        acls: acls.unwrap_or_default(),
         users: users.unwrap_or_default(),
         quotas: quotas.unwrap_or_default(),
     })

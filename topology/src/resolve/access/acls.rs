@@ -1,0 +1,180 @@
+//! `acls` of `access`: any Kafka ACL, written out.
+//!
+//! An entry expands to one binding for each of its operations, resource names and hosts. Names are not looked up among the
+//! manifest's topics, because an ACL may be about topics that another team declares.
+
+use super::super::fields::{Field, Fields, Shape, Shortened, either};
+use super::super::word::Word;
+use crate::access::{Acl, Operation, Pattern, Resource, Right};
+use crate::diagnostic::Diagnostic;
+use crate::findings::Findings;
+use crate::source::Spanned;
+use crate::syntax::Kind;
+
+const ACL: Shape = Shape {
+    noun: "the ACL of",
+    keys: &[
+        "principal",
+        "allow",
+        "deny",
+        "topic",
+        "group",
+        "transactional_id",
+        "cluster",
+        "delegation_token",
+        "user",
+        "pattern",
+        "host",
+    ],
+    later: &[],
+};
+
+impl Word for Operation {
+    const NOUN: &'static str = "an ACL operation";
+    const WORDS: &'static [(&'static str, Self)] = Self::KEYS;
+}
+
+impl Word for Pattern {
+    const NOUN: &'static str = "a pattern type";
+    const WORDS: &'static [(&'static str, Self)] = &[("literal", Self::Literal), ("prefixed", Self::Prefixed)];
+}
+
+pub(super) fn resolve(field: &Field<'_>, findings: &mut Findings) -> Vec<Spanned<Acl>> {
+    let Some(items) = field.items("a list of ACLs", findings) else { return Vec::new() };
+    items.iter().filter_map(|value| entry(&Field { value, ..*field }, findings)).flatten().collect()
+}
+
+fn entry(item: &Field<'_>, findings: &mut Findings) -> Option<Vec<Spanned<Acl>>> {
+    let Kind::Mapping(entries) = item.value.kind() else {
+        return item.mismatch("a mapping such as `{ principal: \"User:ops\", allow: read, topic: NAME }`", findings);
+    };
+    let key = entries.iter().next().map_or(item.key, |(key, _)| key);
+    let named = entries.iter().find(|(key, _)| key.text() == "principal").map_or("nobody", |(_, who)| who.text());
+    let fields = Fields::read(&ACL, Some(named), key, item.value, findings)?;
+    let principal = fields.require("principal", "\"User:NAME\"", findings);
+    let principal = principal.and_then(|field| self::principal(&field, findings));
+    let permission = one_of(&fields, &[("allow", false), ("deny", true)], findings);
+    let operations = permission.and_then(|(field, _)| each(&field, findings, Field::word::<Operation>));
+    let resources = resources(&fields, findings);
+    let hosts = match fields.get("host") {
+        Some(field) => each(&field, findings, |host, findings| Some(text(host, "an IP address", findings)?.value)),
+        None => Some(vec![Acl::ANY_HOST]),
+    };
+    let (principal, (_, is_denial), operations, hosts) = (principal?, permission?, operations?, hosts?);
+    let mut acls = Vec::new();
+    for Spanned { value: (resource, name, pattern), location } in resources? {
+        for operation in &operations {
+            let right = Right { resource, name: name.to_owned(), pattern, operation: operation.value };
+            let acl = |host: &str| Acl { host: host.to_owned(), is_denial, ..Acl::granted(principal, right.clone()) };
+            acls.extend(hosts.iter().map(|host| Spanned::new(acl(host), location)));
+        }
+    }
+    Some(acls)
+}
+
+fn principal<'t>(field: &Field<'t>, findings: &mut Findings) -> Option<&'t str> {
+    let principal = field.text("a principal", findings)?.value;
+    if Acl::is_principal(principal) {
+        return Some(principal);
+    }
+    let message = format!("principal `{}` is not a type and a name", Shortened(principal));
+    findings.push(
+        field
+            .point(Diagnostic::error("name::rule", message), "this principal")
+            .note("Kafka accepts an ACL only for a principal of the form `TYPE:NAME`.")
+            .help("write a principal such as `User:analytics`, or `User:*` for every client"),
+    );
+    None
+}
+
+/// The resource type, name and pattern type of each resource of an entry.
+fn resources<'t>(fields: &Fields<'t>, findings: &mut Findings) -> Option<Vec<Spanned<(Resource, &'t str, Pattern)>>> {
+    let pattern = match fields.get("pattern") {
+        Some(field) => Some(field.word::<Pattern>(findings)?.value),
+        None => None,
+    };
+    let (field, resource) = one_of(fields, Resource::KEYS, findings)?;
+    if resource == Resource::Cluster {
+        if !field.flag(findings)? {
+            return field.mismatch("`true`", findings);
+        }
+        let cluster = (resource, Resource::CLUSTER_NAME, pattern.unwrap_or(Pattern::Literal));
+        return Some(vec![Spanned::new(cluster, field.key.location())]);
+    }
+    each(&field, findings, |item, findings| {
+        let Spanned { value: written, location } = text(item, "a name", findings)?;
+        let (name, pattern) = match pattern {
+            Some(pattern) => (written, pattern),
+            None => shorthand(item, written, findings)?,
+        };
+        Some(Spanned::new((resource, name, pattern), location))
+    })
+}
+
+/// Reads a name without `pattern`: `*` is the wildcard, and a trailing `*` marks a prefix.
+fn shorthand<'t>(item: &Field<'t>, written: &'t str, findings: &mut Findings) -> Option<(&'t str, Pattern)> {
+    if !item.has_no_variable(written, findings) {
+        return None;
+    }
+    let (name, pattern) = match written.strip_suffix('*') {
+        Some("") => return Some((written, Pattern::Literal)),
+        Some(prefix) => (prefix, Pattern::Prefixed),
+        None => (written, Pattern::Literal),
+    };
+    if !name.contains(['*', '?']) {
+        return Some((name, pattern));
+    }
+    let message = format!("`{}` is not a pattern that Kafka supports", Shortened(written));
+    findings.push(
+        item.point(Diagnostic::error("access::pattern", message), "neither a name nor a prefix")
+            .note("A Kafka ACL matches a literal name, a prefix such as `orders-*`, or every name with `*`.")
+            .help("list the names; if these characters are part of the name, add `pattern: literal`"),
+    );
+    None
+}
+
+/// A text that is not empty, exactly as it is written.
+fn text<'t>(field: &Field<'t>, expected: &str, findings: &mut Findings) -> Option<Spanned<&'t str>> {
+    let text = field.verbatim(expected, findings)?;
+    if text.value.is_empty() { field.mismatch(expected, findings) } else { Some(text) }
+}
+
+/// Reads one value, or each value of a list that is not empty.
+fn each<'t, T>(
+    field: &Field<'t>,
+    findings: &mut Findings,
+    read: impl Fn(&Field<'t>, &mut Findings) -> Option<T>,
+) -> Option<Vec<T>> {
+    let items: Vec<Field<'t>> = match field.value.kind() {
+        Kind::Sequence(items) if !items.is_empty() => items.iter().map(|value| Field { value, ..*field }).collect(),
+        _ => vec![*field],
+    };
+    // Every item is read before the first mistake ends the entry, so that all mistakes are reported.
+    let values: Vec<Option<T>> = items.iter().map(|item| read(item, findings)).collect();
+    values.into_iter().collect()
+}
+
+/// The one key of `choices` that an entry must have, with its meaning.
+fn one_of<'t, T: Copy>(fields: &Fields<'t>, choices: &[(&str, T)], findings: &mut Findings) -> Option<(Field<'t>, T)> {
+    let present: Vec<_> = choices.iter().filter_map(|(key, meaning)| Some((fields.get(key)?, *meaning))).collect();
+    let keys = || either(&choices.iter().map(|(key, _)| *key).collect::<Vec<_>>());
+    match &present[..] {
+        [one] => return Some(*one),
+        [] => findings.push_absence(
+            Diagnostic::error("manifest::missing-key", format!("{} has no {}", fields.subject, keys()))
+                .label(fields.place, "this ACL")
+                .help("add one of these keys"),
+        ),
+        [(first, _), (second, _), ..] => {
+            let message = format!("{} has both `{}` and `{}`", fields.subject, first.key_name(), second.key_name());
+            findings.push(
+                Diagnostic::error("access::ambiguous-acl", message)
+                    .label(second.key.location(), "this key")
+                    .label(first.key.location(), "conflicts with this one")
+                    .note(format!("An entry of `acls` has exactly one of {}.", keys()))
+                    .help("write a separate entry for each"),
+            );
+        }
+    }
+    None
+}
