@@ -291,10 +291,7 @@ impl Claimed {
             Self::Subject(name) => {
                 desired.subjects.contains_key(name.as_str()) || desired.partitioning.pins.contains_key(name.as_str())
             }
-            Self::Right(right) => {
-                !right.is_denial
-                    && desired.access.as_ref().is_some_and(|access| access.needs(&right.principal, &right.right))
-            }
+            Self::Right(right) => desired.access.as_ref().is_some_and(|access| access.declares(right)),
             Self::User(_) | Self::Quota(_) => Applied::declared(self, desired).is_some(),
         }
     }

@@ -2,13 +2,11 @@
 //!
 //! What such a principal has and does not need is shown, and goes only if that is asked for: its owner may use it elsewhere.
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use topology::access::Right;
+use std::collections::BTreeSet;
 
 use super::Change;
 use super::findings::{Findings, Notice, Step};
-use crate::desired::{Desired, DesiredAccess, DesiredRight};
+use crate::desired::{Desired, DesiredAccess};
 use crate::observed::{Observed, ObservedAccess, ObservedRight};
 
 const NOT_NEEDED: &str = "nothing in the manifest needs it";
@@ -23,30 +21,22 @@ pub(super) fn compare(desired: &Desired, observed: &Observed, findings: &mut Fin
 }
 
 fn compare_rights(wanted: &DesiredAccess, seen: &[ObservedRight], findings: &mut Findings) {
-    let mut of: BTreeMap<&str, BTreeSet<&Right>> = BTreeMap::new();
-    for DesiredRight { principal, right, .. } in &wanted.rights {
-        of.entry(principal.as_str()).or_default().insert(right);
-    }
-    let is_needed = |row: &ObservedRight| {
-        let needs = of.get(row.principal.as_str()).is_some_and(|rights| rights.contains(&row.right));
-        needs && *row == ObservedRight::granted(&row.principal, row.right.clone())
-    };
-    let (held, others): (Vec<&ObservedRight>, Vec<&ObservedRight>) = seen.iter().partition(|row| is_needed(row));
+    let (held, others): (Vec<&ObservedRight>, Vec<&ObservedRight>) = seen.iter().partition(|row| wanted.declares(row));
     let held: BTreeSet<&ObservedRight> = held.into_iter().collect();
+    // A denial that the manifest declares is intended, so only the others are reported.
     let denials: Vec<&ObservedRight> = others.iter().copied().filter(|row| row.is_denial).collect();
-    for DesiredRight { principal, right, reason } in &wanted.rights {
-        let granted = ObservedRight::granted(principal.as_str(), right.clone());
-        if denials.iter().any(|row| row.keeps(principal.as_str(), right)) {
-            findings.notices.push(Notice::RightDenied { right: granted.to_string(), reason: reason.clone() });
+    for (acl, reason) in wanted.all() {
+        if !acl.is_denial && denials.iter().any(|row| row.keeps(&acl.principal, &acl.right)) {
+            findings.notices.push(Notice::RightDenied { right: acl.to_string(), reason: reason.to_owned() });
         }
-        if held.contains(&&granted) {
+        if held.contains(&&acl) {
             findings.unchanged_rights += 1;
         } else {
-            findings.steps.push(step("grant", reason, granted, Change::GrantRight));
+            findings.steps.push(step("grant", reason, acl, Change::GrantRight));
         }
     }
-    let is_surplus = |row: &&ObservedRight| !row.is_denial && of.contains_key(row.principal.as_str());
-    let surplus = others.into_iter().filter(is_surplus);
+    let principals = wanted.principals();
+    let surplus = others.into_iter().filter(|row| !row.is_denial && principals.contains(row.principal.as_str()));
     if wanted.revokes {
         let revoke = |row: &ObservedRight| step("revoke", NOT_NEEDED, row.clone(), Change::RevokeRight);
         findings.steps.extend(surplus.map(revoke));

@@ -13,7 +13,7 @@ use super::findings::{Findings, Notice, Problem, Step};
 use super::handover::not_known;
 use super::{quotas, users};
 use crate::claims::{Applied, Claim, ClaimLog, Claimant, Claimed, Claims, Deletion, TopicUse};
-use crate::desired::{Desired, DesiredTopic, Subject};
+use crate::desired::{Desired, DesiredAccess, DesiredTopic, Subject};
 use crate::observed::{Observed, ObservedAccess, ObservedRename, ObservedRight};
 
 const LEFT: &str = "it left the manifest";
@@ -225,20 +225,15 @@ impl View<'_> {
         Some(Notice::SubjectsNotCompared { subjects: self.undeclared_subjects().cloned().collect(), why })
     }
 
-    /// Those of principals that the manifest does not name any more: others are compared with what they need.
+    /// Denials, and the ACLs of principals that the manifest does not name any more: others are compared with what they need.
     fn left_rights(&self) -> impl Iterator<Item = &ObservedRight> {
         let seen = self.granted();
-        let named: BTreeSet<&str> = self
-            .desired
-            .access
-            .iter()
-            .flat_map(|access| &access.rights)
-            .map(|wanted| wanted.principal.as_str())
-            .collect();
+        let named = self.desired.access.as_ref().map(DesiredAccess::principals).unwrap_or_default();
         let left = self.claims.log.left(self.desired);
         let rights =
             left.filter_map(|(claimed, _)| if let Claimed::Right(right) = claimed { Some(right) } else { None });
-        rights.filter(move |right| seen.contains(right) && !named.contains(right.principal.as_str()))
+        rights
+            .filter(move |right| seen.contains(right) && (right.is_denial || !named.contains(right.principal.as_str())))
     }
 
     /// The steps that remove users and quotas.

@@ -8,7 +8,7 @@ use super::claims::{View, about, step};
 use super::findings::{Findings, Notice, Problem, Step};
 use crate::claims::{Applied, ClaimLog, Claimed, Claims};
 use crate::desired::Desired;
-use crate::observed::{Observed, ObservedRight};
+use crate::observed::Observed;
 
 /// What a manifest takes over.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -84,8 +84,7 @@ fn present(view: &View<'_>) -> Vec<Claimed> {
     };
     let subjects = desired.subjects.keys().filter(registered).map(ToString::to_string);
     let granted = view.granted();
-    let wanted = desired.access.iter().flat_map(|access| &access.rights);
-    let rights = wanted.map(|wanted| ObservedRight::granted(wanted.principal.as_str(), wanted.right.clone()));
+    let rights = desired.access.iter().flat_map(|access| access.all().map(|(acl, _)| acl));
     let rights = rights.filter(|right| granted.contains(right));
     let access = || desired.access.iter();
     let users = access().flat_map(|access| access.users.keys()).map(|name| Claimed::User(name.to_string()));

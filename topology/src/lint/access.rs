@@ -93,7 +93,8 @@ access: {}
 ",
 };
 
-pub(super) const RULES: &[Rule] = &[HELD, UNUSED_PRINCIPAL, UNMATCHED, COVERED_TRANSACTIONS, acls::DENIED, acls::INEFFECTIVE];
+pub(super) const RULES: &[Rule] =
+    &[HELD, UNUSED_PRINCIPAL, UNMATCHED, COVERED_TRANSACTIONS, acls::DENIED, acls::INEFFECTIVE];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     let Some(access) = &topology.access else { return unused_principals(topology, findings) };
