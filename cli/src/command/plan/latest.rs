@@ -18,8 +18,8 @@ const PATIENCE: Duration = Duration::from_secs(5);
 const OFFSETS: i64 = 200;
 const PARTITIONS: usize = 8;
 
-/// The key under which the runtime stores event-time progress in a changelog. Its value is no state of the stage.
-const CHECKPOINT: &[u8] = b"\xff\xfftopology-checkpoint";
+/// The prefix of the keys under which the runtime stores checkpoints in a changelog. Their values are no state of the stage.
+const CHECKPOINT: &[u8] = b"\xff\xfftopology-";
 
 /// Records by topic and partition, in their order.
 pub(super) type Latest = BTreeMap<String, BTreeMap<i32, Vec<Record>>>;
@@ -47,7 +47,7 @@ async fn read(cluster: &Cluster, partitions: &[PartitionId], latest: &mut Latest
     };
     let mut reader = Reader::open(cluster, bounds.into_iter().map(range).collect())?;
     while let Some(record) = reader.next().await? {
-        if record.key.as_deref() == Some(CHECKPOINT) {
+        if record.key.as_deref().is_some_and(|key| key.starts_with(CHECKPOINT)) {
             continue;
         }
         latest.entry(record.place.topic.clone()).or_default().entry(record.place.partition).or_default().push(record);
