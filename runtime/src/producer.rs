@@ -62,6 +62,8 @@ pub use asking::{Asking, CommandError};
 #[cfg(feature = "streams")]
 pub(crate) use atomic::Atomic;
 pub(crate) use broadcast::Broadcast;
+#[cfg(feature = "streams")]
+pub(crate) use broadcast::BroadcastContent;
 use client::Client;
 pub use delivery::Delivery;
 use delivery::Ticket;

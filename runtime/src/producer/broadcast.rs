@@ -1,29 +1,54 @@
-//! Control records that go to every partition of a topic at the end of a transaction.
+//! Control records that are written once, at the end of a transaction: watermark markers and checkpoints.
+
+use std::ops::Range;
 
 use super::{Producer, Tally};
 use crate::error::SendError;
 use crate::native::{Header, Outgoing};
 
-/// A record without a key or a value, whose content is a header.
+/// A control record for some partitions of a topic.
 #[derive(Debug)]
 pub(crate) struct Broadcast {
     pub(crate) topic: &'static str,
-    pub(crate) partitions: usize,
+    pub(crate) partitions: Range<i32>,
     /// Identifies the sender. A transaction has only the last broadcast of each sender to a topic.
     pub(crate) sender: (u32, i32),
-    pub(crate) header: &'static str,
-    pub(crate) value: Vec<u8>,
+    pub(crate) content: BroadcastContent,
+}
+
+/// What a control record carries: a header without a key or a value, or a key and a value.
+#[derive(Debug)]
+#[cfg_attr(not(feature = "streams"), expect(dead_code, reason = "only stateful processors write control records"))]
+pub(crate) enum BroadcastContent {
+    Header { name: &'static str, value: Vec<u8> },
+    Keyed { key: Vec<u8>, value: Vec<u8> },
 }
 
 impl Broadcast {
     /// The record for each partition. `topic` is the producer's number for the topic.
-    pub(super) fn records<'a>(&self, topic: usize, headers: &'a [Header<'a>]) -> impl Iterator<Item = Outgoing<'a>> {
-        let record = move |partition| Outgoing { topic, partition: Some(partition), headers, ..Outgoing::default() };
-        (0..).take(self.partitions).map(record)
+    pub(super) fn records<'a>(&'a self, topic: usize, headers: &'a [Header<'a>]) -> impl Iterator<Item = Outgoing<'a>> {
+        let (key, value) = match &self.content {
+            BroadcastContent::Header { .. } => (None, None),
+            BroadcastContent::Keyed { key, value } => (Some(key.as_slice()), Some(value.as_slice())),
+        };
+        let record =
+            move |partition| Outgoing { topic, partition: Some(partition), key, value, headers, ..Outgoing::default() };
+        self.partitions.clone().map(record)
     }
 
-    pub(super) fn headers(&self) -> [Header<'_>; 1] {
-        [(self.header.as_bytes(), Some(&self.value))]
+    pub(super) fn headers(&self) -> Vec<Header<'_>> {
+        match &self.content {
+            BroadcastContent::Header { name, value } => vec![(name.as_bytes(), Some(value.as_slice()))],
+            BroadcastContent::Keyed { .. } => Vec::new(),
+        }
+    }
+}
+
+impl Tally {
+    /// Adds a control record to the transaction that commits this tally.
+    #[cfg(feature = "streams")]
+    pub(crate) fn broadcast(&mut self, broadcast: Broadcast) {
+        self.broadcasts.push(broadcast);
     }
 }
 

@@ -3,7 +3,7 @@
 use super::super::UNBOUNDED;
 use super::super::wire::{MARKER, Marker};
 use super::{Tracker, hold};
-use crate::producer::Broadcast;
+use crate::producer::{Broadcast, BroadcastContent};
 use crate::stream::part::State;
 
 /// How often a marker is repeated, in milliseconds. A downstream task that has lost its checkpoint learns from it that this task is
@@ -61,10 +61,9 @@ impl Tracker {
             output.sent = Some(Sent { marker, partitions, at: Some(snapshot.at) });
             broadcasts.push(Broadcast {
                 topic: plan.topic,
-                partitions,
+                partitions: 0..i32::try_from(partitions).unwrap_or(i32::MAX),
                 sender: (plan.writer, self.partition),
-                header: MARKER,
-                value,
+                content: BroadcastContent::Header { name: MARKER, value },
             });
         }
         broadcasts
