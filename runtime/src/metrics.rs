@@ -52,6 +52,7 @@ pub(crate) struct ConsumedTopic {
     skipped: AtomicU64,
     postponed: AtomicU64,
     dead: AtomicU64,
+    lost: AtomicU64,
     handler: Histogram,
 }
 
@@ -159,7 +160,7 @@ impl Metrics {
 
     fn write(&self, out: &mut String) -> fmt::Result {
         let consumed = self.consumed.all();
-        let counters: [(&str, &str, Counter); 6] = [
+        let counters: [(&str, &str, Counter); 7] = [
             ("topology_records_consumed_total", "Records handled and done with, skipped ones included.", |t| {
                 &t.consumed
             }),
@@ -172,6 +173,7 @@ impl Metrics {
             ("topology_records_skipped_total", "Records left behind by `on_error: then: skip`.", |t| &t.skipped),
             ("topology_records_postponed_total", "Records set aside to be tried again later.", |t| &t.postponed),
             ("topology_records_dead_total", "Records given up and written to the dead letters.", |t| &t.dead),
+            ("topology_records_lost_total", "Offsets that were deleted before the service read them.", |t| &t.lost),
         ];
         for (name, help, counter) in counters {
             let rows = consumed.iter().map(|(topic, series)| (*topic, counter(series)));
@@ -285,6 +287,11 @@ impl ConsumedTopic {
 
     pub(crate) fn dead(&self) {
         self.dead.fetch_add(1, Relaxed);
+    }
+
+    /// So many offsets were deleted before they were read.
+    pub(crate) fn lost(&self, offsets: u64) {
+        self.lost.fetch_add(offsets, Relaxed);
     }
 
     /// So many tries took this long together.

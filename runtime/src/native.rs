@@ -1,7 +1,7 @@
 //! librdkafka's C interface, where its Rust client is too slow, keeps silent or panics.
 //!
 //! The only module with `unsafe`. Each call is one of librdkafka's documented functions, on pointers that this module or the
-//! Rust client owns; one is of the C library. In reading order:
+//! Rust client owns; one is of the C library. [`fetch`] and [`headers`] also rely on internals of the pinned version. In reading order:
 //!
 //! * [`fetch`]: what partitions have fetched, many records at a time.
 //! * [`write`](mod@write): a client that writes records, and is told of their fate many at a time.

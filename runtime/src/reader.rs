@@ -30,6 +30,8 @@ use crate::stream::calls::Calls;
 #[cfg(feature = "streams")]
 use crate::stream::changelog::{Changelogs, Memory};
 #[cfg(feature = "streams")]
+use crate::stream::checkpoint::{Guard, Layout, Recovery, Repair};
+#[cfg(feature = "streams")]
 use crate::stream::global::{GlobalTable, Globals};
 #[cfg(feature = "streams")]
 use crate::stream::history::History;
@@ -267,8 +269,21 @@ impl Reader {
     /// What tells the history of aggregates, if the service has any.
     #[cfg(feature = "streams")]
     pub(crate) fn into_history(self) -> (ServiceInfo, Option<History>) {
-        let (group, changelog) = (self.group, self.changelogs.first().copied().unwrap_or_default());
-        (self.info, self.past.map(|past| History { past, group, changelog }))
+        let (group, layout) = (self.group, self.layout());
+        let history = |(past, layout): (Past, Layout)| History { past, group, changelog: layout.changelogs[0], layout };
+        (self.info, self.past.zip(layout).map(history))
+    }
+
+    /// The topics that its checkpoints are about; none if it is stateless.
+    #[cfg(feature = "streams")]
+    pub(crate) fn layout(&self) -> Option<Layout> {
+        let is_aggregate = self.commands.is_some() || self.past.is_some();
+        (!self.changelogs.is_empty()).then(|| Layout {
+            changelogs: self.changelogs.clone(),
+            inputs: self.sources.iter().map(|(schemas, _)| schemas.topic).collect(),
+            internal: self.own_topics.clone(),
+            repair: Repair { service: self.info.name, is_aggregate },
+        })
     }
 
     /// Runs the service until the process is asked to end (exit code 0) or a record stops it (exit code 1).
@@ -353,10 +368,21 @@ impl Reader {
     }
 
     async fn read(self, service: &Service) -> Result<(), ServiceError> {
+        #[cfg(feature = "streams")]
+        let config = reading_whole(kafka::consumer_config(service, self.group));
+        #[cfg(feature = "streams")]
+        let recovery = self.layout().map(|layout| Recovery::new(layout, &config, service.ending()).map(Arc::new));
+        #[cfg(feature = "streams")]
+        let recovery = recovery.transpose().map_err(ServiceError::client)?;
         let (sources, plumbs): (Vec<TopicSchemas>, Vec<Plumb>) = self.sources.into_iter().unzip();
         let written: Vec<TopicSchemas> = self.sinks.into_iter().chain(self.failure_topics.schemas(&sources)).collect();
         let group = self.exactly_once.then_some(self.group);
-        let producer = if written.is_empty() { None } else { Some(connect(&written, group, service).await?) };
+        let connecting = connect(&written, group, service);
+        #[cfg(feature = "streams")]
+        let connecting = Guard::unless_changelog_deleted(recovery.as_ref(), connecting);
+        let producer = if written.is_empty() { None } else { Some(connecting.await?) };
+        #[cfg(feature = "streams")]
+        let guard = Guard::start(recovery.as_ref(), service).await?;
         service.look_up_optional(&sources).await?;
         #[cfg(feature = "streams")]
         let calls = match self.commands {
@@ -366,7 +392,9 @@ impl Reader {
         #[cfg(feature = "streams")]
         let note = {
             let place = tokio::task::block_in_place(|| Place::of(service.settings(), service.http()));
-            let note = if self.kept.is_empty() { String::new() } else { place.to_string() };
+            let mut note = if self.kept.is_empty() { String::new() } else { place.to_string() };
+            // Callers of earlier releases take all of an aggregate's metadata for its address. Its events reveal lost state instead.
+            note.extend(guard.as_ref().filter(|_| calls.is_none()).map(|guard| guard.metadata()));
             service.queries().begin(self.kept, place);
             note
         };
@@ -380,8 +408,7 @@ impl Reader {
             _ => None,
         };
         #[cfg(feature = "streams")]
-        let (config, globals) =
-            (reading_whole(kafka::consumer_config(service, self.group)), Arc::new(Globals(self.globals)));
+        let globals = Arc::new(Globals(self.globals));
         #[cfg(feature = "streams")]
         if !globals.0.is_empty() {
             let schemas: Vec<TopicSchemas> = globals.0.iter().map(|table| table.schemas.clone()).collect();
@@ -393,7 +420,8 @@ impl Reader {
         #[cfg(feature = "streams")]
         let ends = Arc::new(Ends::new(self.event_time, Ends::BUFFER));
         #[cfg(feature = "streams")]
-        let cluster = Cluster::new(config.clone(), snapshots.clone(), Arc::clone(service.readiness()));
+        let cluster =
+            Cluster::new(config.clone(), snapshots.clone(), Arc::clone(service.readiness())).with(guard.clone());
         #[cfg(feature = "streams")]
         let cluster = if self.stands_by { cluster.standing_by(service.ending().clone()) } else { cluster };
         let fittings = Fittings {
@@ -434,6 +462,10 @@ impl Reader {
             transactions,
             aside,
             own_topics: self.own_topics,
+            #[cfg(feature = "streams")]
+            checkpointer: guard.map(|guard| guard as _),
+            #[cfg(not(feature = "streams"))]
+            checkpointer: None,
         };
         let outcome = group::run(service, membership, routes).await;
         #[cfg(feature = "streams")]

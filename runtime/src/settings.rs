@@ -38,9 +38,20 @@ pub(crate) struct Settings {
     instance: String,
     rejoin_within: Option<Duration>,
     stuck_after: Option<Duration>,
+    on_gap: OnGap,
     state_folder: Option<PathBuf>,
     log: String,
     log_format: LogFormat,
+}
+
+/// What a service does when input records were deleted before it read them.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum OnGap {
+    /// It reports the gap and continues at the first remaining record.
+    #[default]
+    Warn,
+    /// It stops before the first record after the gap.
+    Stop,
 }
 
 /// Who may ask what a processor keeps.
@@ -163,6 +174,7 @@ impl Settings {
             instance: env.take("TOPOLOGY_INSTANCE").unwrap_or_else(|| "0".to_owned()),
             rejoin_within: env.rejoin_within(),
             stuck_after: env.stuck_after(),
+            on_gap: env.on_gap(),
             state_folder: env.take("TOPOLOGY_STATE_FOLDER").map(PathBuf::from),
             log: env.log(),
             log_format: env.log_format(),
@@ -209,6 +221,10 @@ impl Settings {
     /// How long a handler may be at one record before it counts as stuck; none if that is not looked at.
     pub(crate) fn stuck_after(&self) -> Option<Duration> {
         self.stuck_after
+    }
+
+    pub(crate) fn on_gap(&self) -> OnGap {
+        self.on_gap
     }
 
     /// Where what a processor keeps is also written to files, if anywhere.

@@ -26,12 +26,14 @@
 //! * `whole`: events of any format as state keeps them.
 //! * `changelog`: the topics that hold state; `restore` brings it back from there, with what `snapshot` has in files and
 //!   `copies` of other instances; `origin` is where it reads them.
+//! * `checkpoint`: the input offsets that the state reflects, and what happens when either is lost.
 
 pub mod aggregate;
 pub mod calls;
 pub(crate) mod caller;
 pub mod change;
 pub(crate) mod changelog;
+pub(crate) mod checkpoint;
 mod clock;
 mod copies;
 pub mod decide;

@@ -5,6 +5,7 @@
 
 mod accounts;
 mod admin;
+mod checkpoints;
 mod clusters;
 mod commands;
 mod counts;
@@ -12,6 +13,7 @@ mod ends;
 mod failures;
 mod fleet;
 mod foreign;
+mod gaps;
 mod handlers;
 mod interchange;
 mod kills;
@@ -101,6 +103,41 @@ const CLAIMS: &[Claim] = &[
         "an_instance_takes_back_nothing_in_partitions_that_it_has_given_up",
         accounts::an_instance_takes_back_nothing_in_partitions_that_it_has_given_up,
     ),
+    ("checkpoints::deleted_offsets_are_recovered", || checkpoints::deleted_offsets_are_recovered(&admin::cluster())),
+    (
+        "checkpoints::offsets_that_are_moved_back_apply_nothing_twice",
+        checkpoints::offsets_that_are_moved_back_apply_nothing_twice,
+    ),
+    ("checkpoints::offsets_that_are_moved_ahead_skip_records", checkpoints::offsets_that_are_moved_ahead_skip_records),
+    ("checkpoints::a_truncated_changelog_stops_the_service_until_a_replay", || {
+        checkpoints::a_truncated_changelog_stops_the_service_until_a_replay(&admin::cluster())
+    }),
+    (
+        "checkpoints::a_deleted_or_recreated_changelog_stops_the_service_until_a_replay",
+        checkpoints::a_deleted_or_recreated_changelog_stops_the_service_until_a_replay,
+    ),
+    (
+        "checkpoints::state_without_a_checkpoint_is_adopted_only_with_its_offsets",
+        checkpoints::state_without_a_checkpoint_is_adopted_only_with_its_offsets,
+    ),
+    (
+        "checkpoints::an_aggregate_survives_its_group_and_stops_for_its_changelog",
+        checkpoints::an_aggregate_survives_its_group_and_stops_for_its_changelog,
+    ),
+    (
+        "checkpoints::lost_offsets_state_and_records_on_apache_kafka",
+        checkpoints::lost_offsets_state_and_records_on_apache_kafka,
+    ),
+    ("gaps::deleted_records_are_reported", || gaps::deleted_records_are_reported(&admin::cluster())),
+    (
+        "gaps::records_deleted_under_a_running_service_are_reported",
+        gaps::records_deleted_under_a_running_service_are_reported,
+    ),
+    (
+        "gaps::deleted_transaction_markers_are_no_gap",
+        || gaps::deleted_transaction_markers_are_no_gap(&admin::cluster()),
+    ),
+    ("gaps::a_recreated_topic_is_processed_once", || gaps::a_recreated_topic_is_processed_once(&admin::cluster())),
     ("a_command_in_protobuf_is_sent_as_json", commands::a_command_in_protobuf_is_sent_as_json),
     (
         "a_replay_that_nobody_waits_for_changes_nothing_and_another_one_does",

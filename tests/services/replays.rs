@@ -59,7 +59,10 @@ pub(crate) fn a_replay_that_nobody_waits_for_changes_nothing_and_another_one_doe
     }
     let orders: Vec<String> = (0..10 * CUSTOMERS).map(|number| number.to_string()).collect();
     admin::write(&cluster, "orders", 0, &orders.iter().map(String::as_str).collect::<Vec<_>>());
-    let rows = || [CHANGELOG, "counts"].map(|topic| admin::committed_pairs(&cluster, topic).len());
+    let is_row = |(key, _): &(Vec<u8>, Vec<u8>)| !key.starts_with(b"\xff\xfftopology-");
+    let rows = || {
+        [CHANGELOG, "counts"].map(|topic| admin::committed_pairs(&cluster, topic).into_iter().filter(is_row).count())
+    };
 
     let mut replay = Replay::begin(&cluster);
     drop(replay.stdin.take());

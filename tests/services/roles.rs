@@ -43,6 +43,7 @@ pub(crate) fn run(role: &str) -> ExitCode {
         "billing once" => billing(info("billing")).run(),
         "hasty" => hasty(info("hasty")).run(),
         "counter" => counts::counter(info("counter")).run(),
+        "late counter" => counts::counter(info("counter")).start(Start::Latest).run(),
         "counter on standby" => counts::counter(info("counter")).standby().run(),
         "account" => accounts::account(info("account")),
         "till" => commands::till(info("till")),
@@ -53,6 +54,9 @@ pub(crate) fn run(role: &str) -> ExitCode {
         "keeper once" => keeper(info("keeper"), Then::DeadLetter, Some("copiers-dead-letters")).run(),
         "strict once" => keeper(info("strict"), Then::Stop, None).run(),
         "biller" => Consumer::new(info("biller"), "billers").handler(COPIES, Biller).sink(INVOICES).run(),
+        "biller once" => {
+            Consumer::new(info("biller"), "billers-once").exactly_once().handler(COPIES, Biller).sink(INVOICES).run()
+        }
         "patient once" => {
             Consumer::new(info("patient"), "patient").exactly_once().handler(ORDERS, Patient).sink(COPIES).run()
         }

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 use tokio::runtime;
+use tokio::sync::Notify;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
@@ -17,6 +18,8 @@ use crate::readiness::Stuck;
 pub(crate) struct Owned {
     pub(crate) lane: Arc<Lane>,
     pub(crate) task: JoinHandle<()>,
+    /// Wakes the task as a record does.
+    pub(crate) waker: Arc<Notify>,
     /// What was handed to the client for committing.
     pub(crate) stored: Option<i64>,
     /// What is committed, and the first record that the partition still has, as the client knows them. Of transactions it knows
@@ -33,9 +36,9 @@ pub(crate) struct Owned {
 }
 
 impl Owned {
-    pub(crate) fn new(lane: Arc<Lane>, task: JoinHandle<()>) -> Self {
+    pub(crate) fn new(lane: Arc<Lane>, task: JoinHandle<()>, waker: Arc<Notify>) -> Self {
         let (stored, committed, glance) = (None, None, None);
-        Self { lane, task, stored, committed, first: 0, end: -1, is_full: false, is_announced: false, glance }
+        Self { lane, task, waker, stored, committed, first: 0, end: -1, is_full: false, is_announced: false, glance }
     }
 
     /// How many records are not done with if the partition ends at `end`. Without any progress or commit the group
@@ -138,13 +141,6 @@ impl Assignment {
             add_offset(&mut gone_back, topic, partition, next.unwrap_or_default());
         }
         gone_back
-    }
-
-    /// The partitions of a topic that was made anew in which the client has not begun again by itself.
-    pub(crate) fn not_begun_again(&mut self, remade: &str) -> Vec<i32> {
-        let of_topic = self.iter_mut().filter(|(topic, ..)| *topic == remade);
-        let left = of_topic.filter_map(|(_, partition, owned)| (!owned.lane.take_begun_again()).then_some(partition));
-        left.collect()
     }
 
     /// The positions of all partitions that have one, to be committed once more.

@@ -55,11 +55,12 @@ impl ConsumerContext for Member {
         self.beside.add_to(partitions);
         let is_cooperative = matches!(client.rebalance_protocol(), RebalanceProtocol::Cooperative);
         if code == RDKafkaRespErr::RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS {
-            if self.transactions.is_some() {
-                positions::fill(client, partitions, &self.ending);
-            }
-            let rebalance = Rebalance::Assign(partitions);
+            let mut positioned = partitions.clone();
+            positions::fill(client, &mut positioned, &self.ending);
+            let rebalance = Rebalance::Assign(&positioned);
             self.pre_rebalance(client, &rebalance);
+            // A client that commits by itself has to fetch the committed offsets too, or its statistics lack them.
+            let partitions = if self.transactions.is_some() { &positioned } else { &*partitions };
             let outcome =
                 if is_cooperative { client.incremental_assign(partitions) } else { client.assign(partitions) };
             self.log_refused("taking", outcome);
@@ -78,7 +79,12 @@ impl ConsumerContext for Member {
     fn pre_rebalance(&self, client: &Client, rebalance: &Rebalance<'_>) {
         match rebalance {
             Rebalance::Assign(list) => self.own(list),
-            Rebalance::Revoke(list) => self.give_up(client, list),
+            Rebalance::Revoke(list) => {
+                if client.assignment_lost() {
+                    self.readiness.waits(Need::Group, format!("rejoining group `{}`", self.group));
+                }
+                self.give_up(client, list);
+            }
             Rebalance::Error(error) => tracing::warn!(group = self.group, "rebalance: {error}"),
         }
     }

@@ -53,6 +53,8 @@ impl crate::stream::queries::Members for Committed {
 
     fn notes(&self, partitions: &[(&'static str, i32)]) -> Result<Vec<Option<String>>, KafkaError> {
         let client = self.0.upgrade().ok_or(KafkaError::Canceled)?;
-        crate::native::places::notes(&client, partitions, ANSWER)
+        let notes = crate::native::places::notes(&client, partitions, ANSWER)?;
+        let address = |note: String| crate::stream::checkpoint::ChangelogIds::split(&note).0.to_owned();
+        Ok(notes.into_iter().map(|note| note.map(address)).collect())
     }
 }

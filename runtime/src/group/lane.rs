@@ -4,10 +4,11 @@
 
 use std::ops::Range;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
 use crate::group::checkpointer::Checkpointer;
+use crate::group::remade::TopicIdentity;
 use crate::stopping::Stopping;
 
 /// The state of one assignment of one partition. A new assignment is a new lane.
@@ -16,6 +17,8 @@ pub(crate) struct Lane {
     partition: i32,
     /// Set if the partition is an input of a stateful processor.
     pub(crate) checkpointer: Option<Arc<dyn Checkpointer>>,
+    /// Which of the topics that have had its name is being read.
+    pub(crate) topic: TopicIdentity,
     /// The offsets after the last fetched record that hold no record, such as those of transaction markers.
     vacant: Mutex<Range<i64>>,
     /// The offset behind the last record that is done with; -1 before the first.
@@ -24,8 +27,6 @@ pub(crate) struct Lane {
     last: AtomicI64,
     /// When one of the last records was written that the task has taken, in milliseconds since 1970; -1 if that is not known.
     time: AtomicI64,
-    /// Whether a record with a lower offset came after a higher one.
-    has_begun_again: AtomicBool,
     /// One more whenever the handler begins with a record, and whenever it comes back: odd while it is at one.
     turns: AtomicU64,
     /// The record that several handlers have been at for longest, where there are several.
@@ -48,11 +49,11 @@ impl Lane {
         Self {
             partition,
             checkpointer: None,
+            topic: TopicIdentity::default(),
             vacant: Mutex::default(),
             next: AtomicI64::new(-1),
             last: AtomicI64::new(-1),
             time: AtomicI64::new(-1),
-            has_begun_again: AtomicBool::new(false),
             turns: AtomicU64::new(0),
             longest: Mutex::new(None),
             lost: AtomicBool::new(false),
@@ -73,21 +74,34 @@ impl Lane {
     /// The offset that may be committed, if any record is done with.
     pub(crate) fn next(&self) -> Option<i64> {
         let next = self.next.load(Ordering::Acquire);
-        (next >= 0).then_some(next)
+        (next >= 0).then(|| self.past_markers(next))
     }
 
     /// The offset to commit once all records before `end` are processed: the transaction markers that follow are included, so that
     /// their deletion is not mistaken for lost records.
     pub(crate) fn past_markers(&self, end: i64) -> i64 {
-        let vacant = self.vacant.lock().unwrap_or_else(PoisonError::into_inner);
+        let vacant = self.vacant();
         if vacant.contains(&end) { vacant.end } else { end }
+    }
+
+    /// Records that none of these offsets has a record left to process.
+    pub(crate) fn set_vacant(&self, offsets: Range<i64>) {
+        *self.vacant() = offsets;
+    }
+
+    fn vacant(&self) -> MutexGuard<'_, Range<i64>> {
+        self.vacant.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Forgets the progress in a topic that was deleted and recreated.
+    pub(crate) fn rewind(&self) {
+        self.set_vacant(0..0);
+        self.last.store(-1, Ordering::Relaxed);
+        self.advance_to(0);
     }
 
     /// The task takes the record at `offset`.
     pub(crate) fn take(&self, offset: i64) {
-        if offset <= self.last.load(Ordering::Relaxed) {
-            self.has_begun_again.store(true, Ordering::Relaxed);
-        }
         self.last.store(offset, Ordering::Relaxed);
     }
 
@@ -111,12 +125,8 @@ impl Lane {
     /// Whether every record that was taken is done with.
     pub(crate) fn is_idle(&self) -> bool {
         let last = self.last.load(Ordering::Relaxed);
-        last < 0 || self.next() == Some(last + 1)
-    }
-
-    /// Whether the offsets have begun again since this was last asked.
-    pub(crate) fn take_begun_again(&self) -> bool {
-        self.has_begun_again.swap(false, Ordering::Relaxed)
+        let next = self.next.load(Ordering::Acquire);
+        last < 0 || next == last + 1 || (next > last && self.vacant().contains(&(last + 1)))
     }
 
     /// The handler begins with the record that was taken last, or comes back from it.
@@ -186,12 +196,14 @@ mod tests {
     }
 
     #[test]
-    fn notices_that_offsets_begin_again() {
+    fn commits_trailing_markers_only_after_the_record_before_them() {
         let lane = Lane::new(0);
-        [3, 4].into_iter().for_each(|offset| lane.take(offset));
-        assert!(!lane.take_begun_again());
-        lane.take(0);
-        assert!(lane.take_begun_again() && !lane.take_begun_again());
+        lane.set_vacant(5..7);
+        lane.take(4);
+        lane.advance_to(4);
+        assert_eq!(lane.next(), Some(4));
+        lane.advance_to(5);
+        assert_eq!((lane.next(), lane.is_idle()), (Some(7), true));
     }
 
     #[test]

@@ -18,19 +18,21 @@ use crate::aside::Aside;
 use crate::group::Route;
 use crate::group::assignment::{self, Assignment, Owned};
 use crate::group::beside::Beside;
+use crate::group::checkpointer::Checkpointer;
 use crate::group::committed::Committed;
 use crate::group::lane::Lane;
-use crate::group::remade::Remade;
+use crate::group::remade::{Remade, TopicIdentity};
 use crate::group::start;
-use crate::group::supply::Supply;
+use crate::group::supply::{Assigned, GapReporter, PartitionClient, Supply};
 use crate::group::worker::Tools;
 use crate::kafka;
 use crate::metrics::Metrics;
-use crate::native::{DeleteRecords, PartitionQueue};
+use crate::native::{DeleteRecords, PartitionQueue, TopicId};
 use crate::policy::{OnError, Start};
 use crate::producer::{Handled, Transactions};
 use crate::readiness::{Need, Readiness, Stuck};
 use crate::service::{Ending, Service, ServiceError, ShutdownDeadline};
+use crate::settings::OnGap;
 
 /// How long the thread sleeps at most when nothing happens.
 const POLL: Duration = Duration::from_millis(100);
@@ -62,6 +64,8 @@ pub(crate) struct Membership {
     pub(crate) aside: Option<Aside>,
     /// The topics that nobody else reads: what is committed can go.
     pub(crate) own_topics: Vec<&'static str>,
+    /// Set for a stateful processor.
+    pub(crate) checkpointer: Option<Arc<dyn Checkpointer>>,
 }
 
 /// The client as this module uses it.
@@ -168,13 +172,13 @@ fn poll_until_ended(client: &Client, led: &[&str], topics: &[&str], ending: &End
             member.store_progress(client);
             member.announce(client);
             member.report_stuck();
-            for topic in remade.take() {
-                member.begin_again(client, &topic);
-            }
+            remade.take().into_iter().for_each(|(topic, id)| member.observe(&topic, id));
         }
         if counted.elapsed() >= ENDS_INTERVAL {
             counted = Instant::now();
             member.count_full(client);
+            // A task finds a gap that no record follows, and repeats a seek that has failed, only when it is woken.
+            member.assignment().iter().for_each(|(_, _, owned)| owned.waker.notify_one());
         }
         if deleted.elapsed() >= DELETE_INTERVAL {
             deleted = Instant::now();
@@ -198,17 +202,38 @@ fn commit_last(client: &Client, progress: &TopicPartitionList) -> KafkaResult<()
     client.commit(progress, CommitMode::Sync)
 }
 
+/// A partition of the member's client.
+struct OwnedPartition {
+    client: Weak<Client>,
+    topic: &'static str,
+    partition: i32,
+}
+
+impl PartitionClient for OwnedPartition {
+    fn seek(&self, offset: Offset) -> KafkaResult<()> {
+        self.client.upgrade().ok_or(KafkaError::Canceled)?.seek(self.topic, self.partition, offset, PATIENCE)
+    }
+
+    fn topic_id(&self) -> Option<TopicId> {
+        Remade::fetch(&*self.client.upgrade()?, &[self.topic], PATIENCE).remove(self.topic)
+    }
+}
+
 /// What the client calls back, and the state behind it.
 pub(crate) struct Member {
     pub(super) group: &'static str,
     /// The client that calls back; it owns this.
     client: OnceLock<Weak<Client>>,
     pub(super) transactions: Option<Arc<Transactions>>,
+    pub(super) checkpointer: Option<Arc<dyn Checkpointer>>,
+    on_gap: OnGap,
     pub(super) ending: Ending,
     assignment: Mutex<Assignment>,
     pub(super) beside: Beside,
     own_topics: Vec<&'static str>,
     routes: HashMap<&'static str, (Arc<dyn Route>, Arc<Tools>)>,
+    /// By the topics of the routes.
+    identities: HashMap<&'static str, TopicIdentity>,
     /// Where handlers run, and a runtime whose clock they cannot stop.
     handlers: runtime::Handle,
     clock: runtime::Handle,
@@ -223,6 +248,7 @@ impl Member {
     fn new(service: &Service, membership: Membership, routes: Vec<Arc<dyn Route>>) -> Self {
         let permits = membership.concurrency.map(|concurrency| Arc::new(Semaphore::new(concurrency.get())));
         let transactions = membership.transactions.clone();
+        let identities = routes.iter().map(|route| (route.schemas().topic, TopicIdentity::default())).collect();
         let routes = routes.into_iter().map(|route| {
             let topic = route.schemas().topic;
             let tools = Tools {
@@ -245,11 +271,14 @@ impl Member {
             group: membership.group,
             client: OnceLock::new(),
             transactions,
+            checkpointer: membership.checkpointer,
+            on_gap: service.settings().on_gap(),
             ending: service.ending().clone(),
             assignment: Mutex::default(),
             beside: Beside::default(),
             own_topics: membership.own_topics,
             routes: routes.collect(),
+            identities,
             handlers: runtime::Handle::current(),
             clock: service.watch().clone(),
             stuck_after: service.settings().stuck_after(),
@@ -270,24 +299,41 @@ impl Member {
     /// Begins the tasks of partitions that are about to be fetched.
     pub(super) fn own(&self, list: &TopicPartitionList) {
         let Some(client) = self.client.get().and_then(Weak::upgrade) else { return };
+        let topics: Vec<&str> = self.routes.keys().copied().collect();
+        if list.count() > 0 {
+            Remade::fetch(&client, &topics, PATIENCE).into_iter().for_each(|(topic, id)| self.observe(&topic, id));
+        }
         let mut assignment = self.assignment();
         for element in list.elements() {
-            let Some((topic, (route, tools))) = self.routes.get_key_value(element.topic()) else { continue };
-            let Some(queue) = PartitionQueue::open(&client, topic, element.partition()) else { continue };
-            let lane = Arc::new(Lane::new(element.partition()));
-            let (client, partition) = (Arc::downgrade(&client), element.partition());
-            let (name, gone) = (*topic, || KafkaError::Canceled);
-            let seek = move |offset| {
-                client.upgrade().ok_or_else(gone)?.seek(name, partition, Offset::Offset(offset), PATIENCE)
+            let Some((&topic, (route, tools))) = self.routes.get_key_value(element.topic()) else { continue };
+            let partition = element.partition();
+            let Some(queue) = PartitionQueue::open(&client, topic, partition) else { continue };
+            let start = if let Offset::Offset(offset) = element.offset() { Some(offset) } else { None };
+            let (lane, waker) = (self.lane(topic, partition), queue.waker());
+            let assigned = Assigned {
+                client: Box::new(OwnedPartition { client: Arc::downgrade(&client), topic, partition }),
+                lane: Arc::clone(&lane),
+                start,
+                is_internal: self.own_topics.contains(&topic),
+                gaps: GapReporter { topic, partition, on_gap: self.on_gap, tools: Arc::clone(tools) },
             };
-            let supply = Supply::fetched(queue, Box::new(seek));
+            let supply = Supply::fetched(queue, assigned);
             let task = Arc::clone(route).spawn(Arc::clone(&lane), supply, Arc::clone(tools), &self.handlers);
-            let mut owned = Owned::new(lane, task);
-            if let Offset::Offset(position) = element.offset() {
-                owned.committed = Some(position);
-            }
-            assignment.insert(topic, element.partition(), owned);
+            let mut owned = Owned::new(lane, task, waker);
+            owned.committed = start;
+            assignment.insert(topic, partition, owned);
         }
+    }
+
+    fn lane(&self, topic: &str, partition: i32) -> Arc<Lane> {
+        let mut lane = Lane::new(partition);
+        lane.checkpointer.clone_from(&self.checkpointer);
+        self.identities[topic].id().into_iter().for_each(|id| lane.topic.observe(id));
+        // A service that is ending has not waited for the offsets, and would read from the wrong ones.
+        if self.ending.is_set() {
+            lane.halt();
+        }
+        Arc::new(lane)
     }
 
     pub(super) fn give_up(&self, client: &Client, list: &TopicPartitionList) {
@@ -386,19 +432,29 @@ impl Member {
             owned.is_announced = true;
             // Where nothing was ever committed, nothing is kept. But the first command for an aggregate may come from anywhere.
             let first = (self.is_called && owned.lane.is_idle()).then_some(owned.first);
-            let end = if let Offset::Offset(end) = found.offset() { Some(end) } else { first };
-            if let Some(end) = end {
+            let found = if let Offset::Offset(end) = found.offset() { Some(end) } else { None };
+            // The offset of the assignment is ahead of the group's if it was recovered from a checkpoint.
+            if let Some(end) = found.max(owned.committed).or(first) {
                 transactions.renew(Handled { lane: Arc::clone(&owned.lane), topic, end, has_moved: false });
             }
         }
     }
 
-    /// Reads a topic that was made anew from its beginning.
-    fn begin_again(&self, client: &Client, topic: &str) {
-        let left = self.assignment().not_begun_again(topic);
-        tracing::warn!(group = self.group, topic, "the topic was deleted and made anew; it is read from its beginning");
-        for partition in left {
-            self.log_refused("rewinding", client.seek(topic, partition, Offset::Beginning, PATIENCE));
+    /// Lets the tasks of a topic that was recreated read it from its beginning.
+    fn observe(&self, topic: &str, id: TopicId) {
+        let Some(identity) = self.identities.get(topic) else { return };
+        identity.observe(id);
+        if identity.is_outdated() {
+            const RECREATED: &str = "the topic was deleted and made anew; it is read from its beginning";
+            tracing::warn!(group = self.group, topic, "{RECREATED}");
+            self.readiness.note_error(format!("{topic}: {RECREATED}"));
+        }
+        let Some(newest) = identity.adopt() else { return };
+        for (_, _, owned) in self.assignment().iter().filter(|(name, ..)| *name == topic) {
+            owned.lane.topic.observe(newest);
+            if owned.lane.topic.is_outdated() {
+                owned.waker.notify_one();
+            }
         }
     }
 

@@ -1,9 +1,11 @@
-//! Where partitions go on whose positions are committed in transactions.
+//! The offsets at which assigned partitions continue.
 //!
 //! The client would ask for them itself. But a position that a transaction may still move is answered with "not yet", and when the
 //! group rebalances meanwhile, librdkafka (2.16, `rd_kafka_assignment_apply_offsets`) takes that for "none" and reads the partition
 //! from its beginning. So the member asks, and gives the client offsets. It takes part in no rebalance until it has them: for as
 //! long as brokers leave the transaction of a dead process open, or the group's coordinator is away.
+//!
+//! Every member has to know the offsets, to notice a gap before the first record. A stateful processor also recovers missing ones.
 
 use std::thread;
 use std::time::Duration;
@@ -12,6 +14,7 @@ use rdkafka::consumer::Consumer as _;
 use rdkafka::error::{KafkaResult, RDKafkaErrorCode};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 
+use crate::group::checkpointer::GroupOffset;
 use crate::group::member::Client;
 use crate::readiness::Need;
 use crate::service::Ending;
@@ -42,16 +45,21 @@ pub(super) fn fill(client: &Client, partitions: &mut TopicPartitionList, ending:
 
 /// Where the position of a single partition is refused for good, the client asks again and says why.
 fn try_to_fill(client: &Client, partitions: &mut TopicPartitionList) -> KafkaResult<()> {
+    let mut offsets = Vec::new();
     for told in client.committed_offsets(partitions.clone(), PATIENCE)?.elements() {
-        let offset = match (told.error(), told.offset()) {
-            (Err(error), _) if error.rdkafka_error_code() == Some(RDKafkaErrorCode::UnstableOffsetCommit) => {
+        match told.error() {
+            Err(error) if error.rdkafka_error_code() == Some(RDKafkaErrorCode::UnstableOffsetCommit) => {
                 return Err(error);
             }
-            (Err(_), _) => Offset::Stored,
-            (Ok(()), offset @ Offset::Offset(_)) => offset,
-            (Ok(()), _) => Offset::Beginning,
-        };
-        partitions.set_partition_offset(told.topic(), told.partition(), offset)?;
+            Err(_) => partitions.set_partition_offset(told.topic(), told.partition(), Offset::Stored)?,
+            Ok(()) => offsets.push(GroupOffset::of(&told)),
+        }
+    }
+    if let Some(checkpointer) = &client.context().checkpointer {
+        checkpointer.recover(&mut offsets)?;
+    }
+    for GroupOffset { topic, partition, offset, .. } in offsets {
+        partitions.set_partition_offset(&topic, partition, offset.map_or(Offset::Beginning, Offset::Offset))?;
     }
     Ok(())
 }

@@ -23,19 +23,22 @@ use crate::service::{Service, ServiceError};
 /// How long one question to the cluster may take.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Commits the ends of every topic that the group has no offset in, if it begins at the latest.
+/// Verifies the checkpoints of a stateful processor, and commits the ends of every topic that the group has never read, if it begins
+/// at the latest.
 pub(crate) async fn position(
     service: &Service,
     client: &Arc<Client>,
     start: Start,
     topics: &[&'static str],
 ) -> Result<(), ServiceError> {
+    let checkpointed = verify(service, client).await?;
     if start == Start::Earliest {
         return Ok(());
     }
+    let topics: Vec<&'static str> = topics.iter().copied().filter(|topic| !checkpointed.contains(topic)).collect();
     let mut backoff = Backoff::startup();
     while !service.ending().is_set() {
-        let (client, topics) = (Arc::clone(client), topics.to_vec());
+        let (client, topics) = (Arc::clone(client), topics.clone());
         let asked = tokio::task::spawn_blocking(move || commit_ends(&client, &topics)).await;
         let Err(error) = asked.map_err(ServiceError::client)? else { break };
         service.waits(Need::Topics, &format!("waiting to commit the group's first positions: {error}"));
@@ -45,7 +48,30 @@ pub(crate) async fn position(
     Ok(())
 }
 
+/// The topics that have a checkpoint.
+async fn verify(service: &Service, client: &Client) -> Result<Vec<&'static str>, ServiceError> {
+    let Some(checkpointer) = &client.context().checkpointer else { return Ok(Vec::new()) };
+    service.waits_quietly(Need::Topics, "verifying the group's offsets against the changelogs");
+    let mut backoff = Backoff::startup();
+    while !service.ending().is_set() {
+        let checkpointer = Arc::clone(checkpointer);
+        match tokio::task::spawn_blocking(move || checkpointer.verify()).await.map_err(ServiceError::client)? {
+            Ok(verified) => {
+                return verified.inspect(|_| {
+                    service.readiness().met(Need::Topics);
+                });
+            }
+            Err(error) => service.waits(Need::Topics, &format!("waiting to verify the group's offsets: {error}")),
+        }
+        service.pause(backoff.pause()).await;
+    }
+    Ok(Vec::new())
+}
+
 fn commit_ends(client: &Client, topics: &[&str]) -> Result<(), KafkaError> {
+    if topics.is_empty() {
+        return Ok(());
+    }
     let mut partitions = TopicPartitionList::new();
     for topic in topics {
         let metadata = client.fetch_metadata(Some(topic), TIMEOUT)?;

@@ -1,6 +1,8 @@
 //! Where the records of a partition come from: the client, or whoever feeds them by hand.
 
+mod gaps;
 mod once;
+mod recent;
 #[cfg(feature = "streams")]
 mod stored;
 
@@ -10,7 +12,9 @@ use std::time::Instant;
 use rdkafka::error::RDKafkaErrorCode;
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 
-use once::{Once, Seek};
+pub(crate) use gaps::GapReporter;
+use once::Once;
+pub(crate) use once::{Assigned, PartitionClient};
 #[cfg(feature = "streams")]
 pub(crate) use stored::Stored;
 
@@ -23,7 +27,7 @@ use crate::stream::watermark::{batch, sequencer::Sequencer};
 #[derive(Debug)]
 pub(crate) enum Supply {
     /// What the client has fetched. It fetches no further than its limits.
-    Fetched(Once),
+    Fetched(Box<Once>),
     /// What a test gives; the first of the next records, if it was looked at already.
     Given(UnboundedReceiver<Given>, Option<Given>),
     /// Some of the records of a partition that several handle; likewise.
@@ -64,13 +68,35 @@ enum From {
 pub(crate) struct Closed;
 
 impl Supply {
-    pub(crate) fn fetched(queue: PartitionQueue, seek: Seek) -> Self {
-        Self::Fetched(Once::new(queue, seek))
+    pub(crate) fn fetched(queue: PartitionQueue, assigned: Assigned) -> Self {
+        Self::Fetched(Box::new(Once::new(queue, assigned)))
     }
 
     /// One without records.
     pub(crate) fn closed() -> Self {
         Self::Given(unbounded_channel().1, None)
+    }
+
+    /// The inputs that [`Handle::open`](super::Handle::open) has combined, without the records that were read ahead.
+    pub(crate) fn into_inputs(self) -> Vec<Self> {
+        #[cfg(feature = "streams")]
+        if let Self::Sequenced(sequencer) = self {
+            return sequencer.into_inputs();
+        }
+        vec![self]
+    }
+
+    /// Reads again from `committed`, or from where it began if nothing was committed since.
+    #[expect(clippy::unnecessary_wraps, reason = "a seek that fails is repeated before the next record")]
+    pub(crate) fn rewind(&mut self, committed: Option<i64>) -> rdkafka::error::KafkaResult<()> {
+        match self {
+            Self::Fetched(queue) => queue.rewind(committed),
+            #[cfg(feature = "streams")]
+            Self::Stored(stored) => stored.seek(committed.unwrap_or_default()),
+            // Their tasks have no transactions, and are never rolled back.
+            _ => {}
+        }
+        Ok(())
     }
 
     /// Whether all inputs and their upstream tasks are at their ends. Only a sequencer knows that.
@@ -82,13 +108,14 @@ impl Supply {
         false
     }
 
-    /// For each input of a sequencer, the offset to commit once all that was taken is processed.
+    /// For each input, the offset to commit once all that was taken is processed.
     pub(crate) fn positions(&self) -> Vec<Option<i64>> {
-        #[cfg(feature = "streams")]
-        if let Self::Sequenced(sequencer) = self {
-            return sequencer.positions();
+        match self {
+            Self::Fetched(queue) => vec![queue.position()],
+            #[cfg(feature = "streams")]
+            Self::Sequenced(sequencer) => sequencer.positions(),
+            _ => Vec::new(),
         }
-        Vec::new()
     }
 
     /// Up to `limit` records that are there. Never waits.
@@ -136,6 +163,11 @@ impl Supply {
             Self::Stored(stored) => stored.end().map(Some),
             _ => Some(None),
         }
+    }
+
+    /// Starts at a checkpointed offset if the partition is assigned at an earlier one, which is returned.
+    pub(crate) fn skip_to(&mut self, offset: i64, topic: Option<crate::native::TopicId>) -> Option<i64> {
+        if let Self::Fetched(queue) = self { queue.skip_to(offset, topic) } else { None }
     }
 
     /// Continues at `offset`.

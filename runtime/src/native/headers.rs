@@ -25,6 +25,8 @@ unsafe impl Send for Headers<'_> {}
 unsafe impl Sync for Headers<'_> {}
 
 impl<'a> Headers<'a> {
+    pub(super) const NONE: Self = Self { list: ptr::null_mut(), record: PhantomData };
+
     pub(crate) fn is_empty(self) -> bool {
         self.list.is_null()
     }
@@ -33,12 +35,12 @@ impl<'a> Headers<'a> {
     ///
     /// # Safety
     ///
-    /// `message` must be alive for `'a`, and nobody else may ask for its headers at the same time.
+    /// `message` must be a record that is alive for `'a`, and nobody else may ask for its headers at the same time.
     pub(super) unsafe fn of(message: *const bindings::rd_kafka_message_t) -> Self {
         let mut list = ptr::null_mut();
         // SAFETY: the caller's promise.
         if unsafe { has_none(message) } {
-            return Self { list, record: PhantomData };
+            return Self::NONE;
         }
         // SAFETY: the caller's promise; the list belongs to the message and is only read.
         let answer = unsafe { bindings::rd_kafka_message_headers(message, &raw mut list) };
@@ -75,11 +77,12 @@ impl<'a> Headers<'a> {
 /// that a consumer does; beside a value of many kilobytes that is nothing.
 ///
 /// The client hands records out where they lie in the batch that it has fetched. In batches of the present format, which
-/// alone have an epoch, a value stands between its length and the number of headers.
+/// alone have an epoch, a value stands between its length and the number of headers. librdkafka does not promise that, so
+/// `Cargo.toml` pins the version for which it was checked.
 ///
 /// # Safety
 ///
-/// `message` must be alive.
+/// `message` must be alive, and a record rather than an error.
 unsafe fn has_none(message: *const bindings::rd_kafka_message_t) -> bool {
     // SAFETY: the caller's promise.
     let (epoch, value, length) =

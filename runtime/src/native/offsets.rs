@@ -54,6 +54,13 @@ impl Offsets {
         }
     }
 
+    /// The offset of the first element, unless it is a logical one.
+    pub(super) fn first(&self) -> Option<i64> {
+        // SAFETY: the list is alive, and has as many elements as it says.
+        let offset = unsafe { (self.0.as_ref().cnt > 0).then(|| (*self.0.as_ref().elems).offset) };
+        offset.filter(|offset| *offset >= 0)
+    }
+
     pub(super) fn as_ptr(&self) -> *mut rd_kafka_topic_partition_list_t {
         self.0.as_ptr()
     }

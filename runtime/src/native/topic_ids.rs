@@ -1,5 +1,6 @@
 //! Asks a cluster what it knows topics by.
 
+use std::collections::HashMap;
 use std::ffi::{CStr, CString};
 use std::ptr;
 use std::time::Duration;
@@ -10,7 +11,8 @@ use rdkafka::types::RDKafkaRespErr;
 
 use super::write::milliseconds;
 
-/// What a cluster knows a topic by. One that was deleted and made anew has the same name and another id.
+/// What a cluster knows a topic by. One that was deleted and recreated has the same name and another id. Brokers
+/// older than Kafka 2.8 report zero for every topic.
 pub(crate) type TopicId = (i64, i64);
 
 /// Asks for the ids of topics without waiting for the answer.
@@ -40,18 +42,19 @@ impl<'a, C: ClientContext> TopicIds<'a, C> {
         }
     }
 
-    /// The topics of an answer that has arrived since or arrives so soon, by name; those that do not exist are left out.
-    pub(crate) fn answer(&self, patience: Duration) -> Vec<(String, TopicId)> {
+    /// The answer, if it arrives within `timeout`: the id of each topic, or none if the topic does not exist. Topics that the cluster
+    /// could not describe are omitted.
+    pub(crate) fn answer(&self, timeout: Duration) -> Option<HashMap<String, Option<TopicId>>> {
         // SAFETY: the queue lives as long as `self`; null means that nothing is in it.
-        let event = unsafe { bindings::rd_kafka_queue_poll(self.answers, milliseconds(patience)) };
+        let event = unsafe { bindings::rd_kafka_queue_poll(self.answers, milliseconds(timeout)) };
         if event.is_null() {
-            return Vec::new();
+            return None;
         }
         // SAFETY: what is read here belongs to the event, which is destroyed after everything was copied out of it. An event
         // of another type, or of a failure, has no result or no topics.
         unsafe {
             let result = bindings::rd_kafka_event_DescribeTopics_result(event);
-            let mut topics = Vec::new();
+            let mut topics = HashMap::new();
             if !result.is_null() && bindings::rd_kafka_event_error(event) == RDKafkaRespErr::RD_KAFKA_RESP_ERR_NO_ERROR
             {
                 let mut count = 0;
@@ -59,25 +62,33 @@ impl<'a, C: ClientContext> TopicIds<'a, C> {
                 topics.extend((0..count).filter_map(|index| id(*described.add(index))));
             }
             bindings::rd_kafka_event_destroy(event);
-            topics
+            Some(topics)
         }
+    }
+
+    /// The ids of `topics`, as far as the cluster reports them within `timeout`. Blocks.
+    pub(crate) fn fetch(client: &'a Client<C>, topics: &[&str], timeout: Duration) -> HashMap<String, Option<TopicId>> {
+        let ids = Self::new(client);
+        ids.ask(topics);
+        ids.answer(timeout).unwrap_or_default()
     }
 }
 
 /// # Safety
 ///
 /// `topic` must be of a result that is alive.
-unsafe fn id(topic: *const bindings::rd_kafka_TopicDescription_t) -> Option<(String, TopicId)> {
+unsafe fn id(topic: *const bindings::rd_kafka_TopicDescription_t) -> Option<(String, Option<TopicId>)> {
     // SAFETY: the caller's promise; the name and the id belong to the topic.
     unsafe {
-        let error = bindings::rd_kafka_TopicDescription_error(topic);
-        if bindings::rd_kafka_error_code(error) != RDKafkaRespErr::RD_KAFKA_RESP_ERR_NO_ERROR {
-            return None;
-        }
         let name = CStr::from_ptr(bindings::rd_kafka_TopicDescription_name(topic)).to_string_lossy().into_owned();
+        match bindings::rd_kafka_error_code(bindings::rd_kafka_TopicDescription_error(topic)) {
+            RDKafkaRespErr::RD_KAFKA_RESP_ERR_NO_ERROR => {}
+            RDKafkaRespErr::RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART => return Some((name, None)),
+            _ => return None,
+        }
         let id = bindings::rd_kafka_TopicDescription_topic_id(topic);
         let most = bindings::rd_kafka_Uuid_most_significant_bits(id);
-        Some((name, (most, bindings::rd_kafka_Uuid_least_significant_bits(id))))
+        Some((name, Some((most, bindings::rd_kafka_Uuid_least_significant_bits(id)))))
     }
 }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use ureq::http::Uri;
 
-use super::{Problem, RegistrySettings, Secret, Security, Sharing, log_filter, near, properties};
+use super::{OnGap, Problem, RegistrySettings, Secret, Security, Sharing, log_filter, near, properties};
 use crate::logging::LogFormat;
 
 /// Every variable of ours begins with it.
@@ -206,6 +206,18 @@ impl Environment {
                     self.problem(AFTER, format!("expected a time such as 90s or 5m, or off, found `{text}`"));
                 }
                 time
+            }
+        }
+    }
+
+    pub(super) fn on_gap(&mut self) -> OnGap {
+        const ON_GAP: &str = "TOPOLOGY_ON_GAP";
+        match self.take(ON_GAP).map(|text| text.to_ascii_lowercase()).as_deref() {
+            None | Some("warn") => OnGap::Warn,
+            Some("stop") => OnGap::Stop,
+            Some(other) => {
+                self.problem(ON_GAP, format!("expected warn or stop, found `{other}`"));
+                OnGap::Warn
             }
         }
     }

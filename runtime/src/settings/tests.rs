@@ -110,6 +110,7 @@ fn names_the_values_that_are_possible() {
         ("TOPOLOGY_SECURITY_PROTOCOL", "tls", "plaintext, ssl, sasl_plaintext or sasl_ssl, found `tls`"),
         ("TOPOLOGY_SASL_MECHANISM", "scram", "PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512, found `SCRAM`"),
         ("TOPOLOGY_STUCK_AFTER", "60", "a time such as 90s or 5m, or off, found `60`"),
+        ("TOPOLOGY_ON_GAP", "fail", "warn or stop, found `fail`"),
         ("TOPOLOGY_KAFKA_LINGER_MS", "soon", "linger.ms"),
         ("TOPOLOGY_KAFKA_LINGR_MS", "5", "lingr.ms"),
         ("TOPOLOGY_SCHEMA_REGISTRY_URL", "http://a:1,http://b:1", "one URL"),

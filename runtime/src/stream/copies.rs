@@ -181,7 +181,7 @@ impl Follower {
     fn begin<S: State>(copies: &Copies<S>, config: &ClientConfig, topics: &[&'static str]) -> Result<Self, KafkaError> {
         let client = Arc::new(Client::from_config_and_context(config, Quiet)?);
         let count = count(&client, topics[0])?;
-        let ids = ids(&client, topics);
+        let ids = ids(&client, topics)?;
         let (mut logs, mut all) = (Vec::new(), TopicPartitionList::new());
         let mut places = copies.places();
         places.hear();

@@ -15,8 +15,10 @@ use std::process::ExitCode;
 use rdkafka::config::ClientConfig;
 use rdkafka::error::KafkaError;
 use serde_json::{Value, json};
+use tokio::task::block_in_place;
 use topology_codec::Cursor;
 
+use super::checkpoint::{CheckpointRecord, Layout, Recovery, Rewrite};
 use super::global::follow::learn;
 use super::past::{Past, Replay};
 use super::restore::reading_whole;
@@ -34,6 +36,8 @@ use story::Wish;
 
 /// The variable with the question.
 const ASKED: &str = "TOPOLOGY_HISTORY";
+/// The prefix of the changelog keys that are no aggregates: checkpoints and command ids.
+const RESERVED: &[u8] = b"\xff\xfftopology-";
 /// How often histories are gone through where they differ from what is kept: instances go on meanwhile.
 const ROUNDS: usize = 3;
 
@@ -48,6 +52,7 @@ pub(crate) struct History {
     pub(crate) group: &'static str,
     /// The topic that has what they are.
     pub(crate) changelog: &'static str,
+    pub(crate) layout: Layout,
 }
 
 /// Answers, and ends.
@@ -138,6 +143,12 @@ impl History {
             });
         }
         let Made { aggregates: made, events, mut cut } = self.made(service).await?;
+        if service.ending().is_set() {
+            return Err(ServiceError::Record {
+                record: "the rebuild was interrupted before all events were read".to_owned(),
+                help: "run the command again; nothing was changed".to_owned(),
+            });
+        }
         if let Some((_, failure)) = cut.drain().next() {
             return Err(failure.into_error(self.past.schemas.topic));
         }
@@ -152,7 +163,22 @@ impl History {
             written.await.map_err(ServiceError::Lost)?;
         }
         producer.flush().await.map_err(ServiceError::Lost)?;
+        // They declare the state complete, so they follow it.
+        for CheckpointRecord { partition, key, value, .. } in self.checkpoints(service)? {
+            let written = producer.queue(&topic, Payload::Given(key), Payload::Given(value)).partition(partition);
+            written.await.map_err(ServiceError::Lost)?;
+        }
+        producer.flush().await.map_err(ServiceError::Lost)?;
         print(&json!({ "events": events, "aggregates": count }).to_string())
+    }
+
+    /// The checkpoints of the rebuilt state.
+    fn checkpoints(&self, service: &Service) -> Result<Vec<CheckpointRecord>, ServiceError> {
+        let records = block_in_place(|| {
+            let recovery = Recovery::new(self.layout.clone(), &self.config(service), service.ending())?;
+            Rewrite::new(&recovery)?.in_place()
+        });
+        records.map_err(|error| unread(self.changelog, &error))
     }
 
     /// What the events make of each aggregate.
@@ -191,7 +217,7 @@ impl History {
                 (0..batch.len()).filter_map(|index| batch.get(index)).filter(|record| record.error().is_none())
             {
                 let key = record.key().unwrap_or_default().to_vec();
-                match record.value() {
+                match record.value().filter(|_| !key.starts_with(RESERVED)) {
                     Some(value) => drop(kept.insert(key, value.to_vec())),
                     None => drop(kept.remove(&key)),
                 }

@@ -1,6 +1,5 @@
 //! Where changelogs are read: on a cluster, or in the model of one that tests run against.
 
-use std::collections::HashMap;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -39,7 +38,7 @@ pub(super) trait Origin: Send + Sync {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Extent {
     pub(super) topic: &'static str,
-    /// What the cluster knows the topic by, if somebody wants to know and it says so.
+    /// What the cluster knows the topic by, if it has topic ids.
     pub(super) id: Option<TopicId>,
     pub(super) first: i64,
     /// Behind the last record, those of open transactions included.
@@ -59,18 +58,16 @@ pub(super) trait Changes: Send + Sync {
 /// A cluster.
 pub(super) struct Kafka {
     pub(super) config: ClientConfig,
-    /// Whether somebody wants to know what the topics are known by.
-    pub(super) has_ids: bool,
 }
 
 impl Origin for Kafka {
     fn extents(&self, topics: &[&'static str], partition: i32) -> Soon<'_, Result<Vec<Extent>, KafkaError>> {
-        let (mut config, topics, has_ids) = (self.config.clone(), topics.to_vec(), self.has_ids);
+        let (mut config, topics) = (self.config.clone(), topics.to_vec());
         // Only a client that sees open transactions is told where they end.
         config.set("isolation.level", "read_uncommitted");
         Box::pin(ended(spawn_blocking(move || {
             let client = Client::from_config_and_context(&config, Quiet)?;
-            let ids = if has_ids { ids(&client, &topics) } else { HashMap::new() };
+            let ids = ids(&client, &topics)?;
             let extent = |topic: &'static str| {
                 let (first, end) = client.fetch_watermarks(topic, partition, PATIENCE)?;
                 Ok(Extent { topic, id: ids.get(topic).copied(), first, end })

@@ -40,11 +40,13 @@ use rdkafka::error::KafkaError;
 use serde_json::{Value, json};
 use tokio::task::block_in_place;
 
+use super::checkpoint::{Recovery, Rewrite};
 use super::global::follow::learn;
 use super::restore::{Client, Quiet, reading_whole};
 use super::watermark::ends::Offsets;
 use crate::group::Failure;
 use crate::group::bench::Room;
+use crate::group::checkpointer::GroupOffset;
 use crate::kafka;
 use crate::producer::Producer;
 use crate::reader::{Reader, Setting};
@@ -86,7 +88,10 @@ pub(crate) fn run(reader: Reader, question: &Value) -> ExitCode {
     service::run(reader.info, async move |service| {
         let mut replay = Replay::begin(reader, &tables, &service).await?;
         let difference = replay.compare().await?;
-        if difference.others() > 0 && question["swap"] == true { replay.swap(difference).await } else { Ok(()) }
+        if question["swap"] == true && (difference.others() > 0 || replay.needs_checkpoints()?) {
+            return replay.swap(difference).await;
+        }
+        Ok(())
     })
 }
 
@@ -105,12 +110,17 @@ struct Replay<'s> {
     sources: Reel,
     rows: Rows,
     kept: Reel,
+    recovery: Recovery,
+    /// Where the service would continue, were it started now.
+    recovered: Vec<GroupOffset>,
 }
 
 impl<'s> Replay<'s> {
     async fn begin(reader: Reader, tables: &[&str], service: &'s Service) -> Result<Self, ServiceError> {
         let group = reader.group;
         let config = config(service, group);
+        let layout = reader.layout().ok_or_else(stateless)?;
+        let recovery = Recovery::new(layout, &config, service.ending()).map_err(|error| unread(&error))?;
         let parts = reader.into_parts(Producer::in_memory, Setting { horizon: Horizon::TOMORROW, ..Setting::OFFLINE });
         service.look_up(&parts.written).await?;
         service.look_up_optional(&parts.schemas).await?;
@@ -139,7 +149,13 @@ impl<'s> Replay<'s> {
         let most = sources.ends().count().max(own.len()).max(1);
         let room = Room { folder, values: VALUES / most };
         let flow = Flow::of(&parts, service.context(), counts, room);
-        Ok(Self { service, group, config, written: parts.written, own, flow, sources, rows, kept })
+        let recovered = block_in_place(|| recovery.offsets()).map_err(|error| unread(&error))?;
+        Ok(Self { service, group, config, written: parts.written, own, flow, sources, rows, kept, recovery, recovered })
+    }
+
+    /// Whether the service stops for its checkpoints, which only a swap replaces.
+    fn needs_checkpoints(&self) -> Result<bool, ServiceError> {
+        block_in_place(|| Rewrite::new(&self.recovery)?.is_needed()).map_err(|error| unread(&error))
     }
 
     /// Says how what is kept differs from what it would be. Gives the same of all topics together.
@@ -163,7 +179,7 @@ impl<'s> Replay<'s> {
 
     /// Handles what the group has handled by now, and then looks at what it keeps.
     async fn catch_up(&mut self) -> Result<(), ServiceError> {
-        block_in_place(|| self.sources.go_to_positions()).map_err(|error| unread(&error))?;
+        block_in_place(|| self.sources.go_to_positions(&self.recovered)).map_err(|error| unread(&error))?;
         let ends = block_in_place(|| self.cluster_ends()).map_err(|error| unread(&error))?;
         self.flow.set_cluster_ends(ends);
         let (ending, mut reports, mut count) = (self.service.ending(), Reports::of("read"), 0_usize);
@@ -279,6 +295,13 @@ fn ended() -> ServiceError {
     ServiceError::Record {
         record: "the replay was ended before it was done".to_owned(),
         help: "run the command again; nothing was changed".to_owned(),
+    }
+}
+
+fn stateless() -> ServiceError {
+    ServiceError::Record {
+        record: "the processor has no state to rebuild".to_owned(),
+        help: "`topology replay --from` lets it process records again".to_owned(),
     }
 }
 

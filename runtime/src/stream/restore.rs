@@ -14,17 +14,19 @@ use rdkafka::Statistics;
 use rdkafka::client::ClientContext;
 use rdkafka::config::{ClientConfig, RDKafkaLogLevel};
 use rdkafka::consumer::{BaseConsumer, Consumer as _, ConsumerContext};
-use rdkafka::error::KafkaError;
+use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use tokio::sync::Semaphore;
 use tokio::task::yield_now;
 use tokio::time::timeout;
 
 use super::changelog::Changelogs;
+use super::checkpoint::{Guard, LogIdentity, TaskCheckpoint};
 use super::copies::Copy;
 use super::origin::{Changes, Extent, Kafka, Origin};
 use super::part::State;
 use super::snapshot::{Mark, Snapshot, Snapshots};
 use super::store::{Foreign, Store};
+use super::watermark::checkpoint::Checkpointed;
 use crate::backoff::Backoff;
 use crate::group::lane::Lane;
 use crate::group::worker::Tools;
@@ -45,6 +47,14 @@ const REPORTS: Duration = Duration::from_secs(1);
 /// Up to where a state contains its changelogs; nothing is said of one without an end.
 pub(super) type Marks = Vec<(&'static str, Mark)>;
 
+/// What a restore has found. It is empty if the lane was halted, or if the changelogs are in memory.
+#[derive(Debug, Default)]
+pub(super) struct Restored {
+    pub(super) marks: Marks,
+    /// One for each store.
+    pub(super) logs: Vec<LogIdentity>,
+}
+
 /// How the changelogs of a cluster are read.
 pub(crate) struct Cluster {
     /// None where the cluster is a model.
@@ -53,6 +63,7 @@ pub(crate) struct Cluster {
     pub(super) snapshots: Option<Arc<Snapshots>>,
     /// The end of a service that follows what other instances keep.
     pub(super) stands_by: Option<Ending>,
+    pub(super) guard: Option<Arc<Guard>>,
     permits: Semaphore,
     readiness: Arc<Readiness>,
     /// How many partitions wait for their state.
@@ -61,20 +72,24 @@ pub(crate) struct Cluster {
 
 impl Cluster {
     pub(crate) fn new(config: ClientConfig, snapshots: Option<Arc<Snapshots>>, readiness: Arc<Readiness>) -> Self {
-        let origin = Kafka { config: config.clone(), has_ids: snapshots.is_some() };
+        let origin = Kafka { config: config.clone() };
         Self { config: Some(config), ..Self::of(Box::new(origin), snapshots, readiness) }
     }
 
     /// One whose changelogs are there.
     pub(super) fn of(origin: Box<dyn Origin>, snapshots: Option<Arc<Snapshots>>, readiness: Arc<Readiness>) -> Self {
         let (config, permits, waiting) = (None, Semaphore::new(AT_A_TIME), AtomicUsize::new(0));
-        Self { config, origin, snapshots, stands_by: None, permits, readiness, waiting }
+        Self { config, origin, snapshots, stands_by: None, guard: None, permits, readiness, waiting }
     }
 
     /// Follows what other instances keep until the service ends.
     pub(crate) fn standing_by(self, ending: Ending) -> Self {
-        let origin = Box::new(Kafka { config: self.config.clone().unwrap_or_default(), has_ids: true });
-        Self { origin, stands_by: Some(ending), ..self }
+        Self { stands_by: Some(ending), ..self }
+    }
+
+    /// Lets its tasks write and verify checkpoints with `guard`.
+    pub(crate) fn with(self, guard: Option<Arc<Guard>>) -> Self {
+        Self { guard, ..self }
     }
 
     pub(super) fn config(&self) -> Option<&ClientConfig> {
@@ -130,17 +145,17 @@ impl Drop for Waiting {
 /// beginning. Says what is contained in it then.
 pub(super) async fn restore<S: State>(
     changelogs: &Changelogs,
-    copy: Option<Copy<S>>,
-    state: &mut S,
+    copy: Option<Copy<Checkpointed<S>>>,
+    state: &mut Checkpointed<S>,
     lane: &Lane,
     tools: &Tools,
-) -> Result<Marks, ServiceError> {
+) -> Result<Restored, ServiceError> {
     let cluster = match changelogs {
         Changelogs::Memory(memory) => {
             let put = |topic: &str, key: &[u8], value: Option<&[u8]>, time| {
                 of_store(state, topic, |store| store.restore(key, value, time))
             };
-            return memory.each(lane.partition(), put).map(|()| Marks::new());
+            return memory.each(lane.partition(), put).map(|()| Restored::default());
         }
         Changelogs::Cluster(cluster) => cluster,
     };
@@ -149,7 +164,7 @@ pub(super) async fn restore<S: State>(
     let _permit = tokio::select! {
         // It is never closed.
         permit = cluster.permits.acquire() => permit.ok(),
-        () = lane.halted() => return Ok(Marks::new()),
+        () = lane.halted() => return Ok(Restored::default()),
     };
     let (mut backoff, mut snapshots, mut contained) = (Backoff::startup(), cluster.snapshots.clone(), Marks::new());
     match copy {
@@ -159,12 +174,12 @@ pub(super) async fn restore<S: State>(
     while !lane.is_halted() {
         match Reading::begin(cluster, &topics, lane.partition(), (snapshots.clone(), contained.clone())).await {
             Ok(reading) => match reading.finish(state, lane, tools).await? {
-                Ok(marks) => return Ok(marks),
+                Ok(restored) => return Ok(restored),
                 Err(error) => {
                     tracing::info!(
                         "the changelogs are read whole, because what was there of them is of no use: {error}"
                     );
-                    (*state, snapshots, contained) = (S::new(), None, Marks::new());
+                    (*state, snapshots, contained) = (Checkpointed::new(), None, Marks::new());
                     settle(state, cluster, lane.partition())?;
                     continue;
                 }
@@ -178,7 +193,7 @@ pub(super) async fn restore<S: State>(
         }
         timeout(backoff.pause(), lane.halted()).await.ok();
     }
-    Ok(Marks::new())
+    Ok(Restored::default())
 }
 
 /// Gives stores that are on disk their places there.
@@ -230,7 +245,7 @@ pub(crate) type Client = BaseConsumer<Quiet>;
 struct Reading {
     logs: Vec<Log>,
     /// What is contained in the state when all are read.
-    marks: Marks,
+    restored: Restored,
     /// Whether the state has something before, and whether that is of other topics.
     has_copy: bool,
     is_outdated: bool,
@@ -256,9 +271,10 @@ impl Reading {
         partition: i32,
         (snapshots, contained): (Option<Arc<Snapshots>>, Marks),
     ) -> Result<Self, KafkaError> {
-        let (mut logs, mut marks, mut is_outdated) = (Vec::new(), Marks::new(), false);
+        let (mut logs, mut restored, mut is_outdated) = (Vec::new(), Restored::default(), false);
         for Extent { topic, id, first, end } in cluster.origin.extents(topics, partition).await? {
-            marks.extend(id.map(|id| (topic, Mark { topic: id, next: end })));
+            restored.logs.push(LogIdentity { topic: id, start: first });
+            restored.marks.extend(id.map(|id| (topic, Mark { topic: id, next: end })));
             let copied = contained.iter().find(|(of, _)| *of == topic).map(|(_, mark)| mark);
             is_outdated |= copied
                 .is_some_and(|copied| copied.topic != id.unwrap_or_default() || !(first..=end).contains(&copied.next));
@@ -278,16 +294,16 @@ impl Reading {
             let opened = cluster.origin.open(from, partition).await?;
             unread.iter_mut().zip(opened).for_each(|(log, changes)| log.changes = Some(changes));
         }
-        Ok(Self { logs, marks, has_copy: !contained.is_empty(), is_outdated })
+        Ok(Self { logs, restored, has_copy: !contained.is_empty(), is_outdated })
     }
 
     /// The inner error is that of a file or a copy: the state is torn then.
     async fn finish<S: State>(
         mut self,
-        state: &mut S,
+        state: &mut Checkpointed<S>,
         lane: &Lane,
         tools: &Tools,
-    ) -> Result<io::Result<Marks>, ServiceError> {
+    ) -> Result<io::Result<Restored>, ServiceError> {
         if self.is_outdated {
             return Ok(Err(io::Error::other("their topics were made anew")));
         }
@@ -302,7 +318,11 @@ impl Reading {
             read += log.read(state, lane, tools).await?;
         }
         if lane.is_halted() {
-            return Ok(Ok(Marks::new()));
+            return Ok(Ok(Restored::default()));
+        }
+        // A file or a copy would hide what a changelog has lost, until an instance without one gets the partition.
+        if (found > 0 || self.has_copy) && !TaskCheckpoint::is_current(state, &self.restored.logs) {
+            return Ok(Err(io::Error::other("records of the changelogs were deleted since")));
         }
         if found + read > 0 || self.has_copy {
             let (partition, took) = (lane.partition(), began.elapsed());
@@ -313,7 +333,7 @@ impl Reading {
             };
             tracing::info!(partition, "the state is back: {before}{read} changes in {took:?}");
         }
-        Ok(Ok(self.marks))
+        Ok(Ok(self.restored))
     }
 }
 
@@ -406,8 +426,10 @@ impl Log {
 }
 
 /// What the cluster knows topics by. Older ones know nothing but their names.
-pub(super) fn ids(client: &Client, topics: &[&str]) -> HashMap<String, TopicId> {
-    let ids = TopicIds::new(client.client());
-    ids.ask(topics);
-    ids.answer(PATIENCE).into_iter().filter(|(_, id)| *id != (0, 0)).collect()
+pub(super) fn ids(client: &Client, topics: &[&str]) -> Result<HashMap<String, TopicId>, KafkaError> {
+    let described = TopicIds::fetch(client.client(), topics, PATIENCE);
+    if described.len() < topics.len() {
+        return Err(KafkaError::MetadataFetch(RDKafkaErrorCode::OperationTimedOut));
+    }
+    Ok(described.into_iter().filter_map(|(topic, id)| Some((topic, id.filter(|id| *id != (0, 0))?))).collect())
 }

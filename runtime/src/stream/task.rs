@@ -12,6 +12,7 @@ use tokio::sync::mpsc::UnboundedReceiver;
 
 use super::calls::{Answer, Terms};
 use super::changelog::{Changelogs, Changes};
+use super::checkpoint::{Repair, TaskCheckpoint};
 use super::copies::{Copies, Copy, Here};
 use super::forgotten;
 use super::part::{Input, State, Tick};
@@ -33,7 +34,7 @@ use crate::metrics::Metrics;
 use crate::native::{Earlier, Outgoing};
 use crate::output::Output;
 use crate::panics;
-use crate::producer::Tally;
+use crate::producer::{Handled, Tally};
 use crate::reader::Fittings;
 use crate::schemas::TopicSchemas;
 use crate::service::ServiceError;
@@ -58,6 +59,7 @@ pub(super) struct Stages<S> {
 pub(crate) struct Desk<S> {
     stores: Checkpointed<S>,
     tracker: Tracker,
+    checkpoint: TaskCheckpoint,
     output: Output,
     /// The time of the latest record, for the idle timeout of a part without watermarks.
     latest: i64,
@@ -132,6 +134,7 @@ impl<S: State> Handle for Stages<S> {
         Desk {
             stores,
             tracker,
+            checkpoint: TaskCheckpoint::default(),
             output,
             latest: i64::MIN,
             sizes,
@@ -168,9 +171,16 @@ impl<S: State> Handle for Stages<S> {
         let (partition, sizes) = (lane.partition(), &mut desk.sizes);
         let (here, copy) = self.copies.as_ref().map(|copies| copies.take(partition)).unzip();
         desk.here = here;
-        desk.marks = restore::restore(&self.fittings.changelogs, copy.flatten(), &mut desk.stores, lane, tools).await?;
-        if let (Changelogs::Cluster(cluster), Some(events)) = (&self.fittings.changelogs, self.events) {
-            forgotten::check(cluster, events, &mut desk.stores.state, lane).await?;
+        let restored =
+            restore::restore(&self.fittings.changelogs, copy.flatten(), &mut desk.stores, lane, tools).await?;
+        desk.marks = restored.marks;
+        if let Changelogs::Cluster(cluster) = &self.fittings.changelogs {
+            let repair = Repair { service: tools.context.service().name, is_aggregate: self.events.is_some() };
+            let (logs, guard) = ((partition, restored.logs), cluster.guard.clone());
+            desk.checkpoint = TaskCheckpoint::verify(&mut desk.stores, logs, guard, repair)?;
+            if let Some(events) = self.events {
+                forgotten::check(cluster, events, &mut desk.stores.state, lane).await?;
+            }
         }
         desk.latest = self.latest(&mut desk.stores.state, partition);
         desk.waiting = None;
@@ -185,6 +195,8 @@ impl<S: State> Handle for Stages<S> {
     }
 
     fn open(&self, desk: &mut Desk<S>, partition: i32, mut inputs: Vec<Supply>) -> Supply {
+        let topics: Vec<&'static str> = self.inputs.iter().map(|input| input.schemas().topic).collect();
+        desk.checkpoint.align(&topics, &mut inputs);
         desk.tracker = Tracker::new(&self.plan, &self.fittings.ends, partition, self.fittings.horizon);
         desk.tracker.restore(&mut desk.stores);
         // A test has a task for each step, and counts the idle time itself.
@@ -276,6 +288,10 @@ impl<S: State> Handle for Stages<S> {
             producer.write_for(&record, tally).await.map_err(ServiceError::Lost)?;
         }
         producer.broadcast(markers, tally).await.map_err(ServiceError::Lost)
+    }
+
+    fn checkpoint(&self, desk: &mut Desk<S>, ends: &[Handled], tally: &mut Tally) {
+        desk.checkpoint.write(&mut desk.stores, ends, tally);
     }
 
     fn leave(&self, desk: Desk<S>, partition: i32) {

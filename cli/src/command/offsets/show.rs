@@ -36,7 +36,19 @@ fn text(group: &Group) -> String {
         let numbers = [partition.to_string(), position.bounds.first.to_string(), at, position.bounds.end.to_string()];
         table.row([topic.clone()].into_iter().chain(numbers).chain([position.lag().to_string()]).collect());
     }
-    format!("{} · group {} · {who}\n{table}", group.name(), group.id())
+    format!("{} · group {} · {who}\n{table}{}", group.name(), group.id(), gaps(group))
+}
+
+/// A line for each partition whose next records are deleted.
+fn gaps(group: &Group) -> String {
+    let gaps = group.telling().filter_map(|((topic, partition), position)| {
+        let committed = position.committed.filter(|committed| *committed < position.bounds.first)?;
+        let last = position.bounds.first - 1;
+        Some(format!(
+            "warning: offsets {committed} to {last} of {topic}:{partition} were deleted before they were read\n"
+        ))
+    });
+    gaps.collect()
 }
 
 fn document(group: &Group) -> Value {

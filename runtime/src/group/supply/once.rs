@@ -1,22 +1,65 @@
-//! Hands out each record of a partition once, although the client does not.
+//! Hands out each record of a partition once, although the client does not, and notices the records that it skips.
 //!
 //! While a group rebalances, librdkafka pauses the partitions that stay with a member, and goes on behind the last record
 //! that was taken. It notes that place only when a whole batch is taken. So a batch that another thread takes at that very
 //! moment is fetched a second time, and a processor would write its results twice, in transactions that both count.
+//!
+//! That place also never moves back, except by a seek. After the client has started over in a recreated topic, every rebalance would
+//! return to the offset of the old one. All seeks are made here, between two batches, so that none meets a batch.
 
-use rdkafka::error::KafkaResult;
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
 
-use crate::native::{Batch, Fetched, PartitionQueue};
+use rdkafka::error::{KafkaResult, RDKafkaErrorCode};
+use rdkafka::topic_partition_list::Offset;
 
-/// Makes the client fetch a partition from an offset, and discards what it has fetched ahead.
-pub(crate) type Seek = Box<dyn Fn(i64) -> KafkaResult<()> + Send + Sync>;
+use super::gaps::{self, GapReporter};
+use super::recent::{Duplicates, RecentRecords};
+use crate::group::lane::Lane;
+use crate::native::{Batch, Fetched, PartitionQueue, TopicId};
+
+/// How long the leader may take to confirm a gap.
+const QUERY_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// What a partition needs of its client besides the records. The calls block.
+pub(crate) trait PartitionClient: Send + Sync {
+    /// Makes the client fetch from an offset, and discards what it has fetched ahead.
+    fn seek(&self, offset: Offset) -> KafkaResult<()>;
+
+    /// The id that the topic has now.
+    fn topic_id(&self) -> Option<TopicId>;
+}
+
+/// An assigned partition.
+pub(crate) struct Assigned {
+    pub(crate) client: Box<dyn PartitionClient>,
+    pub(crate) lane: Arc<Lane>,
+    /// The offset at which it is assigned; none at its beginning.
+    pub(crate) start: Option<i64>,
+    /// Whether the service itself deletes the records of the topic, up to the offset that it has committed.
+    pub(crate) is_internal: bool,
+    pub(crate) gaps: GapReporter,
+}
 
 /// The fetched records of a partition, without those that come again.
 pub(crate) struct Once {
     queue: PartitionQueue,
-    seek: Seek,
+    assigned: Assigned,
     /// What was handed out last. Nothing older comes again.
     latest: Option<Span>,
+    /// The offset after everything that was taken from the client.
+    next: Option<i64>,
+    /// The offset after the last record that was handed out.
+    handed_out: Option<i64>,
+    /// Where the client has to continue before anything more is taken.
+    pending_seek: Option<Offset>,
+    /// Whether the client may have moved since the queue was last found empty.
+    may_have_moved: bool,
+    /// Whether a gap has stopped the service.
+    is_stopped: bool,
+    recent: RecentRecords,
+    duplicates: Option<Duplicates>,
 }
 
 /// Records that were handed out together.
@@ -28,20 +71,58 @@ struct Span {
 }
 
 impl Once {
-    pub(crate) fn new(queue: PartitionQueue, seek: Seek) -> Self {
-        Self { queue, seek, latest: None }
+    pub(crate) fn new(queue: PartitionQueue, assigned: Assigned) -> Self {
+        Self {
+            queue,
+            latest: None,
+            next: assigned.start,
+            handed_out: assigned.start,
+            pending_seek: None,
+            may_have_moved: true,
+            is_stopped: false,
+            recent: RecentRecords::new(),
+            duplicates: None,
+            assigned,
+        }
+    }
+
+    /// The offset to commit once all records that were handed out are processed.
+    pub(crate) fn position(&self) -> Option<i64> {
+        self.handed_out
     }
 
     /// Hands out the records from `offset` on next, even if they were handed out before.
-    #[cfg_attr(not(feature = "streams"), expect(dead_code, reason = "only stateful processors read records again"))]
+    #[cfg(feature = "streams")]
     pub(crate) fn seek(&mut self, offset: i64) -> KafkaResult<()> {
-        self.latest = None;
-        (self.seek)(offset)
+        self.restart_at(offset);
+        self.assigned.client.seek(Offset::Offset(offset))
     }
 
-    /// Up to `limit` records that are there; none only if the queue is empty. Never waits.
+    /// Reads again from `committed`, or else from where the partition was assigned.
+    pub(crate) fn rewind(&mut self, committed: Option<i64>) {
+        let start = committed.or(self.assigned.start);
+        self.restart_at(start.unwrap_or_default());
+        (self.next, self.handed_out) = (start, start);
+        self.pending_seek = Some(start.map_or(Offset::Beginning, Offset::Offset));
+    }
+
+    /// Starts at `offset` of the topic with this id, if it would start at an earlier offset of it. Returns that earlier
+    /// offset. To be called before the first batch.
+    #[cfg(feature = "streams")]
+    pub(crate) fn skip_to(&mut self, offset: i64, topic: Option<TopicId>) -> Option<i64> {
+        let is_same_topic = topic.is_some() && topic == self.assigned.lane.topic.id();
+        let start = self.handed_out.filter(|start| is_same_topic && *start < offset)?;
+        self.restart_at(offset);
+        self.pending_seek = Some(Offset::Offset(offset));
+        Some(start)
+    }
+
+    /// Up to `limit` records that are there; none only if the queue is empty. Waits only for a seek, and to confirm a gap.
     pub(crate) fn take(&mut self, limit: usize) -> Batch {
         loop {
+            if !self.is_positioned() {
+                return self.queue.none();
+            }
             let mut batch = self.queue.take(limit);
             let taken = batch.len();
             if self.begins_with_repeats(&batch)
@@ -49,16 +130,132 @@ impl Once {
             {
                 batch.retain(|fetched| !is_record(fetched) || fetched.offset() > latest.last);
             }
+            self.follow(&mut batch);
             self.latest = Span::of(&batch).or(self.latest);
+            if let Some(duplicates) = &mut self.duplicates {
+                batch.retain(|fetched| !is_record(fetched) || !duplicates.contains(fetched));
+                self.duplicates.take_if(|duplicates| self.next.is_some_and(|next| duplicates.ends_before(next)));
+            }
+            if let Some(last) = records(&batch).next_back() {
+                self.handed_out = Some(last.offset() + 1);
+                self.recent.add(records(&batch));
+            }
+            self.may_have_moved |= taken > 0;
+            if taken < limit && self.may_have_moved && self.pending_seek.is_none() && !self.is_stopped {
+                self.may_have_moved = false;
+                self.follow_to_end();
+            }
             if batch.len() > 0 || taken == 0 {
                 return batch;
             }
         }
     }
 
-    /// Resolves when records have come since the queue was last found empty. Cancel-safe.
-    pub(crate) async fn filled(&self) {
+    /// Resolves when records may have come since the queue was last found empty. Cancel-safe.
+    pub(crate) async fn filled(&mut self) {
         self.queue.filled().await;
+        self.may_have_moved = true;
+    }
+
+    /// Makes the seek that is due. Returns whether records may be taken. The polling thread wakes the task for the next attempt.
+    fn is_positioned(&mut self) -> bool {
+        if self.assigned.lane.topic.is_outdated() {
+            self.read_new_topic();
+        }
+        if let Some(offset) = self.pending_seek {
+            match self.assigned.client.seek(offset) {
+                Ok(()) => self.pending_seek = None,
+                Err(error) => tracing::debug!(topic = self.assigned.gaps.topic, "cannot seek now: {error}"),
+            }
+        }
+        self.pending_seek.is_none() && !self.is_stopped
+    }
+
+    /// Reads a recreated topic from its beginning, without the records that were handed out of it already.
+    fn read_new_topic(&mut self) {
+        self.assigned.lane.topic.adopt();
+        self.assigned.lane.rewind();
+        let recent = std::mem::replace(&mut self.recent, RecentRecords::new());
+        self.duplicates = self.handed_out.map(|end| recent.into_duplicates(end));
+        self.restart_at(0);
+        self.pending_seek = Some(Offset::Beginning);
+    }
+
+    fn restart_at(&mut self, offset: i64) {
+        (self.latest, self.next, self.handed_out) = (None, Some(offset), Some(offset));
+        self.recent = RecentRecords::new();
+    }
+
+    /// Checks that a batch continues the last one, and cuts it off at a gap that stops the service.
+    fn follow(&mut self, batch: &mut Batch) {
+        let (mut has_gone_back, mut log_start, mut allowed) = (false, None, 0);
+        for fetched in (0..batch.len()).filter_map(|index| batch.get(index)) {
+            let (offset, error) = (fetched.offset(), fetched.error());
+            if error.is_none_or(|error| error == RDKafkaErrorCode::PartitionEOF) {
+                let next = self.next.unwrap_or(offset);
+                has_gone_back |= offset < next && error.is_none();
+                if offset > next && !self.jump(&(next..offset), &mut log_start) {
+                    break;
+                }
+                self.next = Some(if error.is_none() { offset + 1 } else { offset.max(next) });
+            }
+            allowed += 1;
+        }
+        if self.is_stopped {
+            let mut indices = 0..;
+            batch.retain(|_| indices.next() < Some(allowed));
+        } else if has_gone_back {
+            self.start_over();
+        }
+    }
+
+    /// The client has started over by itself, because the topic was recreated or its log was truncated.
+    fn start_over(&mut self) {
+        let Assigned { client, lane, .. } = &self.assigned;
+        client.topic_id().into_iter().for_each(|id| lane.topic.observe(id));
+        lane.topic.adopt();
+        lane.set_vacant(0..0);
+        (self.recent, self.duplicates) = (RecentRecords::new(), None);
+        self.pending_seek = self.next.map(Offset::Offset);
+        self.is_positioned();
+    }
+
+    /// Passes the transaction markers after the last record, and a gap that no record follows. The queue is empty.
+    fn follow_to_end(&mut self) {
+        let Some(mut next) = self.next else { return };
+        let mut log_start = self.queue.cached_log_start();
+        if let Some(position) = self.queue.position().filter(|position| *position > next) {
+            if !self.jump(&(next..position - 1), &mut log_start) {
+                return;
+            }
+            next = position;
+        }
+        if let Some(gap) = log_start.and_then(|start| self.confirmed(&(next..start), start)) {
+            self.is_stopped = !self.assigned.gaps.report(&gap);
+            next = gap.end;
+        }
+        if self.is_stopped {
+            return;
+        }
+        self.next = Some(next);
+        if let Some(first) = self.handed_out.filter(|_| !self.assigned.is_internal) {
+            self.assigned.lane.set_vacant(first..next);
+        }
+    }
+
+    /// Reports a jump over these offsets if it is a gap. Returns whether reading continues.
+    fn jump(&mut self, offsets: &Range<i64>, log_start: &mut Option<i64>) -> bool {
+        *log_start = log_start.or_else(|| self.queue.cached_log_start());
+        if let Some(gap) = log_start.and_then(|start| self.confirmed(offsets, start)) {
+            self.is_stopped = !self.assigned.gaps.report(&gap);
+        }
+        !self.is_stopped
+    }
+
+    /// The gap in a jump. The cached log start offset can be that of a deleted topic with the same name, so the leader is asked too.
+    fn confirmed(&self, jump: &Range<i64>, cached: i64) -> Option<Range<i64>> {
+        gaps::deleted(jump, cached)?;
+        gaps::deleted(jump, self.queue.query_log_start(QUERY_TIMEOUT).map_or(cached, |start| start.min(cached)))
     }
 
     fn begins_with_repeats(&self, batch: &Batch) -> bool {
@@ -104,8 +301,23 @@ mod tests {
     use rdkafka::{ClientConfig, Offset, TopicPartitionList};
 
     use super::*;
+    use crate::context::ServiceInfo;
+    use crate::group::worker::Tools;
+    use crate::metrics::Metrics;
+    use crate::settings::OnGap;
+    use crate::testing::context;
 
     const PATIENCE: Duration = Duration::from_mins(1);
+
+    impl PartitionClient for Arc<BaseConsumer> {
+        fn seek(&self, offset: Offset) -> KafkaResult<()> {
+            (**self).seek("orders", 0, offset, PATIENCE)
+        }
+
+        fn topic_id(&self) -> Option<TopicId> {
+            None
+        }
+    }
 
     /// Writes a record for each of `times` to `topic`.
     fn write(config: &ClientConfig, topic: &str, times: impl Iterator<Item = i64>) {
@@ -133,11 +345,16 @@ mod tests {
         let mut config = ClientConfig::new();
         write(config.set("bootstrap.servers", cluster.bootstrap_servers()), "orders", 1..=20);
         let client: Arc<BaseConsumer> = Arc::new(config.set("group.id", "shop").create().unwrap());
-        let mut once = Once::new(PartitionQueue::open(&client, "orders", 0).unwrap(), Box::new(|_| Ok(())));
+        let info = ServiceInfo { topology: "shop", name: "billing" };
+        let tools = Arc::new(Tools::plain(context(info), Metrics::new().consumed("orders")));
+        let gaps = GapReporter { topic: "orders", partition: 0, on_gap: OnGap::Warn, tools };
+        let (seeking, lane) = (Box::new(Arc::clone(&client)), Arc::new(Lane::new(0)));
+        let assigned = Assigned { client: seeking, lane, start: None, is_internal: false, gaps };
+        let mut once = Once::new(PartitionQueue::open(&client, "orders", 0).unwrap(), assigned);
         let mut assigned = TopicPartitionList::new();
         assigned.add_partition_offset("orders", 0, Offset::Beginning).unwrap();
         client.assign(&assigned).unwrap();
-        let go_back_to = |offset: i64| client.seek("orders", 0, Offset::Offset(offset), PATIENCE).unwrap();
+        let go_back_to = |offset: i64| PartitionClient::seek(&client, Offset::Offset(offset)).unwrap();
 
         assert_eq!(offsets(&mut once, 10, 5), Vec::from_iter(0..10));
         go_back_to(once.latest.unwrap().first);

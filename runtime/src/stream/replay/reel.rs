@@ -12,6 +12,7 @@ use rdkafka::topic_partition_list::{Offset, TopicPartitionList, TopicPartitionLi
 use tokio::time::timeout;
 
 use crate::group::Raw;
+use crate::group::checkpointer::GroupOffset;
 use crate::native::{Batch, PartitionQueue};
 use crate::service::Ending;
 use crate::stream::restore::{Client, Quiet};
@@ -82,8 +83,9 @@ impl Reel {
         self.strips.iter_mut().try_for_each(|strip| strip.go_to_end(&self.watcher))
     }
 
-    /// Lets it go on to where its group is. A topic that the group has never read is new in the flow, and read to its end.
-    pub(super) fn go_to_positions(&mut self) -> Result<(), KafkaError> {
+    /// Lets it go on to where its group is, or to a later offset that was `recovered` from a checkpoint. A topic that has neither is
+    /// new in the flow, and read to its end.
+    pub(super) fn go_to_positions(&mut self, recovered: &[GroupOffset]) -> Result<(), KafkaError> {
         let mut asked = TopicPartitionList::new();
         for strip in &self.strips {
             asked.add_partition(strip.topic, strip.partition);
@@ -91,9 +93,13 @@ impl Reel {
         let told = self.client.committed_offsets(asked, PATIENCE)?;
         // A position that could not be told must not pass for one that was never committed.
         told.elements().iter().try_for_each(TopicPartitionListElem::error)?;
-        let position = |topic, partition| match told.find_partition(topic, partition)?.offset() {
+        let committed = |topic, partition| match told.find_partition(topic, partition)?.offset() {
             Offset::Offset(offset) => Some(offset),
             _ => None,
+        };
+        let position = |topic, partition| {
+            let recovered = recovered.iter().find(|offset| offset.topic == topic && offset.partition == partition);
+            committed(topic, partition).max(recovered.and_then(|recovered| recovered.offset))
         };
         let known: Vec<&str> = self
             .strips

@@ -13,6 +13,7 @@ use topology_codec::{Cursor, Decode, DecodeError, Encode, encode};
 
 use super::pile::{Entry, Pile};
 use crate::group::{Given, Raw};
+use crate::stream::checkpoint::is_reserved;
 use crate::stream::watermark::checkpoint::{self, Checkpoint};
 
 /// How many bytes of rows are in memory. The others are in files.
@@ -122,6 +123,9 @@ impl Rows {
     /// The cluster has a record.
     pub(super) fn keep(&mut self, topic: &'static str, raw: &Raw<'_>) {
         if self.is_changelog(topic) {
+            if raw.key.is_some_and(is_reserved) {
+                return;
+            }
             let checkpoints = self.checkpoints.entry((topic, raw.partition)).or_default();
             if raw.key == Some(checkpoint::KEY) {
                 checkpoints.kept = raw.value.and_then(|value| Checkpoint::read(value).ok());

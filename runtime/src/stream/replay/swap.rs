@@ -20,6 +20,7 @@ use crate::kafka;
 use crate::native::Outgoing;
 use crate::producer::{Atomic, Producer};
 use crate::service::{Ending, ServiceError};
+use crate::stream::checkpoint::{CheckpointRecord, Rewrite};
 use crate::stream::watermark::checkpoint;
 use crate::stream::watermark::wire::Framing;
 
@@ -80,7 +81,7 @@ impl Replay<'_> {
         let Some(stream) = streams.find(|topic| !is_own(topic)).filter(|_| !self.own.is_empty()) else { return Ok(()) };
         let mut own = block_in_place(|| {
             let mut own = Reel::open(&self.config, &self.own)?;
-            own.go_to_positions()?;
+            own.go_to_positions(&self.recovered)?;
             Ok(own)
         })
         .map_err(|error| unread(&error))?;
@@ -110,8 +111,10 @@ impl Replay<'_> {
             let end = self.sources.end_of(topic, *partition).map_err(|error| unread(&error))?;
             positions.push((topic, *partition, end));
         }
+        let rewrite = Rewrite::new(&self.recovery).map_err(|error| unread(&error))?;
+        let (checkpoints, metadata) = (rewrite.at(&positions).map_err(|error| unread(&error))?, rewrite.metadata());
         atomic.open().map_err(|error| unchanged(&error))?;
-        let written = self.write_rows(atomic).map_err(|error| unchanged(&error));
+        let written = self.write_rows(atomic, &checkpoints).map_err(|error| unchanged(&error));
         let count = match written {
             Ok(count) if !self.service.ending().is_set() => count,
             outcome => {
@@ -119,12 +122,12 @@ impl Replay<'_> {
                 return outcome.and_then(|_| Err(ended()));
             }
         };
-        let Err(error) = atomic.commit(&positions, "", &tenant.place) else { return Ok(count) };
+        let Err(error) = atomic.commit(&positions, &metadata, &tenant.place) else { return Ok(count) };
         // What can be taken back was not committed.
         Err(if atomic.abort().is_ok() { unchanged(&error) } else { unsure(&error) })
     }
 
-    fn write_rows(&mut self, atomic: &Atomic) -> io::Result<usize> {
+    fn write_rows(&mut self, atomic: &Atomic, checkpoints: &[CheckpointRecord]) -> io::Result<usize> {
         let (written, ending, mut count) = (&self.written, self.service.ending(), 0);
         self.rows.others(|row| {
             if ending.is_set() {
@@ -146,6 +149,13 @@ impl Replay<'_> {
             let (partition, key) = (Some(partition), Some(checkpoint::KEY));
             let record = Outgoing { topic, partition, key, value: value.as_deref(), ..Outgoing::default() };
             atomic.write(&record).map_err(io::Error::other)?;
+        }
+        for CheckpointRecord { changelog, partition, key, value } in checkpoints {
+            let topic = written.iter().position(|schemas| schemas.topic == *changelog).unwrap_or_default();
+            let (partition, key, value) = (Some(*partition), Some(key.as_slice()), Some(value.as_slice()));
+            atomic
+                .write(&Outgoing { topic, partition, key, value, ..Outgoing::default() })
+                .map_err(io::Error::other)?;
         }
         atomic.flush().map_err(io::Error::other)?;
         Ok(count)

@@ -11,6 +11,7 @@ use topology_codec::{Cursor, Decode, DecodeError, Encode};
 use super::UNKNOWN;
 use super::channel::Progress;
 use super::wire::TaskId;
+use crate::stream::checkpoint::{STORE_KEY, is_reserved};
 use crate::stream::part::State;
 use crate::stream::query::Query;
 use crate::stream::store::{Foreign, Store, Tell};
@@ -113,20 +114,22 @@ pub(crate) struct Checkpointed<S> {
     pub(crate) state: S,
     /// One for each store.
     pub(crate) checkpoints: Vec<Option<Checkpoint>>,
+    /// For each store, the encoded checkpoint of its input offsets.
+    pub(crate) offsets: Vec<Option<Vec<u8>>>,
 }
 
 impl<S: State> State for Checkpointed<S> {
     fn new() -> Self {
         let (mut state, mut checkpoints) = (S::new(), Vec::new());
         state.each(&mut |_, _| checkpoints.push(None));
-        Self { state, checkpoints }
+        Self { state, offsets: vec![None; checkpoints.len()], checkpoints }
     }
 
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
-        let mut checkpoints = self.checkpoints.iter_mut();
+        let mut checkpoints = self.checkpoints.iter_mut().zip(&mut self.offsets);
         self.state.each(&mut |changelog, store| {
-            if let Some(checkpoint) = checkpoints.next() {
-                see(changelog, &mut WithCheckpoint { store, checkpoint });
+            if let Some((checkpoint, offsets)) = checkpoints.next() {
+                see(changelog, &mut WithCheckpoint { store, checkpoint, offsets });
             }
         });
     }
@@ -136,11 +139,12 @@ impl<S: State> State for Checkpointed<S> {
     }
 }
 
-/// A store that has one more key.
+/// A store with the reserved keys of its changelog.
 #[derive(Debug)]
 struct WithCheckpoint<'a> {
     store: &'a mut dyn Store,
     checkpoint: &'a mut Option<Checkpoint>,
+    offsets: &'a mut Option<Vec<u8>>,
 }
 
 impl Store for WithCheckpoint<'_> {
@@ -159,13 +163,17 @@ impl Store for WithCheckpoint<'_> {
     fn all(&mut self, tell: Tell<'_>) {
         self.store.all(tell);
         self.checkpoint.iter().for_each(|checkpoint| tell(KEY, Some(&checkpoint.to_bytes()), 0));
+        self.offsets.iter().for_each(|offsets| tell(STORE_KEY, Some(offsets), 0));
     }
 
     fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), Foreign> {
-        if key != KEY {
+        if key == KEY {
+            *self.checkpoint = value.map(Checkpoint::read).transpose()?;
+        } else if key == STORE_KEY {
+            *self.offsets = value.map(<[u8]>::to_vec);
+        } else if !is_reserved(key) {
             return self.store.restore(key, value, time);
         }
-        *self.checkpoint = value.map(Checkpoint::read).transpose()?;
         Ok(())
     }
 
@@ -174,7 +182,11 @@ impl Store for WithCheckpoint<'_> {
     }
 
     fn load(&mut self, key: &[u8], value: &[u8], time: i64) -> Result<(), Foreign> {
-        if key == KEY { self.restore(key, Some(value), time) } else { self.store.load(key, value, time) }
+        if key == KEY || key == STORE_KEY {
+            self.restore(key, Some(value), time)
+        } else {
+            self.store.load(key, value, time)
+        }
     }
 
     fn loaded(&mut self) {

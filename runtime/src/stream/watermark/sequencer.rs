@@ -83,6 +83,15 @@ impl Sequencer {
         Self { plan, partition, inputs, ends, snapshots, snapshot: None, report, is_forced: false }
     }
 
+    /// Gives the inputs back, and discards what was read from them.
+    pub(crate) fn into_inputs(self) -> Vec<Supply> {
+        let supply = |input: Input| match input.reader {
+            Reader::Direct(direct) => direct.supply,
+            Reader::Shuffled(shuffled) => shuffled.supply,
+        };
+        self.inputs.into_iter().map(supply).collect()
+    }
+
     /// Releases all that has arrived from now on. A replay ends with this, because it cannot leave records in a shuffle.
     pub(crate) fn force(&mut self) {
         self.is_forced = true;

@@ -11,7 +11,7 @@ use crate::time;
 impl Tracker {
     /// Continues from restored state. State without a checkpoint keeps the clocks that its records have set.
     pub(crate) fn restore<S: State>(&mut self, restored: &mut Checkpointed<S>) {
-        let Checkpointed { state, checkpoints } = restored;
+        let Checkpointed { state, checkpoints, .. } = restored;
         if let Some(newest) = checkpoints.iter().flatten().max_by_key(|checkpoint| checkpoint.sequence) {
             self.adopt(newest);
         }

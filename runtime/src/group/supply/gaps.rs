@@ -1,0 +1,72 @@
+//! Finds and reports offsets that were deleted before they were read.
+//!
+//! The client continues at the log start offset without an error. Compaction and transactions also leave offsets without records, so
+//! a jump is a gap only if it begins before the log start offset.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use crate::group::worker::Tools;
+use crate::service::ServiceError;
+use crate::settings::OnGap;
+
+/// Reports the gaps of one partition.
+#[derive(Debug)]
+pub(crate) struct GapReporter {
+    pub(crate) topic: &'static str,
+    pub(crate) partition: i32,
+    pub(crate) on_gap: OnGap,
+    pub(crate) tools: Arc<Tools>,
+}
+
+/// The deleted offsets among those that the client has jumped over.
+pub(super) fn deleted(jump: &Range<i64>, log_start: i64) -> Option<Range<i64>> {
+    // A single offset between records that were deleted after they were fetched is a transaction marker.
+    let is_marker = jump.end < log_start && jump.end - jump.start == 1;
+    Some(jump.start..jump.end.min(log_start)).filter(|deleted| !deleted.is_empty() && !is_marker)
+}
+
+impl GapReporter {
+    /// Reports a gap, and returns whether reading continues after it.
+    pub(super) fn report(&self, gap: &Range<i64>) -> bool {
+        let Self { topic, partition, tools, .. } = self;
+        let (count, last) = (gap.end.abs_diff(gap.start), gap.end - 1);
+        let what = format!(
+            "offsets {} to {last} of {topic}[{partition}] were deleted before they were read, by retention or by a request",
+            gap.start
+        );
+        tools.metrics.lost(count);
+        tools.readiness.note_error(&what);
+        if self.on_gap == OnGap::Warn {
+            tracing::warn!(
+                topic,
+                partition,
+                lost = count,
+                "{what}; the results lack these records. Raise the topic's `retention`, or set TOPOLOGY_ON_GAP=stop to stop instead"
+            );
+            return true;
+        }
+        let help = format!(
+            "the results would lack these records, and TOPOLOGY_ON_GAP is `stop`. To continue without them, run `topology offsets \
+             reset {} --topic {topic} --partition {partition} --to earliest`",
+            tools.context.service().name
+        );
+        tools.ending.fail(ServiceError::Record { record: what, help });
+        false
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_jump_from_before_the_log_start_is_a_gap() {
+        assert_eq!(deleted(&(60..360), 360), Some(60..360));
+        assert_eq!(deleted(&(60..362), 360), Some(60..360));
+        assert_eq!(deleted(&(60..61), 61), Some(60..61));
+        assert_eq!(deleted(&(60..360), 500), Some(60..360));
+        assert_eq!(deleted(&(60..360), 60), None, "compaction");
+        assert_eq!(deleted(&(60..61), 500), None, "a transaction marker");
+    }
+}

@@ -1,0 +1,84 @@
+//! Stops a running service whose changelog is deleted, recreated or truncated.
+//!
+//! The state in memory is still right then, but the next restore could not rebuild it. The sooner the service stops, the more of the
+//! source records that repair it are still there.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::thread;
+use std::time::Duration;
+
+use rdkafka::topic_partition_list::Offset;
+
+use super::changelog_ids::ChangelogIds;
+use super::loss::Loss;
+use super::recovery::Recovery;
+use crate::service::ServiceError;
+
+const TICK: Duration = Duration::from_millis(100);
+/// After how many ticks the cluster is asked.
+const TICKS_PER_CHECK: u32 = 10;
+
+/// The changelogs as the service has found them.
+#[derive(Debug)]
+pub(super) struct Monitor {
+    ids: ChangelogIds,
+    /// The log start offset of each partition that this instance has restored.
+    starts: Mutex<BTreeMap<(&'static str, i32), i64>>,
+}
+
+impl Monitor {
+    pub(super) fn new(ids: ChangelogIds) -> Self {
+        Self { ids, starts: Mutex::default() }
+    }
+
+    /// Records that a partition held complete state when it began at `start`.
+    pub(super) fn watch(&self, changelog: &'static str, partition: i32, start: i64) {
+        self.starts().insert((changelog, partition), start);
+    }
+
+    /// Checks the changelogs until the service ends.
+    pub(super) fn spawn(self: Arc<Self>, recovery: Arc<Recovery>) -> Result<(), ServiceError> {
+        let run = move || {
+            let mut suspected = None;
+            for tick in (1..=TICKS_PER_CHECK).cycle().take_while(|_| !recovery.ending.is_set()) {
+                thread::sleep(TICK);
+                if tick < TICKS_PER_CHECK {
+                    continue;
+                }
+                let found = self.find_loss(&recovery);
+                // One broker can lag behind the others, and not know a topic that was just created.
+                if let Some((changelog, loss)) = found.filter(|(_, loss)| *loss != Loss::Deleted || found == suspected)
+                {
+                    recovery.ending.fail(recovery.layout.repair.lost_state(changelog, loss));
+                }
+                suspected = found;
+            }
+        };
+        thread::Builder::new().name("changelogs".to_owned()).spawn(run).map(drop).map_err(ServiceError::Threads)
+    }
+
+    /// What the cluster cannot tell now is asked again at the next check.
+    fn find_loss(&self, recovery: &Recovery) -> Option<(&'static str, Loss)> {
+        let Recovery { layout, probe, .. } = recovery;
+        let described = probe.describe(&layout.changelogs);
+        for changelog in layout.changelogs.iter().copied() {
+            match described.get(changelog)? {
+                None => return Some((changelog, Loss::Deleted)),
+                Some(id) if self.ids.is_recreated_in(&ChangelogIds::of([(changelog, *id)].into_iter()), changelog) => {
+                    return Some((changelog, Loss::Recreated));
+                }
+                Some(_) => {}
+            }
+        }
+        let (partitions, before): (Vec<_>, Vec<i64>) = self.starts().iter().map(|(key, start)| (*key, *start)).unzip();
+        let starts = probe.offsets(&partitions, Offset::Beginning).ok()?.into_iter().zip(before);
+        let ((changelog, partition), (start, _)) =
+            partitions.into_iter().zip(starts).find(|(_, (now, before))| now > before)?;
+        Some((changelog, Loss::Truncated(partition, start)))
+    }
+
+    fn starts(&self) -> MutexGuard<'_, BTreeMap<(&'static str, i32), i64>> {
+        self.starts.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

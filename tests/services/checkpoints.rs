@@ -1,0 +1,331 @@
+//! State and input offsets are one checkpoint: lost offsets are recovered, and lost state stops the service until it is repaired.
+
+use std::collections::BTreeMap;
+use std::io::Write as _;
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use rdkafka::admin::{AdminClient, AdminOptions, AlterConfig, ResourceSpecifier};
+use rdkafka::client::DefaultClientContext;
+use rdkafka::config::ClientConfig;
+use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer as _};
+use rdkafka::message::Message as _;
+use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
+use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+use topology_tests::poll;
+
+use crate::admin::{self, Servers};
+use crate::counts::{BY_CUSTOMER, CUSTOMERS};
+use crate::process::{ROLE, Service};
+use crate::{clusters, gaps};
+
+const GROUP: &str = "counters";
+const CHANGELOG: &str = "counters-orders-changelog";
+const ACCOUNTS: &str = "accounts-state-changelog";
+const COMPACT: &[(&str, &str)] = &[("cleanup.policy", "compact")];
+const PARTITIONS: i32 = 2;
+
+/// A processor whose stateless task feeds a count through a repartition topic, and how many orders of each customer it was given.
+struct Counter<'c> {
+    cluster: &'c dyn Servers,
+    state: TempDir,
+    rounds: i64,
+}
+
+impl<'c> Counter<'c> {
+    /// One that has counted an order of each customer, and has stopped.
+    fn stopped(cluster: &'c dyn Servers) -> Self {
+        for topic in ["orders", "counts", "rates", BY_CUSTOMER.name()] {
+            admin::create(cluster, topic, PARTITIONS, &[]);
+        }
+        for topic in ["counters-rates-changelog", CHANGELOG] {
+            admin::create(cluster, topic, PARTITIONS, COMPACT);
+        }
+        let mut counter = Self { cluster, state: tempfile::tempdir().expect("a folder can be created"), rounds: 0 };
+        counter.counts_on("counter").end_well();
+        counter
+    }
+
+    fn environment(&self) -> [(&str, &str); 1] {
+        [("TOPOLOGY_STATE_FOLDER", self.state.path().to_str().expect("it is text"))]
+    }
+
+    fn start(&self, role: &str) -> Service {
+        Service::start(role, self.cluster, &self.environment())
+    }
+
+    /// Writes one more order of each customer, starts the processor, and checks that every order has been counted once.
+    #[track_caller]
+    fn counts_on(&mut self, role: &str) -> Service {
+        self.rounds += 1;
+        for partition in 0..PARTITIONS {
+            let orders: Vec<String> = (partition.into()..CUSTOMERS).step_by(2).map(|order| order.to_string()).collect();
+            admin::write(self.cluster, "orders", partition, &orders.iter().map(String::as_str).collect::<Vec<_>>());
+        }
+        let service = self.start(role);
+        let counts = poll::until("the orders are counted", 60, || {
+            if !is_committed(self.cluster, "orders") || !is_committed(self.cluster, BY_CUSTOMER.name()) {
+                return Err(service.said());
+            }
+            let mut counts: BTreeMap<Vec<u8>, Vec<i64>> = BTreeMap::new();
+            for (customer, count) in admin::committed_pairs(self.cluster, "counts") {
+                let count = i64::from_be_bytes(count.try_into().expect("a count has eight bytes"));
+                counts.entry(customer).or_default().push(count / 1000);
+            }
+            Ok(counts)
+        });
+        let expected: Vec<i64> = (1..=self.rounds).collect();
+        assert_eq!(i64::try_from(counts.len()), Ok(CUSTOMERS), "{}", service.said());
+        assert!(counts.values().all(|counts| *counts == expected), "{counts:?}\n{}", service.said());
+        service
+    }
+
+    fn replay(&self) {
+        let question = json!({ "tables": [], "swap": true });
+        let said = ask(self.cluster, "counter", ("TOPOLOGY_REPLAY", &question));
+        assert!(said.contains("replaced"), "{said}");
+    }
+
+    /// Leaves the changelog and the offsets as a release without checkpoints has written them.
+    fn remove_checkpoints(&self, offsets: &[(&str, i32, i64)]) {
+        let producer: BaseProducer = config(self.cluster).create().expect("a client can be created");
+        for changelog in ["counters-rates-changelog", CHANGELOG] {
+            let records = admin::committed_messages(self.cluster, changelog);
+            recreate(self.cluster, changelog);
+            for record in records.iter().filter(|record| record.key().is_some_and(|key| key[0] != 0xff)) {
+                let mut copy = BaseRecord::<[u8], [u8]>::to(changelog).partition(record.partition());
+                (copy.key, copy.payload) = (record.key(), record.payload());
+                producer.send(copy).expect("there is room");
+            }
+        }
+        producer.flush(Duration::from_secs(30)).expect("the records are written");
+        delete_group(self.cluster, GROUP);
+        commit(self.cluster, offsets, "host 127.0.0.1:8080");
+    }
+
+    fn offsets(&self) -> Vec<(&'static str, i32, i64)> {
+        let places = ["orders", BY_CUSTOMER.name()].into_iter().flat_map(|topic| [(topic, 0), (topic, 1)]);
+        let committed = |topic, partition| admin::committed(self.cluster, GROUP, topic, partition);
+        places.filter_map(|(topic, partition)| Some((topic, partition, committed(topic, partition)?))).collect()
+    }
+}
+
+/// Whether the group has committed every record of a topic, whatever transaction markers follow them.
+fn is_committed(cluster: &dyn Servers, topic: &str) -> bool {
+    let committed: Vec<_> =
+        (0..PARTITIONS).map(|partition| admin::committed(cluster, GROUP, topic, partition)).collect();
+    let is_before = |partition: i32, offset| committed[usize::try_from(partition).expect("it is a partition")] > offset;
+    let records = admin::committed_messages(cluster, topic);
+    records.iter().all(|record| is_before(record.partition(), Some(record.offset())))
+}
+
+/// The rules that depend on what a broker does to offsets, topic ids and log start offsets.
+pub(crate) fn lost_offsets_state_and_records_on_apache_kafka() {
+    let cluster = clusters::apache();
+    let claims: [fn(&dyn Servers); 5] = [
+        deleted_offsets_are_recovered,
+        a_truncated_changelog_stops_the_service_until_a_replay,
+        gaps::deleted_records_are_reported,
+        gaps::deleted_transaction_markers_are_no_gap,
+        gaps::a_recreated_topic_is_processed_once,
+    ];
+    for claim in claims {
+        claim(&cluster);
+        for topic in admin::topics(&cluster).iter().filter(|topic| !topic.starts_with("__")) {
+            admin::delete(&cluster, topic);
+        }
+    }
+}
+
+pub(crate) fn deleted_offsets_are_recovered(cluster: &dyn Servers) {
+    let mut counter = Counter::stopped(cluster);
+    for role in ["counter", "late counter"] {
+        delete_group(cluster, GROUP);
+        let said = counter.counts_on(role).end_well();
+        assert!(said.contains("has expired or was deleted; continuing at offset"), "{said}");
+    }
+}
+
+pub(crate) fn offsets_that_are_moved_back_apply_nothing_twice() {
+    let cluster = admin::cluster();
+    let mut counter = Counter::stopped(&cluster);
+    commit(&cluster, &[("orders", 0, 3), ("orders", 1, 0)], "");
+    let said = counter.counts_on("counter").end_well();
+    assert!(said.contains("the group's offset was moved back to 3"), "{said}");
+    // The metadata says that the processor has committed these itself, so only its restore can tell.
+    commit(&cluster, &[(BY_CUSTOMER.name(), 0, 0), (BY_CUSTOMER.name(), 1, 0)], "host -");
+    let said = counter.counts_on("counter").end_well();
+    assert!(said.contains("the group's offset is 0, behind the state"), "{said}");
+}
+
+pub(crate) fn offsets_that_are_moved_ahead_skip_records() {
+    let cluster = admin::cluster();
+    let mut counter = Counter::stopped(&cluster);
+    admin::write(&cluster, "orders", 0, &["no number"]);
+    commit(&cluster, &[("orders", 0, admin::end(&cluster, "orders", 0))], "");
+    counter.counts_on("counter").end_well();
+}
+
+pub(crate) fn a_truncated_changelog_stops_the_service_until_a_replay(cluster: &dyn Servers) {
+    let mut counter = Counter::stopped(cluster);
+    // The state files have everything. The last checkpoint stays in the changelog at first.
+    for start in [Offset::Offset(5), Offset::End] {
+        truncate(cluster, start);
+        expect_stop(counter.start("counter"), "has lost its records before offset", "`topology replay counter`");
+    }
+    counter.replay();
+    let running = counter.counts_on("counter");
+    truncate(cluster, Offset::End);
+    expect_stop(running, "has lost its records before offset", "`topology replay counter`");
+}
+
+pub(crate) fn a_deleted_or_recreated_changelog_stops_the_service_until_a_replay() {
+    let cluster = admin::cluster();
+    let mut counter = Counter::stopped(&cluster);
+    admin::delete(&cluster, CHANGELOG);
+    expect_stop(counter.start("counter"), "was deleted:", "`topology apply`");
+    admin::create(&cluster, CHANGELOG, PARTITIONS, COMPACT);
+    expect_stop(counter.start("counter"), "was deleted and recreated", "`topology replay counter`");
+    // The other changelog remembers it too.
+    delete_group(&cluster, GROUP);
+    expect_stop(counter.start("counter"), "was deleted and recreated", "`topology replay counter`");
+    counter.replay();
+    let running = counter.counts_on("counter");
+    recreate(&cluster, CHANGELOG);
+    expect_stop(running, "was deleted", "`topology replay counter`");
+    expect_stop(counter.start("counter"), "was deleted and recreated", "`topology replay counter`");
+}
+
+pub(crate) fn state_without_a_checkpoint_is_adopted_only_with_its_offsets() {
+    let cluster = admin::cluster();
+    let mut counter = Counter::stopped(&cluster);
+    let offsets = counter.offsets();
+    counter.remove_checkpoints(&[]);
+    expect_stop(counter.start("counter"), "could apply the same records twice", "`topology offsets reset counter");
+
+    counter.remove_checkpoints(&offsets);
+    let adopting = counter.start("counter");
+    poll::until("each task has written its checkpoint", 60, || {
+        let records = admin::committed_pairs(&cluster, "counters-rates-changelog");
+        let count = records.iter().filter(|(key, _)| key.starts_with(b"\xff\xfftopology-offsets")).count();
+        if count >= offsets.len() { Ok(()) } else { Err(adopting.said()) }
+    });
+    adopting.end_well();
+    delete_group(&cluster, GROUP);
+    counter.counts_on("counter").end_well();
+}
+
+pub(crate) fn an_aggregate_survives_its_group_and_stops_for_its_changelog() {
+    let cluster = admin::cluster();
+    for topic in ["account-commands", "account-events"] {
+        admin::create(&cluster, topic, 1, &[]);
+    }
+    admin::create(&cluster, ACCOUNTS, 1, COMPACT);
+    let deposit = |keys: &[&str], version: i64| {
+        let account = Service::start("account", &cluster, &[]);
+        account.wait_ready();
+        for key in keys {
+            let (status, answer) = account.post(&format!("/commands?key={key}"), &"deposit 1".into());
+            assert_eq!((status, &answer["version"]), (200, &version.into()), "{answer}\n{}", account.said());
+        }
+        account
+    };
+    admin::write_keyed(&cluster, "account-commands", 0, "ada", "deposit 1");
+    admin::write_keyed(&cluster, "account-commands", 0, "bob", "deposit 1");
+    deposit(&["ada", "bob"], 2).end_well();
+    delete_group(&cluster, "accounts");
+    deposit(&["ada", "bob"], 3).end_well();
+
+    // What is left when the changelog is recreated under a running instance, which then writes one account and its checkpoint.
+    let records = admin::committed_messages(&cluster, ACCOUNTS);
+    admin::delete(&cluster, ACCOUNTS);
+    admin::create(&cluster, ACCOUNTS, 1, COMPACT);
+    let left: Vec<_> =
+        records.into_iter().filter(|record| !record.key().is_some_and(|key| key.ends_with(b"bob"))).collect();
+    admin::copy(&cluster, &left, ACCOUNTS);
+    let stopping = Service::start("account", &cluster, &[]);
+    expect_stop(stopping, "was deleted and recreated", "`topology aggregates rebuild account`");
+
+    ask(&cluster, "account", ("TOPOLOGY_HISTORY", &json!({ "rebuild": true })));
+    delete_group(&cluster, "accounts");
+    deposit(&["ada", "bob"], 4).end_well();
+    let verified = ask(&cluster, "account", ("TOPOLOGY_HISTORY", &json!({ "verify": true })));
+    assert!(verified.contains(r#""differ":0"#), "{verified}");
+}
+
+#[track_caller]
+fn expect_stop(mut service: Service, what: &str, command: &str) {
+    assert_eq!(service.wait_end(), 1, "{}", service.said());
+    service.wait_for(what, 1);
+    service.wait_for(command, 1);
+}
+
+/// Runs a service as `topology replay` and `topology aggregates` do, and returns its answers.
+#[track_caller]
+fn ask(cluster: &dyn Servers, role: &str, (variable, question): (&str, &Value)) -> String {
+    let folder = tempfile::tempdir().expect("a folder can be created");
+    let mut command = Command::new(std::env::current_exe().expect("this binary has a path"));
+    command.env(ROLE, role).env("TOPOLOGY_BOOTSTRAP_SERVERS", cluster.servers()).env(variable, question.to_string());
+    command.env("TOPOLOGY_STATE_FOLDER", folder.path());
+    let mut child =
+        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("it starts");
+    // A replay ends when its input does.
+    let mut stdin = child.stdin.take().expect("it is piped");
+    stdin.write_all(b"go\n").expect("it listens");
+    let output = child.wait_with_output().expect("it ends");
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8_lossy(&output.stdout).into_owned()
+}
+
+fn config(cluster: &dyn Servers) -> ClientConfig {
+    let mut config = ClientConfig::new();
+    config.set("bootstrap.servers", cluster.servers());
+    config
+}
+
+fn administer<T>(cluster: &dyn Servers, work: impl AsyncFnOnce(AdminClient<DefaultClientContext>) -> T) -> T {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime can be created");
+    runtime.block_on(work(config(cluster).create().expect("a client can be created")))
+}
+
+/// Leaves the group as it is after `offsets.retention.minutes`.
+fn delete_group(cluster: &dyn Servers, group: &str) {
+    poll::until("the group is deleted", 60, || {
+        let deleted = administer(cluster, async |admin| admin.delete_groups(&[group], &AdminOptions::new()).await);
+        match deleted.map_err(|error| error.to_string())?.remove(0) {
+            Ok(_) | Err((_, rdkafka::types::RDKafkaErrorCode::GroupIdNotFound)) => Ok(()),
+            Err((_, code)) => Err(code.to_string()),
+        }
+    });
+}
+
+fn commit(cluster: &dyn Servers, offsets: &[(&str, i32, i64)], metadata: &str) {
+    let consumer: BaseConsumer = config(cluster).set("group.id", GROUP).create().expect("a client can be created");
+    for (topic, partition, offset) in offsets {
+        let mut list = TopicPartitionList::new();
+        let mut element = list.add_partition(topic, *partition);
+        element.set_offset(Offset::Offset(*offset)).expect("it is an offset");
+        element.set_metadata(metadata);
+        consumer.commit(&list, CommitMode::Sync).expect("the group has no members");
+    }
+}
+
+fn recreate(cluster: &dyn Servers, changelog: &str) {
+    admin::delete(cluster, changelog);
+    admin::create(cluster, changelog, PARTITIONS, COMPACT);
+}
+
+/// Deletes records of the changelog's first partition, as a wrong `cleanup.policy` does.
+fn truncate(cluster: &dyn Servers, start: Offset) {
+    let policy = AlterConfig::new(ResourceSpecifier::Topic(CHANGELOG)).set("cleanup.policy", "delete");
+    let altered = administer(cluster, async |admin| admin.alter_configs([&policy], &AdminOptions::new()).await);
+    assert!(altered.is_ok_and(|altered| altered[0].is_ok()));
+    let mut first = TopicPartitionList::new();
+    first.add_partition_offset(CHANGELOG, 0, start).expect("it is an offset");
+    poll::until("the leader knows the new policy", 60, || {
+        let deleted = administer(cluster, async |admin| admin.delete_records(&first, &AdminOptions::new()).await);
+        deleted.and_then(|deleted| deleted.elements()[0].error()).map_err(|error| error.to_string())
+    });
+}

@@ -1,0 +1,136 @@
+//! Gaps are loud: records that are deleted before they are read are reported, and a recreated topic is processed once.
+
+use rdkafka::topic_partition_list::Offset;
+use rustix::process::Signal;
+use topology_tests::poll;
+
+use crate::admin::{self, Servers};
+use crate::once::each_is_there_once;
+use crate::process::Service;
+use crate::roles::GATE;
+
+const STOP: (&str, &str) = ("TOPOLOGY_ON_GAP", "stop");
+
+/// Writes so many orders, each a word and its number.
+fn write(cluster: &dyn Servers, partition: i32, word: &str, count: usize) -> Vec<String> {
+    let values: Vec<String> = (0..count).map(|number| format!("{word}-{number}")).collect();
+    admin::write(cluster, "orders", partition, &values.iter().map(String::as_str).collect::<Vec<_>>());
+    values
+}
+
+#[track_caller]
+fn expect_gap(service: &Service, offsets: &str, count: usize) {
+    let what = format!("offsets {offsets} of orders[0] were deleted before they were read");
+    service.ready_until("the gap is the last error", |ready| ready["last_error"].to_string().contains(&what));
+    service.wait_for(&what, 1);
+    let (metrics, series) =
+        (service.get("/metrics").expect("it answers"), "topology_records_lost_total{topic=\"orders\"}");
+    assert!(metrics.lines().any(|line| line == format!("{series} {count}")), "{metrics}");
+}
+
+pub(crate) fn deleted_records_are_reported(cluster: &dyn Servers) {
+    admin::create(cluster, "orders", 1, &[]);
+    admin::create(cluster, "copies", 1, &[]);
+    write(cluster, 0, "read", 5);
+    let roles = [("reader", "readers"), ("copier once", "copiers")];
+    for (role, group) in roles {
+        let service = Service::start(role, cluster, &[]);
+        admin::wait_done(cluster, group, "orders");
+        assert!(!service.end_well().contains("were deleted"));
+    }
+    write(cluster, 0, "lost", 10);
+    admin::truncate(cluster, "orders", 0, Offset::End);
+    let reader = Service::start("reader", cluster, &[]);
+    expect_gap(&reader, "5 to 14", 10);
+
+    write(cluster, 0, "left", 2);
+    let mut strict = Service::start("copier once", cluster, &[STOP]);
+    assert_eq!(strict.wait_end(), 1);
+    strict.wait_for("`topology offsets reset copier --topic orders --partition 0 --to earliest`", 1);
+    assert_eq!(admin::committed(cluster, "copiers", "orders", 0), Some(5));
+    assert_eq!(admin::committed_records(cluster, "copies").len(), 5);
+
+    let copier = Service::start("copier once", cluster, &[]);
+    admin::wait_done(cluster, "copiers", "orders");
+    reader.wait_for("handled left-1", 1);
+    for service in [reader, copier] {
+        expect_gap(&service, "5 to 14", 10);
+        service.end_well();
+    }
+}
+
+pub(crate) fn records_deleted_under_a_running_service_are_reported() {
+    let cluster = admin::cluster();
+    admin::create(&cluster, "orders", 1, &[]);
+    let folder = tempfile::tempdir().expect("a folder can be created");
+    let gate = folder.path().join("open");
+    let reader = Service::start("reader", &cluster, &[(GATE, gate.to_str().expect("it is text"))]);
+    admin::write(&cluster, "orders", 0, &["wait"]);
+    // More than the reader fetches ahead.
+    write(&cluster, 0, "order", 29_999);
+    reader.ready_until("the reader waits at the first record", |ready| ready["lag"] == 30_000);
+    admin::truncate(&cluster, "orders", 0, Offset::Offset(29_990));
+    std::fs::write(&gate, "").expect("the folder is writable");
+    reader.wait_for("at 0[29999]", 1);
+    let handled = reader.said().matches("handled ").count();
+    expect_gap(&reader, &format!("{} to 29989", handled - 10), 30_000 - handled);
+}
+
+pub(crate) fn deleted_transaction_markers_are_no_gap(cluster: &dyn Servers) {
+    for topic in ["orders", "copies", "invoices"] {
+        admin::create(cluster, topic, 1, &[]);
+    }
+    write(cluster, 0, "order", 3);
+    let copier = Service::start("copier once", cluster, &[]);
+    admin::wait_done(cluster, "copiers", "orders");
+    for (role, group) in [("biller", "billers"), ("biller once", "billers-once")] {
+        let service = Service::start(role, cluster, &[STOP]);
+        // The offset of the last marker is committed too.
+        admin::wait_done(cluster, group, "copies");
+        service.end_well();
+    }
+    admin::truncate(cluster, "copies", 0, Offset::End);
+    write(cluster, 0, "later", 1);
+    admin::wait_done(cluster, "copiers", "orders");
+    for (role, group) in [("biller", "billers"), ("biller once", "billers-once")] {
+        let service = Service::start(role, cluster, &[STOP]);
+        admin::wait_done(cluster, group, "copies");
+        service.end_well();
+    }
+    copier.end_well();
+}
+
+pub(crate) fn a_recreated_topic_is_processed_once(cluster: &dyn Servers) {
+    admin::create(cluster, "orders", 2, &[]);
+    admin::create(cluster, "copies", 1, &[]);
+    let first = Service::start("copier once", cluster, &[]);
+    let mut expected = Vec::new();
+    let mut copy = |word: &str, count: usize| {
+        (0..2).for_each(|partition| expected.extend(write(cluster, partition, &format!("{word}-{partition}"), count)));
+        first.signal(Signal::CONT);
+        poll::until("the orders are copied", 60, || {
+            let copies = admin::committed_records(cluster, "copies");
+            if expected.iter().all(|order| copies.contains(order)) { Ok(()) } else { Err(first.said()) }
+        });
+        admin::wait_done(cluster, "copiers", "orders");
+    };
+    // The copier is frozen, so that it never finds the topic missing, and continues in the new one at its old offsets.
+    let recreate = || {
+        first.signal(Signal::STOP);
+        admin::delete(cluster, "orders");
+        admin::create(cluster, "orders", 2, &[]);
+    };
+    copy("old", 10);
+    recreate();
+    copy("longer", 50);
+    recreate();
+    copy("shorter", 5);
+    copy("second batch", 5);
+    // One partition stays, and is paused and resumed for the rebalance.
+    let second = Service::start("copier once", cluster, &[("TOPOLOGY_INSTANCE", "1")]);
+    second.wait_for("owns orders[", 1);
+    copy("last", 1);
+    second.end_well();
+    first.end_well();
+    each_is_there_once(cluster, "copies", &expected);
+}
