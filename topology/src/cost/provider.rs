@@ -19,7 +19,7 @@ pub enum Provider {
     AwsMskServerless,
     /// Apache Kafka on machines of one's own at AWS.
     AwsSelfManaged,
-    /// Confluent Cloud, Basic.
+    /// Confluent Cloud: Basic or Standard, whichever is cheaper.
     Confluent,
     /// Aiven for Apache Kafka.
     Aiven,
@@ -207,16 +207,74 @@ fn self_managed(load: &Load, bill: &mut Bill<'_>) -> Shape {
     shape(brokers, vec!["without the work of running it"])
 }
 
+/// A cluster type of Confluent Cloud: the capacity of one eCKU, and the items that it is billed by.
+struct ClusterType {
+    name: &'static str,
+    /// In MB a second.
+    ingress: f64,
+    egress: f64,
+    partitions: f64,
+    free_units: f64,
+    unit: &'static str,
+    traffic: &'static str,
+    storage: &'static str,
+    remark: &'static str,
+}
+
+/// From <https://docs.confluent.io/cloud/current/clusters/cluster-types.html>.
+const CONFLUENT: [ClusterType; 2] = [
+    ClusterType {
+        name: "Basic",
+        ingress: 5.0,
+        egress: 15.0,
+        partitions: 30.0,
+        free_units: 1.0,
+        unit: "confluent.basic.unit",
+        traffic: "confluent.basic.traffic",
+        storage: "confluent.basic.storage",
+        remark: "Basic is meant for development; Standard costs more for this load",
+    },
+    ClusterType {
+        name: "Standard",
+        ingress: 25.0,
+        egress: 75.0,
+        partitions: 250.0,
+        free_units: 0.0,
+        unit: "confluent.standard.unit",
+        traffic: "confluent.standard.traffic",
+        storage: "confluent.standard.storage",
+        remark: "Standard costs less than Basic for this load",
+    },
+];
+
+const MB_IN_MIB: f64 = 1.048_576;
+
+/// The cheaper cluster type.
 fn confluent(load: &Load, bill: &mut Bill<'_>) -> Shape {
-    bill.add(Part::Compute, "eCKUs", "confluent.basic.unit", Share::Moved, &[HOURS]);
-    one_copy(load, "confluent.basic.storage", bill);
-    written(load, "confluent.basic.traffic", bill);
-    read(load, "confluent.basic.traffic", bill);
-    let remarks = vec![
-        "a Basic cluster, which is for development; the prices of others are not published",
-        "the first eCKU is free, each other $102 a month; how many a load needs is not published",
-    ];
-    Shape { runs_on: "Basic".to_owned(), brokers: None, remarks }
+    let least = |kind: &ClusterType| {
+        let mut trial = Bill::new(bill.prices, bill.region);
+        kind.charge(load, &mut trial);
+        trial.lines.iter().map(|line| line.amount().least).sum::<f64>()
+    };
+    let [basic, standard] = &CONFLUENT;
+    let cheaper = if least(standard) < least(basic) { standard } else { basic };
+    cheaper.charge(load, bill)
+}
+
+impl ClusterType {
+    /// eCKUs are elastic and billed by the hour, so the average load gives a lower bound.
+    fn charge(&self, load: &Load, bill: &mut Bill<'_>) -> Shape {
+        let for_traffic = (load.written() / self.ingress).max(load.read() / self.egress) * MB_IN_MIB;
+        let for_partitions = load.partitions() / self.partitions;
+        let units = for_traffic.max(for_partitions).ceil().max(1.0);
+        let share = if for_partitions >= for_traffic { Share::Partitions } else { Share::Moved };
+        bill.add(Part::Compute, "eCKUs", self.unit, share, &[(units - self.free_units, "billed eCKUs"), HOURS]);
+        one_copy(load, self.storage, bill);
+        written(load, self.traffic, bill);
+        read(load, self.traffic, bill);
+        let requests = "peaks, connections and requests can need more eCKUs; a higher TOPOLOGY_KAFKA_FETCH_WAIT_MAX_MS reduces idle requests";
+        Shape { runs_on: format!("{}, {units} eCKU", self.name), brokers: None, remarks: vec![self.remark, requests] }
+    }
 }
 
 /// The plans by the GiB of disk that all their brokers have.

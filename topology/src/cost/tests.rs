@@ -49,7 +49,19 @@ fn ten_mib_a_second_cost_what_the_worked_example_says() {
     assert_within(0.01, total(Provider::AwsMskExpress, &load).least, 2082.97);
     assert_within(0.01, total(Provider::AwsMskServerless, &load).least, 6599.0);
     assert_within(0.01, total(Provider::AwsSelfManaged, &load).least, 4624.0);
-    assert_within(0.01, total(Provider::Confluent, &load).least, 4322.0);
+    assert_within(0.01, total(Provider::Confluent, &load).least, 4322.0 + 9.0 * 0.14 * 730.0);
+}
+
+#[test]
+fn confluent_cloud_is_sized_by_the_capacity_of_an_ecku() {
+    let compute = |load: &Load| {
+        let estimate = estimate(Provider::Confluent, load, &Prices::published(), None).unwrap();
+        let units = estimate.lines.iter().filter(|line| line.what == "eCKUs");
+        (units.map(|line| line.amount().least).sum::<f64>().round().to_string(), estimate.runs_on.clone())
+    };
+    assert_eq!(compute(&worked(1, 85, "7d")), ("204".to_owned(), "Basic, 3 eCKU".to_owned()));
+    assert_eq!(compute(&worked(6, 10, "7d")), ("102".to_owned(), "Basic, 2 eCKU".to_owned()));
+    assert_eq!(compute(&worked(1, 500, "7d")), ("1095".to_owned(), "Standard, 2 eCKU".to_owned()));
 }
 
 #[test]
