@@ -53,6 +53,8 @@ pub(crate) enum Lack {
     Settings(&'static [&'static str]),
     /// A setting is at most so large.
     Most(&'static str, i64),
+    /// A setting has a limit on the cluster types that are named, and a higher one on the others.
+    MostByType { setting: &'static str, smaller: (&'static str, i64), larger: i64 },
     /// Every topic has so many copies.
     Replicas(u32),
     /// Every topic has at least so many copies.
@@ -67,6 +69,8 @@ pub(crate) enum Lack {
     NoUsers(&'static str),
     /// A user has one mechanism.
     OneMechanism,
+    /// Principals are IDs that the platform assigns: `User:` and one of these prefixes, or a number.
+    PrincipalIds(&'static [&'static str]),
 }
 
 const fn fact(platform: Platform, lack: Lack, source: &'static str, read: &'static str) -> Fact {
@@ -154,6 +158,34 @@ pub(crate) static FACTS: &[Fact] = &[
         Lack::Replicas(3),
         "https://github.com/confluentinc/terraform-provider-confluent/blob/master/internal/provider/resource_kafka_mirror_topic.go",
         "2026-08-20",
+    ),
+    fact(
+        Platform::ConfluentCloud,
+        Lack::MostByType {
+            setting: "max.message.bytes",
+            smaller: ("Basic and Standard clusters", 8_388_608),
+            larger: 20_971_520,
+        },
+        "https://docs.confluent.io/cloud/current/clusters/cluster-types.html",
+        "2026-12-26",
+    ),
+    fact(
+        Platform::ConfluentCloud,
+        Lack::Logins(&[SaslMechanism::Plain], "use `mechanism: plain`, with an API key and its secret"),
+        "https://docs.confluent.io/cloud/current/client-apps/config-client.html",
+        "2026-12-26",
+    ),
+    fact(
+        Platform::ConfluentCloud,
+        Lack::NoUsers("create a service account with an API key instead: there is no SCRAM"),
+        "https://docs.confluent.io/cloud/current/client-apps/config-client.html",
+        "2026-12-26",
+    ),
+    fact(
+        Platform::ConfluentCloud,
+        Lack::PrincipalIds(&["sa-", "u-", "pool-", "group-"]),
+        "https://docs.confluent.io/cloud/current/security/access-control/acls/operations.html",
+        "2026-12-26",
     ),
     fact(
         Platform::Aiven,

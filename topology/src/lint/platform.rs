@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 
 use super::subject;
+use crate::access::{DeclaredAcl, declared};
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;
 use crate::ir::{Cluster, Environment, Topic, Topology, User};
@@ -109,7 +110,28 @@ access: {}
 ",
 };
 
-pub(super) const RULES: &[Rule] = &[SETTING, REPLICAS, LOGIN, RIGHTS, USER];
+const PRINCIPAL: Rule = Rule {
+    code: "platform::principal",
+    severity: Severity::Warning,
+    summary: "A principal that is not an ID of the kind that the platform of an environment assigns.",
+    why: "No client authenticates as that principal, so its ACLs are rejected or have no effect.",
+    example: "\
+environments: { prod: { profile: confluent-cloud, cluster: { provider: external, bootstrap_servers: [\"b1:9092\"] } } }
+topics: { clicks: { value: string, replication_factor: 3 } }
+producers: { web: { topics: [clicks] } }
+consumers: { log: { topics: [clicks], principal: \"User:sa-8w2k1x\" } }
+access: {}
+",
+    fix: "\
+environments: { prod: { profile: confluent-cloud, cluster: { provider: external, bootstrap_servers: [\"b1:9092\"] } } }
+topics: { clicks: { value: string, replication_factor: 3 } }
+producers: { web: { topics: [clicks], principal: \"User:sa-3n7q5d\" } }
+consumers: { log: { topics: [clicks], principal: \"User:sa-8w2k1x\" } }
+access: {}
+",
+};
+
+pub(super) const RULES: &[Rule] = &[SETTING, REPLICAS, LOGIN, RIGHTS, USER, PRINCIPAL];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     for environment in &topology.environments {
@@ -143,6 +165,11 @@ fn asked(topology: &Topology, environment: &Environment, fact: &Fact) -> Vec<Dia
             let is_above = key == *limited && value.parse::<i64>().is_ok_and(|value| value > *most);
             is_above.then(|| format!("{} allows {most} at most", platform.name()))
         }),
+        Lack::MostByType { setting, smaller: (types, most), larger } => settings(topology, |key, value| {
+            let is_above = key == *setting && value.parse::<i64>().is_ok_and(|value| value > *most);
+            is_above.then(|| format!("{} allows {most} at most on {types}, and {larger} on others", platform.name()))
+        }),
+        Lack::PrincipalIds(prefixes) => principals(topology, platform, prefixes),
         Lack::Replicas(number) => replicas(topology, platform, |found| found == *number, &format!("exactly {number}")),
         Lack::LeastReplicas(least) => {
             replicas(topology, platform, |found| found >= *least, &format!("at least {least}"))
@@ -175,6 +202,49 @@ fn settings(topology: &Topology, refuses: impl Fn(&str, &str) -> Option<String>)
             .finding(format!("`{key}` of {} cannot be set so: {why}", subject(&topics)))
             .label(location, "set here")
             .help("remove it, or allow the finding with a reason")
+    };
+    places.into_iter().map(finding).chain(internal_settings(topology, &refuses)).collect()
+}
+
+/// The same for the topics that services have for themselves. A setting that they inherit is reported where it is declared.
+fn internal_settings(topology: &Topology, refuses: &impl Fn(&str, &str) -> Option<String>) -> Vec<Diagnostic> {
+    let is_inherited = |key: &str, value: &str| {
+        topology.topics.iter().any(|topic| topic.config.get(key).is_some_and(|declared| declared.value == value))
+    };
+    let mut findings = Vec::new();
+    for service in &topology.services {
+        let failures = topology.failure_topics(service).into_iter().flat_map(|topic| topic.config);
+        let flows = topology.flow_topics(service).into_iter().flat_map(|topic| topic.config);
+        let refused = failures.chain(flows).filter_map(|(key, value)| {
+            let why = refuses(&key, &value).filter(|_| !is_inherited(&key, &value))?;
+            Some((key, why))
+        });
+        findings.extend(refused.collect::<BTreeMap<_, _>>().into_iter().map(|(key, why)| {
+            SETTING
+                .finding(format!("the internal topics of {} `{}` need `{key}`: {why}", service.noun(), service.name))
+                .label(service.declared, "they are created for this service")
+                .help("run the service on another platform, or allow the finding if `topology plan` accepts the topics")
+        }));
+    }
+    findings
+}
+
+/// A finding for each principal that gets ACLs and is not an ID.
+fn principals(topology: &Topology, platform: Platform, prefixes: &[&str]) -> Vec<Diagnostic> {
+    let is_id = |name: &str| {
+        name == "*" || name.bytes().all(|byte| byte.is_ascii_digit()) || prefixes.iter().any(|it| name.starts_with(it))
+    };
+    let mut places: BTreeMap<String, Location> = BTreeMap::new();
+    for DeclaredAcl { acl, place, .. } in topology.access.iter().flat_map(|_| declared(topology)) {
+        if !acl.principal.strip_prefix("User:").is_some_and(is_id) {
+            places.entry(acl.principal).or_insert(place);
+        }
+    }
+    let finding = |(principal, place): (String, Location)| {
+        PRINCIPAL
+            .finding(format!("`{principal}` is not a principal on {}", platform.name()))
+            .label(place, "it gets an ACL for this")
+            .help("set `principal` to the ID of a service account, such as `User:sa-3n7q5d`")
     };
     places.into_iter().map(finding).collect()
 }
