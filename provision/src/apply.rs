@@ -27,6 +27,7 @@ mod journal;
 mod recorder;
 mod lease;
 mod batch;
+mod validation;
 mod topics;
 mod partitions;
 mod configs;
@@ -45,6 +46,7 @@ mod settings;
 mod tests;
 
 use run::Manner;
+pub use validation::validate;
 
 /// How many requests to the registry are under way at once. Default: 8. Range: 1 to 64.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -14,6 +14,7 @@
 //! * `renames`: how far a topic has been copied to its new name; `copy`: reads and writes its records.
 //! * `memory`: what it has been told to remember; `claims`: who has made what.
 //! * `access`: who may do what; `clients`: who can log in (`users`), and how much they may use (`quotas`).
+//! * `authorizer`: what is hidden from this principal; `validation`: what the controller would reject.
 //! * `logs`: how much is in topics; `layout`: which broker has what; `replicas`: gives it to others;
 //!   `progress`: how far that is.
 //! * `usable`: waits until every broker knows of a change.
@@ -45,6 +46,8 @@ mod copy;
 mod memory;
 mod claims;
 mod access;
+mod authorizer;
+mod validation;
 mod clients;
 mod users;
 mod quotas;
@@ -67,6 +70,7 @@ pub use silence::SilentBroker;
 pub(crate) use silence::silent;
 pub(crate) use topics::TopicToCreate;
 pub(crate) use users::{Credential, CredentialChange};
+pub(crate) use validation::Validation;
 
 use answer::reason;
 
@@ -78,6 +82,8 @@ pub(crate) struct Cluster {
     kafka: Kafka,
     admin: Arc<AdminClient>,
     timeouts: Timeouts,
+    /// Who this connection is to the authorizer, as far as its login tells.
+    principal: String,
 }
 
 impl Cluster {
@@ -98,7 +104,7 @@ impl Cluster {
             Err(_) => return Err(broker::unreachable(connection, None).await),
         };
         let admin = Arc::new(kafka.admin().default_api_timeout(timeouts.call));
-        Ok(Self { kafka, admin, timeouts })
+        Ok(Self { kafka, admin, timeouts, principal: authorizer::principal(&connection.security) })
     }
 
     /// The id of the cluster.
@@ -130,12 +136,19 @@ impl Cluster {
     }
 }
 
-/// What became of one item of a request: the call's own failure is the answer of all.
-fn answer_for(name: &str, result: &mut Result<HashMap<String, Result<(), KrafkaError>>, KrafkaError>) -> Answer {
+/// The results of a request by the names of its items.
+type ItemResults = Result<HashMap<String, Result<(), KrafkaError>>, KrafkaError>;
+
+fn answer_for(name: &str, result: &mut ItemResults) -> Answer {
+    Answer::of(result_for(name, result))
+}
+
+/// What became of one item of a request: the call's own failure is the result of all.
+fn result_for(name: &str, result: &mut ItemResults) -> Result<(), KrafkaError> {
     let silent = || Err(KrafkaError::broker(ErrorCode::UnknownServerError, "the controller gave no answer for it"));
     match result {
-        Ok(items) => Answer::of(items.remove(name).unwrap_or_else(silent)),
-        Err(error) => Answer::of(Err(error.clone())),
+        Ok(items) => items.remove(name).unwrap_or_else(silent),
+        Err(error) => Err(error.clone()),
     }
 }
 

@@ -20,6 +20,7 @@ use topology::ir::{
     SubjectNameStrategy, Topic,
 };
 use topology::name::TopicName;
+use topology::platform::Platform;
 
 use crate::claims::{Claimant, Deletion};
 
@@ -57,6 +58,9 @@ pub struct Desired {
     /// Whose all this is, where it is to be remembered; no declaration, and no part of the digest.
     #[serde(skip)]
     pub claimant: Option<Claimant>,
+    /// The `profile` of the environment; no part of the digest.
+    #[serde(skip)]
+    pub platform: Option<Platform>,
 }
 
 /// A service whose consumer group is called after it.
@@ -175,7 +179,8 @@ impl Desired {
     /// What this topology declares for the cluster of an environment: brokers that can hold a topic's records to their
     /// schemas (`validate: true`) are told to.
     pub fn for_environment(topology: &Topology, environment: &Environment) -> Self {
-        let mut desired = Self::of(topology);
+        let mut desired =
+            Self { platform: environment.profile.as_ref().map(|profile| profile.value), ..Self::of(topology) };
         if !matches!(environment.cluster, Cluster::Embedded(_)) {
             return desired;
         }

@@ -16,6 +16,9 @@ use crate::observed::{Observed, ObservedAccess, ObservedRight, ObservedTopic};
 use crate::plan::{Override, overrides};
 
 mod clients;
+mod unreadable;
+
+pub use unreadable::Unreadable;
 
 /// The version of the JSON form.
 const FORMAT_VERSION: u32 = 1;
@@ -31,6 +34,9 @@ pub struct Drift {
     pub changes: Vec<Drifted>,
     /// How many things are as they were applied.
     pub unchanged: usize,
+    /// What could not be read, completely or in part. None of it counts as unchanged.
+    #[serde(default)]
+    pub unreadable: Vec<Unreadable>,
 }
 
 /// Something that has changed.
@@ -81,22 +87,36 @@ pub async fn drift(connection: &Connection, desired: &Desired) -> Result<Drift, 
     Ok(compare(desired, &nothing, &observed, &claims))
 }
 
+impl Drift {
+    /// How many resources the manifest owns.
+    pub(crate) fn total(&self) -> usize {
+        let changed = self.changes.iter().map(|drifted| &drifted.claimed);
+        let others: BTreeSet<&Claimed> = changed.chain(self.unreadable.iter().map(|it| &it.claimed)).collect();
+        self.unchanged + others.len()
+    }
+}
+
 fn compare(desired: &Desired, nothing: &Desired, observed: &Observed, claims: &Claims) -> Drift {
     let mut drift = Drift {
         format_version: FORMAT_VERSION,
         cluster_id: observed.cluster_id.clone(),
         changes: Vec::new(),
         unchanged: 0,
+        unreadable: claims.damaged.iter().filter(|it| it.is_declared(desired)).map(Unreadable::damaged).collect(),
     };
     let rights: Option<BTreeSet<&ObservedRight>> = match &observed.access {
         Some(ObservedAccess::Told(rights)) => Some(rights.iter().collect()),
         _ => None,
     };
     for (claimed, claim) in claims.log.left(nothing) {
+        let unreadable = Unreadable::of(claimed, observed, claims);
         let fate = match claimed {
             Claimed::Topic(name) => match observed.topics.get(name) {
-                None => Some(Fate::Gone),
-                Some(seen) if !claim.is_about(seen) => Some(Fate::MadeAnew),
+                None => unreadable.is_none().then_some(Fate::Gone),
+                // Without a topic ID, only the configuration identifies the topic.
+                Some(seen) if !claim.is_about(seen) && (claim.topic_id.is_some() || !seen.withheld) => {
+                    Some(Fate::MadeAnew)
+                }
                 Some(seen) => changed(claim.topic.as_ref(), desired.topic(name), seen),
             },
             Claimed::Subject(name) => {
@@ -112,8 +132,9 @@ fn compare(desired: &Desired, nothing: &Desired, observed: &Observed, claims: &C
         };
         match fate {
             Some(fate) => drift.changes.push(Drifted { claimed: claimed.clone(), fate }),
-            None => drift.unchanged += 1,
+            None => drift.unchanged += usize::from(unreadable.is_none()),
         }
+        drift.unreadable.extend(unreadable);
     }
     drift
 }

@@ -45,7 +45,7 @@ pub mod pulse;
 pub mod error;
 
 pub use anew::make_anew;
-pub use apply::{Event, Parallelism, Report, apply, apply_as};
+pub use apply::{Event, Parallelism, Report, apply, apply_as, validate};
 pub use claims::Claims;
 pub use connection::{Connection, Timeouts};
 pub use desired::Desired;

@@ -12,7 +12,7 @@ use topology::name::TopicName;
 use crate::claims::{Claim, Claimed, Claims};
 use crate::cluster::Cluster;
 use crate::connection::Connection;
-use crate::desired::Desired;
+use crate::desired::{Desired, DesiredAccess};
 use crate::error::{Error, Reason};
 use crate::observed::{Observed, ObservedRegistry, PlacedPartition};
 use crate::registry::Client;
@@ -56,10 +56,6 @@ pub(crate) async fn observe_connected(cluster: &Cluster, desired: &Desired) -> R
     let declared = desired.topics.keys().map(TopicName::to_string);
     let present: Vec<String> = declared.filter(|name| observed.topics.contains_key(name)).collect();
     let names = present.iter().map(String::as_str).collect();
-    let access = async {
-        let is_asked = desired.access.is_some();
-        if is_asked { cluster.access().await.map(Some) } else { Ok(None) }
-    };
     let clients = cluster.clients(desired.access.as_ref());
     let claims = async {
         let Some(claimant) = &desired.claimant else { return Ok(Claims::default()) };
@@ -72,10 +68,9 @@ pub(crate) async fn observe_connected(cluster: &Cluster, desired: &Desired) -> R
             .get(name)
             .is_some_and(|wanted| partition.is_reassigning() || partition.replicas.len() != *wanted as usize)
     });
-    let (described, groups, access, clients, claims, placement) = tokio::join!(
+    let (described, groups, clients, claims, placement) = tokio::join!(
         cluster.describe(&present, &mut observed.topics),
         cluster.groups_of(&desired.readers, &names),
-        access,
         clients,
         claims,
         placement
@@ -83,7 +78,6 @@ pub(crate) async fn observe_connected(cluster: &Cluster, desired: &Desired) -> R
     described?;
     observed.groups = groups;
     observed.placement = placement;
-    observed.access = access?;
     observed.clients = clients?;
     for (new, old) in &desired.renamed {
         if observed.topics.contains_key(old.as_str()) {
@@ -91,6 +85,7 @@ pub(crate) async fn observe_connected(cluster: &Cluster, desired: &Desired) -> R
         }
     }
     let mut claims = claims?;
+    observe_authorization(cluster, desired, &mut observed, &claims).await?;
     observe_left(cluster, desired, &mut observed, &mut claims).await?;
     Ok((observed, claims))
 }
@@ -118,6 +113,33 @@ pub async fn placement(connection: &Connection, topics: &BTreeSet<String>) -> Re
     Ok(Observed { placement, ..cluster.overview() })
 }
 
+/// The ACLs, if the manifest declares or owns any, and which of its topics are hidden rather than missing.
+async fn observe_authorization(
+    cluster: &Cluster,
+    desired: &Desired,
+    observed: &mut Observed,
+    claims: &Claims,
+) -> Result<(), Error> {
+    let mut topics: BTreeSet<&str> =
+        desired.topics.keys().chain(desired.renamed.values()).map(TopicName::as_str).collect();
+    let declared = desired.access.iter().flat_map(DesiredAccess::all);
+    let mut principals: BTreeSet<String> = declared.map(|(acl, _)| acl.principal).collect();
+    for (claimed, _) in claims.log.left(desired) {
+        match claimed {
+            Claimed::Topic(name) => drop(topics.insert(name)),
+            Claimed::Right(acl) => drop(principals.insert(acl.principal.clone())),
+            _ => {}
+        }
+    }
+    let missing: Vec<&str> = topics.into_iter().filter(|name| !observed.topics.contains_key(*name)).collect();
+    observed.hidden_topics = cluster.hidden_topics(&missing).await?;
+    if desired.access.is_some() || !principals.is_empty() {
+        observed.access = Some(cluster.access_naming(|principal| principals.contains(principal)).await?);
+        observed.authorizer = cluster.authorizer(observed.access.as_ref()).await;
+    }
+    Ok(())
+}
+
 /// What there is to know of what left the manifest: mostly nothing, and then nobody is asked.
 async fn observe_left(
     cluster: &Cluster,
@@ -125,10 +147,6 @@ async fn observe_left(
     observed: &mut Observed,
     claims: &mut Claims,
 ) -> Result<(), Error> {
-    let is_right = |(claimed, _): (&Claimed, _)| matches!(claimed, Claimed::Right(_));
-    if observed.access.is_none() && claims.log.left(desired).any(is_right) {
-        observed.access = Some(cluster.access().await?);
-    }
     let is_client = |(claimed, _): (&Claimed, _)| matches!(claimed, Claimed::User(_) | Claimed::Quota(_));
     if claims.log.left(desired).any(is_client) {
         observed.clients = cluster.all_clients().await?;

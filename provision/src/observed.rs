@@ -6,11 +6,12 @@
 //! * `topics`: topics with their settings; `renames`: how much of those with an earlier name has been copied.
 //! * `subjects`: subjects of the registry with their versions.
 //! * `groups`: consumer groups and how far they are.
-//! * `access`: who may do what; `clients`: who can log in, and how much they may use.
+//! * `access`: who may do what; `authorizer`: how that is decided;
+//!   `clients`: who can log in, and how much they may use.
 //! * `layout`: brokers, and what each of them has; `placement`: the same, as far as a plan has to know it;
 //!   `pulse`: whether they answer.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -18,6 +19,7 @@ mod topics;
 mod subjects;
 mod groups;
 mod access;
+mod authorizer;
 mod clients;
 mod layout;
 mod placement;
@@ -25,6 +27,8 @@ mod pulse;
 mod renames;
 
 pub use access::{Decision, ObservedAccess, ObservedRight, decision};
+pub(crate) use authorizer::NO_AUTHORIZER;
+pub use authorizer::ObservedAuthorizer;
 pub use clients::{ObservedClients, Reply};
 pub use groups::{GroupMember, GroupStatus, ObservedGroup, PartitionLag};
 pub use layout::{Broker, Controllers, Folder, Layout, Partition, Reassignment};
@@ -49,6 +53,9 @@ pub struct Observed {
     pub under_replicated: usize,
     /// Every topic by name; settings only of declared ones.
     pub topics: BTreeMap<String, ObservedTopic>,
+    /// The topics of the manifest that this principal may not describe. They may or may not exist.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub hidden_topics: BTreeSet<String>,
     /// The registry, unless the environment has none.
     pub registry: Option<ObservedRegistry>,
     /// The consumer groups that are called as this topology calls them; empty if the cluster does not tell.
@@ -57,6 +64,9 @@ pub struct Observed {
     /// Who may do what; absent where the manifest does not decide that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub access: Option<ObservedAccess>,
+    /// How the cluster applies its ACLs; the default if they were not read.
+    #[serde(default)]
+    pub authorizer: ObservedAuthorizer,
     /// Which brokers have the topics whose replicas are not as declared.
     #[serde(default)]
     pub placement: Placement,

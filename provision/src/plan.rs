@@ -26,6 +26,7 @@
 //!   is asked for by hand.
 //! * `subjects`, `schemas`, `settings`: what is compared of a subject; `partitioning`: what a new id does to keys.
 //! * `access`: what principals may do; `users`: who can log in; `quotas`: how much clients may use.
+//! * `lockout`: who gains or loses access by changed ACLs; `visibility`: what could not be read.
 //! * `claims`: what left the manifest, and what others have made; `handover`: what it takes over, and gives up.
 //! * `sharing`: rights that several manifests need; `mending`: what is remembered wrongly, after a run that was cut off.
 //! * `progress`: services that would begin anew; `interrupted`: runs that have not come to their end.
@@ -57,6 +58,8 @@ mod schemas;
 mod settings;
 mod partitioning;
 mod access;
+mod lockout;
+mod visibility;
 mod users;
 mod quotas;
 mod claims;
@@ -85,6 +88,7 @@ pub(crate) use differences::title;
 pub use findings::{Notice, Problem, Step};
 pub use handover::{Adoption, adopt, release};
 pub use leaders::{ElectLeaders, ElectedLeader, elect};
+pub(crate) use lockout::{AclIndex, AclTransition};
 pub use mending::MendedClaim;
 pub use reassign::reassign;
 pub use replicas::{LiftThrottle, Reassign, ReassignedPartition, ReplicaChange};
@@ -158,7 +162,7 @@ pub fn plan_with_claims(desired: &Desired, observed: &Observed, claims: &Claims)
     renames::compare(desired, observed, &mut findings);
     subjects::compare(desired, observed, &mut findings);
     partitioning::compare(desired, observed, &mut findings);
-    access::compare(desired, observed, &mut findings);
+    access::compare(desired, observed, &claims.log, &mut findings);
     users::compare(desired, observed, claims, &mut findings);
     quotas::compare(desired, observed, &mut findings);
     progress::compare(desired, observed, &mut findings);

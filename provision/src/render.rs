@@ -6,7 +6,7 @@
 use std::fmt::{Display, Write as _};
 
 use crate::apply::Report;
-use crate::drift::{Drift, Drifted, Fate};
+use crate::drift::{Drift, Drifted, Fate, Unreadable};
 use crate::observed::Registered;
 use crate::plan::{
     AddPartitions, AlterConfig, Change, ConfigureSubject, Contract, CopyRecords, CreateTopic, DeleteSubject,
@@ -60,6 +60,9 @@ impl Plan {
             return paint.remove(format!("Plan: {problems} to solve first; nothing can be applied."));
         }
         let counts = self.counts();
+        if self.steps.is_empty() && self.is_incomplete() {
+            return paint.change("Incomplete: no steps were found, but what is listed above could not be read.");
+        }
         if let Some(run) = self.undoes.as_ref().filter(|_| self.steps.is_empty()) {
             return format!("Nothing to undo: nothing else is as run {run} has left it.");
         }
@@ -97,8 +100,21 @@ impl Drift {
                 }
             }
         }
-        let count = self.changes.len();
-        if count > 0 {
+        for Unreadable { claimed, why } in &self.unreadable {
+            line(&mut text, 0, format!("{} {claimed}", paint.change("?")));
+            line(&mut text, 4, format!("not compared: {why}"));
+        }
+        let (count, unreadable, total) = (self.changes.len(), self.unreadable.len(), self.total());
+        if unreadable > 0 {
+            line(
+                &mut text,
+                0,
+                format!("\nIncomplete: {unreadable} of {total} resources could not be read and may have drifted."),
+            );
+            if count == 0 {
+                return text;
+            }
+        } else if count > 0 {
             text.push('\n');
         }
         line(
@@ -107,9 +123,8 @@ impl Drift {
             match (count, self.unchanged) {
                 (0, 0) => "No drift: this manifest has made nothing here.".to_owned(),
                 (0, unchanged) => format!("No drift: {unchanged} of {unchanged} things are as they were applied."),
-                (count, unchanged) => format!(
-                    "Drift: {count} of {} things are not as they were applied. `topology apply` brings back what is still declared.",
-                    count + unchanged
+                (count, _) => format!(
+                    "Drift: {count} of {total} things are not as they were applied. `topology apply` brings back what is still declared."
                 ),
             },
         );
@@ -306,6 +321,24 @@ impl Display for Notice {
         Notice::SettingsNotCompared { topics } => format!(
             "Settings are left alone: to see them, this principal needs the right DescribeConfigs on these topics: {}",
             in_line(topics)
+        ),
+        Notice::TopicsNotVisible { topics } => format!(
+            "Not compared, because this principal needs Describe on these topics to see whether they exist: {}",
+            in_line(topics)
+        ),
+        Notice::RecordsNotChecked { topics } => format!(
+            "Not checked for incompatible state or partitioning, which needs Read on these topics: {}",
+            in_line(topics)
+        ),
+        Notice::NotValidated { topics, why } => {
+            format!("Not validated by the brokers ({why}): {}", in_line(topics))
+        }
+        Notice::AclsNotOwned { acls } => {
+            format!("Not declared and not known to be created by this manifest, so `--delete` keeps these ACLs:\n    {}", listed(acls))
+        }
+        Notice::OwnAclsKept { principal, acls } => format!(
+            "Not deleted, because {principal} runs this command and would lock itself out; run it as another principal to delete:\n    {}",
+            listed(acls)
         ),
         Notice::SubjectsNotCompared { subjects, why } => format!(
             "Subjects are left alone: to see them, this principal needs the right to read them and their settings in the \

@@ -59,3 +59,8 @@ fn same_fraction(one: &str, other: &str) -> bool {
 fn same_boolean(one: &str, other: &str) -> bool {
     one.eq_ignore_ascii_case(other) && matches!(one.to_ascii_lowercase().as_str(), "true" | "false")
 }
+
+/// Whether Kafka before 3.6 does not know a setting, and behaves as if it had this value. Internal topics of processors have one.
+pub(crate) fn is_implied_before_3_6(key: &str, value: &str) -> bool {
+    key == "message.timestamp.after.max.ms" && value.trim().parse() == Ok(i64::MAX)
+}

@@ -75,6 +75,11 @@ impl Error {
         self.source.error.rdkafka_error_code() == Some(RDKafkaErrorCode::OffsetMetadataTooLarge)
     }
 
+    /// Whether the principal lacks an ACL on a topic.
+    pub fn is_unauthorized(&self) -> bool {
+        self.source.error.rdkafka_error_code() == Some(RDKafkaErrorCode::TopicAuthorizationFailed)
+    }
+
     /// Whether brokers refused a record for what it is.
     pub fn is_invalid_record(&self) -> bool {
         self.source.error.rdkafka_error_code() == Some(RDKafkaErrorCode::InvalidRecord)

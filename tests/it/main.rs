@@ -16,6 +16,7 @@ mod lint;
 mod manual;
 mod mermaid;
 mod owners;
+mod permissions;
 mod progress;
 mod promises;
 mod registered;

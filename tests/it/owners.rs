@@ -99,6 +99,8 @@ fn nothing_goes_where_a_step_has_failed_or_a_group_is_hidden() {
     drop(renames::fill(&servers));
     desk.declare(LETTERS);
     let words = ["apply", "--yes", "--delete", "--accept-loss", "parcels"];
+    // The validation passes, and the creation fails.
+    meets(&cluster, RequestFault::api("CreateTopics", Mishap::Delay { millis: 0 }).times(1));
     meets(&cluster, fails("CreateTopics", "POLICY_VIOLATION"));
     desk.says(&words, 3, &["not attempted: topic/parcels/delete: an earlier step has failed"]);
     cluster.lift_all().expect("faults can be lifted");

@@ -14,8 +14,8 @@ fn a_broker_that_does_not_answer_is_named_while_apply_waits_for_it() {
         |words: &[&str]| binary::run_with(folder.path(), words, &[("XDG_STATE_HOME", home)]).expect_code(0).stdout;
     let servers = run(&["cluster", "up", "--detach", "--ephemeral", "--brokers", "1", "--port", "0"]);
     let servers = servers.trim();
-    // The run is under way when the broker freezes.
-    run(&["cluster", "fault", "delay", "5s", "--api", "CreateTopics", "--times", "1"]);
+    // The run is under way when the broker freezes. The first of the two requests validates the plan.
+    run(&["cluster", "fault", "delay", "5s", "--api", "CreateTopics", "--times", "2"]);
     let mut apply = binary::command();
     apply.args(["apply", "--yes", "--bootstrap-servers", servers]).current_dir(folder.path());
     let mut apply = apply.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the binary starts");

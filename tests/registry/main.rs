@@ -21,6 +21,7 @@ mod fuzz;
 mod http;
 mod limits;
 mod ownership;
+mod permissions;
 mod plans;
 #[path = "../differential/raw.rs"]
 mod raw;

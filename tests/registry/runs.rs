@@ -81,6 +81,8 @@ fn a_run_that_was_killed_is_found_and_finished_and_never_joined() {
         .expect("a temporary folder is writable");
 
     // Whoever gets no answer looks for the topic for a while: the controller may still be at it.
+    let validation = RequestFault::api("CreateTopics", Mishap::Delay { millis: 0 }).times(1);
+    cluster.inject(Fault::Requests(validation)).expect("it is a fault");
     let fault = Fault::Requests(RequestFault::api("CreateTopics", Mishap::Disconnect));
     cluster.inject(fault.clone()).expect("it is a fault");
     let mut command = binary::command();

@@ -8,6 +8,7 @@
 //! * [`jars`]: Java libraries, to be compared with.
 //! * [`users`]: what becomes of a user, on any cluster.
 //! * [`owners`]: what becomes of what manifests make, on any cluster.
+//! * [`permissions`]: what `plan`, `apply` and `drift` do with limited ACLs, on any cluster.
 //! * [`renames`]: what becomes of a topic that gets another name, on any cluster.
 //! * [`ports`]: ports that nothing listens on.
 //! * [`poll`]: waiting for a condition with a deadline; nothing here sleeps for a fixed time and hopes.
@@ -17,6 +18,7 @@ pub mod browser;
 pub mod jars;
 pub mod kafka;
 pub mod owners;
+pub mod permissions;
 pub mod poll;
 pub mod ports;
 pub mod project;

@@ -50,7 +50,8 @@ pub fn come_and_go(open: &str, sasl: &str) {
     let declared = format!("topics: {{ {}, {} }}\naccess: {{}}\n", topic("eu-orders"), topic("letters"));
     let seen = desk.as_analyst(PASSWORDS[0], &declared, &["plan"]).expect_code(0).stdout;
     let rights = ["the right DescribeConfigs on these topics: eu-orders", "the right to describe the cluster"];
-    for text in rights.into_iter().chain(["+ topic letters", "may not read topic __topology_claims"]) {
+    for text in rights.into_iter().chain(["to see whether they exist: letters", "may not read topic __topology_claims"])
+    {
         assert!(seen.contains(text), "{text:?} is missing: {seen}");
     }
 

@@ -41,7 +41,7 @@ pub(crate) struct PlanArgs {
     /// Write the plan to a file that `apply FILE` executes.
     #[arg(short, long, value_name = "FILE")]
     pub(crate) output: Option<PathBuf>,
-    /// Exit with 2 where there is something to do.
+    /// Exit with 2 if there are changes, and with 3 if there are none but something could not be read.
     #[arg(long)]
     pub(crate) detailed_exitcode: bool,
     #[command(flatten)]

@@ -107,7 +107,15 @@ pub(crate) fn carry_out(
             .map_err(|error| Failure::world("the report could not be written").because(&error))?;
         terminal.result(&(document + "\n"));
     }
-    outcome(&report, terminal)
+    let status = outcome(&report, terminal)?;
+    // Giving up ownership does not depend on the state of a resource.
+    if plan.skips_resources() && errand.as_ref().is_none_or(|errand| errand.purpose != Purpose::Release) {
+        if execution.format == Format::Json {
+            plan.notices.iter().for_each(|notice| terminal.report(&notice.to_string()));
+        }
+        return Err(plan::incomplete("the run"));
+    }
+    Ok(status)
 }
 
 /// Applies a plan and says what happens.

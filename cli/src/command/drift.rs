@@ -24,5 +24,11 @@ pub(crate) fn run(args: &DriftArgs, scope: &Scope) -> Result<ExitStatus, Failure
             document.map_err(|error| Failure::world("the drift could not be written").because(&error))? + "\n"
         }
     });
-    Ok(if args.detailed_exitcode && !drift.changes.is_empty() { ExitStatus::Changes } else { ExitStatus::Clean })
+    if args.detailed_exitcode && !drift.changes.is_empty() {
+        return Ok(ExitStatus::Changes);
+    }
+    if !drift.unreadable.is_empty() {
+        return Err(plan::incomplete("the drift check"));
+    }
+    Ok(ExitStatus::Clean)
 }

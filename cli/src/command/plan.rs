@@ -53,6 +53,9 @@ pub(crate) fn run(args: &PlanArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     if plan.is_blocked() {
         return Err(blocked(&plan));
     }
+    if args.detailed_exitcode && plan.is_empty() && plan.is_incomplete() {
+        return Err(incomplete("the plan"));
+    }
     Ok(if args.detailed_exitcode && !plan.is_empty() { ExitStatus::Changes } else { ExitStatus::Clean })
 }
 
@@ -91,6 +94,7 @@ pub(crate) async fn compare(
     let seen = provision::observe_with_claims(connection, &desired).await;
     let (observed, claims) = seen.map_err(|error| connect::failed(&error))?;
     let mut plan = provision::plan_with_claims(&desired, &observed, &claims);
+    Box::pin(provision::validate(connection, &mut plan)).await.map_err(|error| connect::failed(&error))?;
     if !plan.destroys {
         plan.notices.extend(kept::outdated(topology, &observed, connection).await);
         plan.notices.extend(keys::misplaced(topology, &observed, connection).await);
@@ -115,6 +119,12 @@ pub(crate) fn show(plan: &Plan, format: Format, terminal: Terminal) {
         Format::Human => terminal.result(&plan.to_text(terminal.color_stdout)),
         Format::Json => terminal.result(&(plan.to_json() + "\n")),
     }
+}
+
+/// The failure of a command that could not read everything that it has to compare.
+pub(crate) fn incomplete(what: &str) -> Failure {
+    Failure::world(format!("{what} is incomplete: some resources could not be read"))
+        .help("grant this principal the ACLs that the output names, or use another principal")
 }
 
 /// The failure of a plan that cannot be applied.

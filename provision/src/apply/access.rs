@@ -1,48 +1,123 @@
-//! Grants and revokes rights, and waits until every broker knows.
+//! Creates and deletes ACLs after assessing their risks again, and waits until every broker knows.
+
+use std::collections::BTreeSet;
+
+use topology::access::Resource;
 
 use super::Outcome;
 use super::batch::batches;
 use super::journal::Journal;
 use crate::cluster::{Answer, Cluster};
-use crate::observed::ObservedRight;
-use crate::plan::Step;
+use crate::error::Error;
+use crate::observed::{ObservedAccess, ObservedRight};
+use crate::plan::{AclTransition, Plan, Step};
 
-/// What is done with rights.
+const WOULD_WIDEN: &str = "it could widen access, because an earlier step failed";
+const NEEDED_TO_RETRY: &str = "an earlier step failed, and this principal may need the ACL to retry it";
+
+/// Steps with the ACL that each creates or deletes.
+pub(super) type AclSteps<'a> = Vec<(&'a Step, &'a ObservedRight)>;
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Verb {
+enum Verb {
     Grant,
     Revoke,
 }
 
-/// Carries out the steps of one verb. Steps that narrow access come first, so no client is ever allowed more than before
-/// or after the plan: denials are created before the ACLs that they restrict, and removed after them.
-pub(super) async fn carry_out<'a>(
-    cluster: &Cluster,
-    verb: Verb,
-    steps: Vec<(&'a Step, &'a ObservedRight)>,
-    journal: &mut Journal<'a>,
-) {
-    let (narrowing, widening): (Vec<_>, Vec<_>) =
-        steps.into_iter().partition(|(_, acl)| acl.is_denial == (verb == Verb::Grant));
-    let count = narrowing.len();
-    if send(cluster, verb, narrowing, journal).await == count {
-        send(cluster, verb, widening, journal).await;
+/// Creates ACLs. Denials come before the ACLs that they restrict, so no client is ever allowed more than before or after the plan.
+pub(super) async fn grant<'a>(cluster: &Cluster, steps: AclSteps<'a>, journal: &mut Journal<'a>) {
+    let (own, others) = reassessed(cluster, Verb::Grant, steps, journal).await;
+    // The first ACL on the cluster resource may close it, and this connection has to remain authorized for later requests.
+    let (administration, own): (Vec<_>, Vec<_>) =
+        own.into_iter().partition(|(_, acl)| acl.right.resource == Resource::Cluster);
+    let (denials, others): (Vec<_>, Vec<_>) = others.into_iter().partition(|(_, acl)| acl.is_denial);
+    let (first, rest) = ([administration, denials].concat(), [own, others].concat());
+    if send(cluster, Verb::Grant, first, journal).await {
+        send(cluster, Verb::Grant, rest, journal).await;
     } else {
-        journal.skip(
-            widening.iter().map(|(step, _)| *step),
-            "it would widen access, because an earlier ACL change failed",
-        );
+        journal.skip(rest.iter().map(|(step, _)| *step), WOULD_WIDEN);
     }
 }
 
-/// Returns how many steps succeeded. An ACL that is already there, or already gone, counts as done.
-async fn send<'a>(
+/// Deletes ACLs, except those that have to go last: this connection's own, which later steps may need, and then denials. These are
+/// returned for [`revoke_last`].
+pub(super) async fn revoke<'a>(cluster: &Cluster, steps: AclSteps<'a>, journal: &mut Journal<'a>) -> [AclSteps<'a>; 2] {
+    let (own, others) = reassessed(cluster, Verb::Revoke, steps, journal).await;
+    let (denials, others) = others.into_iter().partition(|(_, acl)| acl.is_denial);
+    send(cluster, Verb::Revoke, others, journal).await;
+    [own, denials]
+}
+
+/// Deletes the ACLs that [`revoke`] has postponed, as long as no step has failed.
+pub(super) async fn revoke_last<'a>(cluster: &Cluster, postponed: [AclSteps<'a>; 2], journal: &mut Journal<'a>) {
+    for (steps, why) in postponed.into_iter().zip([NEEDED_TO_RETRY, WOULD_WIDEN]) {
+        if journal.is_well() {
+            send(cluster, Verb::Revoke, steps, journal).await;
+        } else {
+            journal.skip(steps.iter().map(|(step, _)| *step), why);
+        }
+    }
+}
+
+/// The steps that may run: those about this connection's own ACLs, and the others. None may if any has an unreviewed risk.
+async fn reassessed<'a>(
     cluster: &Cluster,
     verb: Verb,
-    steps: Vec<(&'a Step, &'a ObservedRight)>,
+    steps: AclSteps<'a>,
     journal: &mut Journal<'a>,
-) -> usize {
-    let mut done = Vec::new();
+) -> (AclSteps<'a>, AclSteps<'a>) {
+    if steps.is_empty() {
+        return Default::default();
+    }
+    let (why, help) = match reassess(cluster, verb, &steps, journal.plan).await {
+        Ok(Assessment::AsReviewed { own }) => return steps.into_iter().partition(|(_, acl)| own.contains(acl)),
+        Ok(Assessment::Exceeded { risk }) => (
+            format!("the cluster's ACLs have changed since the plan, and more is at stake than was reviewed. {risk}"),
+            "plan again and review the risks".to_owned(),
+        ),
+        Err(error) => (error.to_string(), error.help()),
+    };
+    for (step, _) in steps {
+        journal.finish(step, Outcome::Failed { why: why.clone(), help: help.clone() });
+    }
+    Default::default()
+}
+
+enum Assessment<'a> {
+    AsReviewed { own: BTreeSet<&'a ObservedRight> },
+    Exceeded { risk: String },
+}
+
+async fn reassess<'a>(
+    cluster: &Cluster,
+    verb: Verb,
+    steps: &AclSteps<'a>,
+    plan: &Plan,
+) -> Result<Assessment<'a>, Error> {
+    let changed: Vec<&ObservedRight> = steps.iter().map(|(_, acl)| *acl).collect();
+    let access = cluster.access_naming(|principal| changed.iter().any(|acl| acl.principal == principal)).await?;
+    // A principal that may not read ACLs may not change them either, and the brokers say so for each step.
+    let ObservedAccess::Told(acls) = &access else { return Ok(Assessment::AsReviewed { own: BTreeSet::new() }) };
+    let authorizer = cluster.authorizer(Some(&access)).await;
+    let current = AclTransition::new(acls, &authorizer);
+    let mut transition = match verb {
+        Verb::Grant => current.creating(changed.iter().copied()),
+        Verb::Revoke => current.deleting(changed.iter().copied()),
+    };
+    let reviewed: BTreeSet<&String> = plan.steps.iter().flat_map(|step| &step.risks).collect();
+    let mut risks = changed.iter().flat_map(|acl| match verb {
+        Verb::Grant => transition.risks_of_creating(acl),
+        Verb::Revoke => transition.risks_of_deleting(acl),
+    });
+    Ok(match risks.find(|risk| !reviewed.contains(risk)) {
+        Some(risk) => Assessment::Exceeded { risk },
+        None => Assessment::AsReviewed { own: changed.iter().copied().filter(|acl| transition.is_own(acl)).collect() },
+    })
+}
+
+/// Returns whether every step succeeded. An ACL that already exists, or is already gone, counts as done.
+async fn send<'a>(cluster: &Cluster, verb: Verb, steps: AclSteps<'a>, journal: &mut Journal<'a>) -> bool {
+    let (count, mut done) = (steps.len(), Vec::new());
     for batch in batches(steps, |_| 1) {
         journal.start(batch.iter().map(|(step, _)| *step)).await;
         let rights: Vec<&ObservedRight> = batch.iter().map(|(_, right)| *right).collect();
@@ -64,5 +139,5 @@ async fn send<'a>(
     for (step, _) in &done {
         journal.finish(step, Outcome::Done { note: None });
     }
-    done.len()
+    done.len() == count
 }

@@ -1,6 +1,5 @@
 //! Carries out a plan: its steps by kind, each kind after those that it needs.
 
-use super::access::Verb;
 use super::claims::Memory;
 use super::journal::Journal;
 use super::removal::Gone;
@@ -76,7 +75,7 @@ async fn carry_out(
     let altered = controller.send(work.configs).await;
     configs::finish(cluster, altered, journal).await;
     partitions::finish(cluster, created, grown, journal).await;
-    access::carry_out(cluster, Verb::Grant, work.grants, journal).await;
+    access::grant(cluster, work.grants, journal).await;
     quotas::carry_out(cluster, work.quotas, journal).await;
     users::carry_out(cluster, passwords, work.users, journal).await;
     match registry {
@@ -101,9 +100,10 @@ async fn remove<'a>(
     journal: &mut Journal<'a>,
 ) {
     users::carry_out(cluster, passwords, left.users, journal).await;
-    access::carry_out(cluster, Verb::Revoke, left.rights, journal).await;
+    let postponed = access::revoke(cluster, left.rights, journal).await;
     quotas::carry_out(cluster, left.quotas, journal).await;
     removal::topics(cluster, left.topics, journal).await;
+    access::revoke_last(cluster, postponed, journal).await;
     match registry {
         Some(registry) => removal::subjects(registry, left.subjects, journal).await,
         None => journal.skip(left.subjects.iter().map(|(step, _)| *step), NO_REGISTRY),

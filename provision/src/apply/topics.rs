@@ -62,7 +62,7 @@ impl<'r, 'a> Controller<'r, 'a> {
                 self.is_reachable &= !matches!(answer, Answer::Lost { .. });
                 match answer {
                     Answer::Done => done.push((step, change)),
-                    Answer::Exists => self.journal.finish(step, other_topic()),
+                    Answer::Exists => self.journal.finish(step, conflict(self.cluster, change.topic()).await),
                     refused => self.journal.answer(step, refused),
                 }
             }
@@ -107,7 +107,14 @@ async fn settled<C: TopicChange>(cluster: &Cluster, changes: &[&C], mut answers:
     }
 }
 
-fn other_topic() -> Outcome {
+/// A topic to create exists, and could not be found to be as planned.
+async fn conflict(cluster: &Cluster, topic: &TopicName) -> Outcome {
+    if cluster.hidden_topics(&[topic.as_str()]).await.is_ok_and(|hidden| !hidden.is_empty()) {
+        return Outcome::Failed {
+            why: "the topic exists, and this principal is not authorized to describe it".into(),
+            help: "grant it Describe and DescribeConfigs on the topic, then plan again".into(),
+        };
+    }
     Outcome::Failed {
         why: "the topic was created in the meantime, with other settings".into(),
         help: "plan again to see how they differ".into(),
@@ -124,19 +131,16 @@ impl TopicChange for CreateTopic {
     }
 
     async fn send(cluster: &Cluster, changes: &[&Self]) -> Vec<Answer> {
-        let topics = changes.iter().map(|change| TopicToCreate {
-            name: change.topic.as_str(),
-            partitions: change.partitions,
-            replication_factor: change.replication_factor,
-            config: &change.config,
-        });
+        let topics = changes.iter().map(|change| TopicToCreate::planned(change));
         cluster.create_topics(&topics.collect::<Vec<_>>()).await
     }
 
     fn in_doubt(answer: &Answer) -> Option<Tell<Self>> {
         let is_fulfilled: Tell<Self> = |change, topic| {
+            let mut config = change.config.clone();
+            config.retain(|key, value| !topic.implies(key, value));
             (topic.partitions, topic.replication_factor) == (change.partitions, change.replication_factor)
-                && same_config(&topic.config, &change.config)
+                && same_config(&topic.config, &config)
         };
         matches!(answer, Answer::Exists | Answer::Lost { .. }).then_some(is_fulfilled)
     }

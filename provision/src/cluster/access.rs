@@ -13,8 +13,9 @@ use tokio::time::{Instant, sleep};
 
 use super::{Answer, Cluster, failed};
 use crate::error::Error;
-use crate::observed::{ObservedAccess, ObservedRight};
+use crate::observed::{NO_AUTHORIZER, ObservedAccess, ObservedRight};
 
+mod resource_ids;
 mod wire;
 
 /// How long brokers may take to learn of a change, and how often they are asked.
@@ -24,19 +25,38 @@ const PAUSE: Duration = Duration::from_millis(50);
 impl Cluster {
     /// Every right that the cluster knows, or why it does not say.
     pub(crate) async fn access(&self) -> Result<ObservedAccess, Error> {
-        let answer = self.ask(ApiKey::DescribeAcls, &wire::about_all()).await;
-        let code = match answer.and_then(|mut answer| wire::told(&mut answer)) {
+        self.access_naming(|_| false).await
+    }
+
+    /// The same for a caller that may refer to principals of Confluent Cloud by numeric ID: `is_named` tells which.
+    pub(crate) async fn access_naming(&self, is_named: impl Fn(&str) -> bool) -> Result<ObservedAccess, Error> {
+        let code = match self.acls(is_named).await {
             Ok(rights) => return Ok(ObservedAccess::Told(rights)),
             Err(KrafkaError::Broker { code, .. }) => code,
             Err(error) => return Err(failed("say who may do what", error)),
         };
         Ok(ObservedAccess::Withheld(match code {
-            ErrorCode::SecurityDisabled => "the cluster has no authorizer, so everybody may do everything".to_owned(),
+            ErrorCode::SecurityDisabled => NO_AUTHORIZER.to_owned(),
             ErrorCode::ClusterAuthorizationFailed => {
                 "to see them, this principal needs the right to describe the cluster".to_owned()
             }
             code => format!("the cluster does not tell them ({code:?})"),
         }))
+    }
+
+    async fn acls(&self, is_named: impl Fn(&str) -> bool) -> Result<Vec<ObservedRight>, KrafkaError> {
+        let unfiltered = wire::told(&mut self.ask(ApiKey::DescribeAcls, &wire::about_all()).await?)?;
+        if !unfiltered.iter().any(resource_ids::has_numeric_id) {
+            return Ok(unfiltered);
+        }
+        match wire::told(&mut self.ask(ApiKey::DescribeAcls, &resource_ids::request()).await?) {
+            Ok(translated) => Ok(resource_ids::merged(unfiltered, translated, is_named)),
+            // Some implementations reject principal types that they do not know.
+            Err(KrafkaError::Broker { code: ErrorCode::InvalidRequest | ErrorCode::InvalidPrincipalType, .. }) => {
+                Ok(unfiltered)
+            }
+            Err(error) => Err(error),
+        }
     }
 
     /// Grants rights in one request, which the caller keeps below the controller's limit; an answer for each.

@@ -3,10 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use krafka::consumer::CompactedTable;
-use krafka::error::ErrorCode;
 
 use super::memory::{Line, is_refusal};
-use super::{Cluster, broker, failed};
+use super::{Cluster, failed};
 use crate::claims::{CLAIMS_TOPIC, Claim, ClaimLog, Claimed, Claims, Entry};
 use crate::error::Error;
 
@@ -14,7 +13,8 @@ impl Cluster {
     /// Every claim, and the open runs of this manifest.
     pub(crate) async fn claims(&self, manifest: &str) -> Result<Claims, Error> {
         if !self.has_memory() {
-            let log = if self.hides_memory().await? { withheld() } else { ClaimLog::Told(BTreeMap::new()) };
+            let is_hidden = !self.hidden_topics(&[CLAIMS_TOPIC]).await?.is_empty();
+            let log = if is_hidden { withheld() } else { ClaimLog::Told(BTreeMap::new()) };
             return Ok(Claims { log, ..Claims::default() });
         }
         match self.reader().await {
@@ -28,13 +28,6 @@ impl Cluster {
             Err(error) if is_refusal(&error) => Ok(Claims { log: withheld(), ..Claims::default() }),
             Err(error) => Err(failed("say what manifests have made on it", error)),
         }
-    }
-
-    /// A list of all topics leaves out those that this principal may not describe; only a question by name tells.
-    async fn hides_memory(&self) -> Result<bool, Error> {
-        let asked = async { broker::metadata(&*self.any_broker().await?, vec![CLAIMS_TOPIC]).await };
-        let answer = asked.await.map_err(|error| failed("say what manifests have made on it", error))?;
-        Ok(answer.topics.iter().any(|topic| topic.error_code == ErrorCode::TopicAuthorizationFailed))
     }
 
     /// Writes claims, and forgets those that are `None`. The first one makes the topic.

@@ -154,7 +154,7 @@ fn inherited(entry: &ConfigEntry) -> Option<String> {
     entry.synonyms.iter().find(|synonym| synonym.source != DYNAMIC_TOPIC_CONFIG)?.value.clone()
 }
 
-fn operations(changes: &Changed<'_>) -> Vec<ConfigOp> {
+pub(super) fn operations(changes: &Changed<'_>) -> Vec<ConfigOp> {
     let operation = |(key, value): (&str, Option<&str>)| match value {
         Some(value) => ConfigOp::set(key, value),
         None => ConfigOp::delete(key),

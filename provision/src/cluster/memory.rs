@@ -3,6 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use krafka::__private::protocol::{
+    ApiKey, FetchPartitionRequest, FetchRequest, FetchResponse, FetchTopicRequest, VersionedDecode as _,
+    VersionedEncode as _,
+};
 use krafka::Record;
 use krafka::consumer::{CompactedTable, CompactedTopicConsumer};
 use krafka::error::{ErrorCode, KrafkaError};
@@ -22,6 +26,9 @@ const PATIENCE: Duration = Duration::from_secs(10);
 
 const POLL: Duration = Duration::from_millis(500);
 
+/// A version of Fetch that names topics, and that Kafka supports from 2.3 on.
+const FETCH_VERSION: i16 = 11;
+
 /// A key and its value; the key is forgotten where there is none.
 pub(crate) type Line = (Vec<u8>, Option<Vec<u8>>);
 
@@ -38,10 +45,12 @@ pub(crate) struct Writer {
 impl Cluster {
     /// What the cluster has written down of runs; nothing where no manifest was applied yet.
     pub(crate) async fn book(&self) -> Result<Book, Error> {
+        let fail = |error| failed("say what has been done to it", error);
         if !self.has_memory() {
-            return Ok(Book::default());
+            let is_hidden = !self.hidden_topics(&[CLAIMS_TOPIC]).await?.is_empty();
+            return if is_hidden { Err(fail(read_denied())) } else { Ok(Book::default()) };
         }
-        let reader = self.reader().await.map_err(|error| failed("say what has been done to it", error))?;
+        let reader = self.reader().await.map_err(fail)?;
         let book = reader.book();
         reader.close().await;
         Ok(book)
@@ -57,8 +66,36 @@ impl Cluster {
         let builder = self.kafka.consumer_without_group().metrics_push(false);
         let consumer = CompactedTopicConsumer::from_consumer_builder(builder, CLAIMS_TOPIC).await?;
         let mut reader = Reader { consumer };
-        reader.consumer.scan_with_timeout(POLL, self.timeouts.call).await?;
-        Ok(reader)
+        // The consumer retries an unauthorized fetch until its deadline, so a fetch of our own looks for that error meanwhile.
+        let scanned = tokio::select! {
+            scanned = reader.consumer.scan_with_timeout(POLL, self.timeouts.call) => scanned,
+            Ok(true) = self.denies_fetch() => Err(read_denied()),
+        };
+        match scanned {
+            Ok(()) => Ok(reader),
+            Err(error) => {
+                reader.close().await;
+                Err(error)
+            }
+        }
+    }
+
+    /// Whether this principal lacks Read on the topic. Any broker can answer, since authorization is checked before leadership.
+    async fn denies_fetch(&self) -> Result<bool, KrafkaError> {
+        let mut partition = FetchPartitionRequest::default();
+        // No records are wanted.
+        partition.fetch_offset = i64::MAX;
+        let mut topic = FetchTopicRequest::default();
+        (topic.topic, topic.partitions) = (CLAIMS_TOPIC.to_owned(), vec![partition]);
+        let mut request = FetchRequest::default();
+        request.topics = vec![topic];
+        let broker = self.any_broker().await?;
+        let mut answer = broker
+            .send_request(ApiKey::Fetch, FETCH_VERSION, |buffer| request.encode_versioned(FETCH_VERSION, buffer))
+            .await?;
+        let answer = FetchResponse::decode_versioned(FETCH_VERSION, &mut answer)?;
+        let mut partitions = answer.responses.iter().flat_map(|topic| &topic.partitions);
+        Ok(partitions.any(|partition| partition.error_code == ErrorCode::TopicAuthorizationFailed))
     }
 
     /// Opens it for writing; each line has this long to get there, and is there once: a lease that came again later would
@@ -154,6 +191,13 @@ impl Writer {
 pub(crate) fn now() -> i64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     i64::try_from(since.as_millis()).unwrap_or(i64::MAX)
+}
+
+fn read_denied() -> KrafkaError {
+    KrafkaError::broker(
+        ErrorCode::TopicAuthorizationFailed,
+        format!("this principal may not read topic {CLAIMS_TOPIC}"),
+    )
 }
 
 /// Whether the cluster keeps this principal from its memory.

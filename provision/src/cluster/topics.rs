@@ -7,10 +7,12 @@ use krafka::error::{ErrorCode, KrafkaError};
 use krafka::{PartitionInfo, TopicInfo};
 use tokio::time::timeout;
 
-use super::{Answer, Cluster, answer_for, failed};
+use super::{Answer, Cluster, answer_for, failed, result_for};
 use crate::desired::DesiredTopic;
 use crate::error::Error;
 use crate::observed::{Defaults, Observed, ObservedTopic};
+use crate::plan::CreateTopic;
+use crate::setting::is_implied_before_3_6;
 
 /// A topic to create.
 #[derive(Clone, Debug)]
@@ -26,6 +28,12 @@ impl<'a> TopicToCreate<'a> {
     pub(crate) fn of(name: &'a str, declared: &'a DesiredTopic) -> Self {
         let DesiredTopic { partitions, replication_factor, config, .. } = declared;
         Self { name, partitions: *partitions, replication_factor: *replication_factor, config }
+    }
+
+    /// One as a step creates it.
+    pub(crate) fn planned(change: &'a CreateTopic) -> Self {
+        let CreateTopic { topic, partitions, replication_factor, config } = change;
+        Self { name: topic.as_str(), partitions: *partitions, replication_factor: *replication_factor, config }
     }
 }
 
@@ -66,14 +74,37 @@ impl Cluster {
 
     /// Creates topics in one request, which the caller keeps below the controller's limit; an answer for each.
     pub(crate) async fn create_topics(&self, topics: &[TopicToCreate<'_>]) -> Vec<Answer> {
-        let new: Vec<Result<NewTopic, KrafkaError>> = topics.iter().map(new_topic).collect();
-        let requested: Vec<NewTopic> = new.iter().flatten().cloned().collect();
-        let mut result = self.admin.create_topics(requested, CreateTopicsOptions::default()).await;
-        let answers = new.into_iter().map(|topic| match topic {
-            Ok(topic) => answer_for(&topic.name, &mut result),
-            Err(error) => Answer::of(Err(error)),
+        self.send_topics(topics, CreateTopicsOptions::default()).await.into_iter().map(Answer::of).collect()
+    }
+
+    /// Sends CreateTopics. A topic that is rejected for a setting that old brokers imply is sent again without that setting.
+    pub(super) async fn send_topics(
+        &self,
+        topics: &[TopicToCreate<'_>],
+        options: CreateTopicsOptions,
+    ) -> Vec<Result<(), KrafkaError>> {
+        let mut results = self.send_once(topics.iter().map(new_topic).collect(), options.clone()).await;
+        let retries = topics.iter().zip(&mut results).filter_map(|(topic, result)| {
+            let config = without_unknown(topic.config, result.as_ref().err()?)?;
+            Some((new_topic(&TopicToCreate { config: &config, ..topic.clone() }), result))
         });
-        answers.collect()
+        let (again, places): (Vec<_>, Vec<_>) = retries.unzip();
+        if !again.is_empty() {
+            for (place, result) in places.into_iter().zip(self.send_once(again, options).await) {
+                *place = result;
+            }
+        }
+        results
+    }
+
+    async fn send_once(
+        &self,
+        topics: Vec<Result<NewTopic, KrafkaError>>,
+        options: CreateTopicsOptions,
+    ) -> Vec<Result<(), KrafkaError>> {
+        let requested: Vec<NewTopic> = topics.iter().flatten().cloned().collect();
+        let mut result = self.admin.create_topics(requested, options).await;
+        topics.into_iter().map(|topic| result_for(&topic?.name, &mut result)).collect()
     }
 
     /// Deletes topics with their records. One that is gone already is no error.
@@ -133,10 +164,34 @@ fn observed(topic: &TopicInfo) -> ObservedTopic {
     }
 }
 
+/// The configuration without the setting that `error` reports as unknown, if brokers that lack it behave as it says.
+fn without_unknown(config: &BTreeMap<String, String>, error: &KrafkaError) -> Option<BTreeMap<String, String>> {
+    let KrafkaError::Broker { code: ErrorCode::InvalidConfig, message } = error else { return None };
+    let unknown = message.strip_prefix("Unknown topic config name: ")?.trim();
+    let mut config = config.clone();
+    is_implied_before_3_6(unknown, &config.remove(unknown)?).then_some(config)
+}
+
 fn new_topic(topic: &TopicToCreate<'_>) -> Result<NewTopic, KrafkaError> {
     let partitions = i32::try_from(topic.partitions).unwrap_or(i32::MAX);
     let replicas = i16::try_from(topic.replication_factor).unwrap_or(i16::MAX);
     let mut new = NewTopic::new(topic.name, partitions, replicas)?;
     new.configs = topic.config.iter().map(|(key, value)| (key.clone(), value.clone())).collect();
     Ok(new)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_implied_setting_is_dropped_for_brokers_that_do_not_know_it() {
+        let key = "message.timestamp.after.max.ms";
+        let config = |value: i64| BTreeMap::from([(key.to_owned(), value.to_string())]);
+        let unknown = KrafkaError::broker(ErrorCode::InvalidConfig, format!("Unknown topic config name: {key}"));
+        assert_eq!(without_unknown(&config(i64::MAX), &unknown), Some(BTreeMap::new()));
+        assert_eq!(without_unknown(&config(1000), &unknown), None);
+        let forbidden = KrafkaError::broker(ErrorCode::InvalidConfig, format!("{key} must not be set"));
+        assert_eq!(without_unknown(&config(i64::MAX), &forbidden), None);
+    }
 }

@@ -25,7 +25,8 @@ pub async fn observe_run(connection: &Connection, run: &Run) -> Result<(Observed
         Claimed::Topic(name) => Some(name.clone()),
         _ => None,
     });
-    let topics: Vec<String> = topics.filter(|name| observed.topics.contains_key(name)).collect();
+    let (topics, missing): (Vec<String>, Vec<String>) = topics.partition(|name| observed.topics.contains_key(name));
+    observed.hidden_topics = cluster.hidden_topics(&missing.iter().map(String::as_str).collect::<Vec<_>>()).await?;
     cluster.describe(&topics, &mut observed.topics).await?;
     let moved = run.steps.iter().filter_map(|step| match &step.change {
         Change::Replicas(ReplicaChange::Reassign(change)) => Some(change.topic.as_str()),
@@ -36,7 +37,11 @@ pub async fn observe_run(connection: &Connection, run: &Run) -> Result<(Observed
         observed.placement = cluster.placement(|name, _| moved.contains(name)).await;
     }
     if touched.iter().any(|claimed| matches!(claimed, Claimed::Right(_))) {
-        observed.access = Some(cluster.access().await?);
+        let is_named = |principal: &str| {
+            touched.iter().any(|claimed| matches!(claimed, Claimed::Right(acl) if acl.principal == principal))
+        };
+        observed.access = Some(cluster.access_naming(is_named).await?);
+        observed.authorizer = cluster.authorizer(observed.access.as_ref()).await;
     }
     if touched.iter().any(|claimed| matches!(claimed, Claimed::User(_) | Claimed::Quota(_))) {
         observed.clients = cluster.all_clients().await?;

@@ -5,6 +5,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::setting::is_implied_before_3_6;
+
 /// A topic as it is.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ObservedTopic {
@@ -25,6 +27,14 @@ pub struct ObservedTopic {
     /// Kafka's id of the topic, which no other topic of the same name has; absent where the cluster gives none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub id: Option<String>,
+}
+
+impl ObservedTopic {
+    /// Whether the brokers are too old to have a setting, and behave as if it had this value.
+    pub(crate) fn implies(&self, key: &str, value: &str) -> bool {
+        let is_unknown = !self.defaults.0.is_empty() && self.defaults.get(key).is_none();
+        is_unknown && !self.config.contains_key(key) && is_implied_before_3_6(key, value)
+    }
 }
 
 /// What holds for topics without an override, by the names of settings. A copy costs nothing: thousands of topics have the same.
@@ -60,4 +70,23 @@ pub struct TopicLog {
     pub kept: u64,
     /// The bytes of one copy.
     pub bytes: u64,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::desired::DesiredTopic;
+    use crate::plan::overrides;
+
+    #[test]
+    fn an_unlimited_timestamp_bound_is_a_change_only_where_brokers_have_the_setting() {
+        let key = "message.timestamp.after.max.ms";
+        let config = BTreeMap::from([(key.to_owned(), i64::MAX.to_string())]);
+        let desired = DesiredTopic { partitions: 1, keeps_partitions: false, replication_factor: 1, config };
+        let changes = |known: &str| {
+            let defaults = BTreeMap::from([(known.to_owned(), "3600000".to_owned())]).into();
+            overrides(&desired, &ObservedTopic { defaults, ..ObservedTopic::default() }).len()
+        };
+        assert_eq!((changes("segment.ms"), changes(key)), (0, 1));
+    }
 }

@@ -1,26 +1,28 @@
 //! Compares the rights of the principals that the manifest names. Those of others are nobody's business here.
 //!
-//! What such a principal has and does not need is shown, and goes only if that is asked for: its owner may use it elsewhere.
+//! An ACL that such a principal has and does not need is listed. It is deleted only on request, and only if this manifest created
+//! or adopted it: any other was granted by an operator or another tool, and an application may depend on it.
 
 use std::collections::BTreeSet;
 
 use super::Change;
 use super::findings::{Findings, Notice, Step};
+use crate::claims::{ClaimLog, Claimed};
 use crate::desired::{Desired, DesiredAccess};
 use crate::observed::{Observed, ObservedAccess, ObservedRight};
 
 const NOT_NEEDED: &str = "nothing in the manifest needs it";
 
-pub(super) fn compare(desired: &Desired, observed: &Observed, findings: &mut Findings) {
+pub(super) fn compare(desired: &Desired, observed: &Observed, log: &ClaimLog, findings: &mut Findings) {
     let Some(wanted) = &desired.access else { return };
     match &observed.access {
-        Some(ObservedAccess::Told(seen)) => compare_rights(wanted, seen, findings),
+        Some(ObservedAccess::Told(seen)) => compare_rights(wanted, seen, log, findings),
         Some(ObservedAccess::Withheld(why)) => findings.notices.push(Notice::AccessNotCompared { why: why.clone() }),
         None => {}
     }
 }
 
-fn compare_rights(wanted: &DesiredAccess, seen: &[ObservedRight], findings: &mut Findings) {
+fn compare_rights(wanted: &DesiredAccess, seen: &[ObservedRight], log: &ClaimLog, findings: &mut Findings) {
     let (held, others): (Vec<&ObservedRight>, Vec<&ObservedRight>) = seen.iter().partition(|row| wanted.declares(row));
     let held: BTreeSet<&ObservedRight> = held.into_iter().collect();
     // A denial that the manifest declares is intended, so only the others are reported.
@@ -37,15 +39,25 @@ fn compare_rights(wanted: &DesiredAccess, seen: &[ObservedRight], findings: &mut
     }
     let principals = wanted.principals();
     let surplus = others.into_iter().filter(|row| !row.is_denial && principals.contains(row.principal.as_str()));
+    let (surplus, unowned): (Vec<_>, Vec<_>) = surplus.partition(|row| has_owner(row, log));
+    if !unowned.is_empty() {
+        findings.notices.push(Notice::AclsNotOwned { acls: unowned.iter().map(ToString::to_string).collect() });
+    }
     if wanted.revokes {
         let revoke = |row: &ObservedRight| step("revoke", NOT_NEEDED, row.clone(), Change::RevokeRight);
-        findings.steps.extend(surplus.map(revoke));
+        findings.steps.extend(surplus.into_iter().map(revoke));
         return;
     }
-    let rights: Vec<String> = surplus.map(ToString::to_string).collect();
+    let rights: Vec<String> = surplus.into_iter().map(ToString::to_string).collect();
     if !rights.is_empty() {
         findings.notices.push(Notice::SurplusRights { rights });
     }
+}
+
+/// Whether a manifest owns an ACL; `claims` then leaves those of other manifests alone. A caller of the library that does not track
+/// ownership manages every ACL of the principals that it names.
+fn has_owner(acl: &ObservedRight, log: &ClaimLog) -> bool {
+    *log == ClaimLog::Unasked || log.told().is_some_and(|claims| claims.contains_key(&Claimed::Right(acl.clone())))
 }
 
 fn step(verb: &str, reason: &str, right: ObservedRight, change: fn(ObservedRight) -> Change) -> Step {

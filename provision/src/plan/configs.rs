@@ -49,7 +49,7 @@ pub(crate) fn overrides(desired: &DesiredTopic, observed: &ObservedTopic) -> BTr
     }
     let set = desired.config.iter().filter_map(|(key, after)| {
         let before = observed.config.get(key);
-        let same = before.is_some_and(|before| same_value(key, before, after));
+        let same = before.is_some_and(|before| same_value(key, before, after)) || observed.implies(key, after);
         (!same).then(|| (key, before.cloned(), Some(after.clone())))
     });
     let reset = observed

@@ -4,8 +4,8 @@ use serde::{Deserialize, Serialize};
 
 use super::change::Change;
 use super::differences::Difference;
-use super::interrupted;
 use super::{FORMAT_VERSION, MendedClaim, Plan, PlannedClaim};
+use super::{interrupted, lockout, visibility};
 use crate::claims::Claims;
 use crate::desired::{Desired, Subject};
 use crate::observed::Observed;
@@ -34,7 +34,7 @@ pub struct Step {
 impl Step {
     /// Whether this step does what a reviewed one says. Another version may have had other words for it.
     pub fn does_as_reviewed(&self, reviewed: &Self) -> bool {
-        self.id == reviewed.id && self.change.is_covered_by(&reviewed.change)
+        self.id == reviewed.id && self.change.is_covered_by(&reviewed.change) && !lockout::exceeds(self, reviewed)
     }
 }
 
@@ -68,6 +68,23 @@ pub enum Notice {
     SettingsNotCompared {
         /// Their names, sorted.
         topics: Vec<String>,
+    },
+    /// This principal may not describe these topics, so they may or may not exist. They are neither created nor changed.
+    TopicsNotVisible {
+        /// Their names, sorted.
+        topics: Vec<String>,
+    },
+    /// This principal may not read records that the plan would check for incompatible state or partitioning.
+    RecordsNotChecked {
+        /// The topics of the check that was skipped, sorted.
+        topics: Vec<String>,
+    },
+    /// The brokers did not validate the changes to these topics, and may still reject them.
+    NotValidated {
+        /// Their names, sorted.
+        topics: Vec<String>,
+        /// Why: a phrase.
+        why: String,
     },
     /// The registry keeps these subjects from this principal. Nothing happens to them.
     SubjectsNotCompared {
@@ -226,6 +243,18 @@ pub enum Notice {
         /// Each as a sentence without an end.
         rights: Vec<String>,
     },
+    /// Principals of the manifest have ACLs that it neither declares nor is known to have created. They are never deleted.
+    AclsNotOwned {
+        /// Each as a sentence without an end.
+        acls: Vec<String>,
+    },
+    /// ACLs that would be deleted are kept, because the principal that runs the command could not restore them.
+    OwnAclsKept {
+        /// That principal.
+        principal: String,
+        /// Each as a sentence without an end.
+        acls: Vec<String>,
+    },
     /// Things that this manifest has made and does not declare any more. Nothing happens to them unless that is asked for.
     LeftManifest {
         /// Each with its kind, such as `topic orders`.
@@ -299,8 +328,11 @@ impl Findings {
         desired: &Desired,
         observed: &Observed,
         claims: &Claims,
-        planned: Vec<PlannedClaim>,
+        mut planned: Vec<PlannedClaim>,
     ) -> Plan {
+        visibility::report(desired, observed, claims, &mut self);
+        let dropped = lockout::assess(desired, observed, &mut self);
+        planned.retain(|claim| !dropped.contains(&claim.step));
         self.steps.sort_by_key(|step| step.change.phase());
         self.notices.extend(interrupted::notices(&claims.unfinished));
         let registry = observed.registry.as_ref().map(|registry| registry.url.clone());

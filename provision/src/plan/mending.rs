@@ -69,6 +69,7 @@ impl View<'_> {
         let (deletes, clients) = (self.claimant.deletion.is_some(), &self.observed.clients);
         let is_gone = || Applied::seen(claimed, self.observed).is_none();
         match claimed {
+            Claimed::Topic(name) if self.observed.hidden_topics.contains(name) => false,
             Claimed::Topic(name) if claim.topic_id.is_none() => !self.observed.topics.contains_key(name),
             _ if !deletes => false,
             Claimed::Topic(name) => !self.observed.topics.contains_key(name),

@@ -10,7 +10,7 @@ use crate::observed::Observed;
 
 pub(super) fn compare(desired: &Desired, observed: &Observed, findings: &mut Findings) {
     let mut placer = Placer::new(&observed.placement);
-    for (name, wanted) in &desired.topics {
+    for (name, wanted) in desired.topics.iter().filter(|(name, _)| !observed.hidden_topics.contains(name.as_str())) {
         findings.count_unchanged(|findings| match observed.topics.get(name.as_str()) {
             None => create(name, wanted, (desired, observed), findings),
             Some(seen) => {

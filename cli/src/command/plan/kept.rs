@@ -10,7 +10,8 @@ use super::latest;
 /// A notice for each stage whose state has to be made anew.
 pub(super) async fn outdated(topology: &Topology, observed: &Observed, connection: &Connection) -> Vec<Notice> {
     let stores = codegen::services::stores(topology);
-    let latest = latest::records(stores.iter().map(|store| store.changelog.as_str()), observed, connection).await;
+    let (latest, denied) =
+        latest::records(stores.iter().map(|store| store.changelog.as_str()), observed, connection).await;
     let check = |store: &Store<'_>| {
         let partitions = latest.get(store.changelog.as_str()).into_iter().flat_map(|partitions| partitions.values());
         let mut last = partitions.filter_map(|records| records.iter().rev().find_map(|record| record.value.as_ref()));
@@ -20,7 +21,7 @@ pub(super) async fn outdated(topology: &Topology, observed: &Observed, connectio
         let (processor, stage) = (store.service.name.to_string(), store.stage.name.to_string());
         last.any(|value| store.lacks_retractions(value)).then_some(Notice::RetractionsMissing { processor, stage })
     };
-    stores.iter().filter_map(check).collect()
+    stores.iter().filter_map(check).chain(denied).collect()
 }
 
 fn notice(Store { service, stage, .. }: &Store<'_>) -> Notice {

@@ -18,8 +18,8 @@ pub(super) async fn misplaced(topology: &Topology, observed: &Observed, connecti
     });
     let parts: Vec<(&Service, Part)> = parts.collect();
     let topics: BTreeSet<&str> = parts.iter().flat_map(|(_, part)| declared(topology, part)).collect();
-    let latest = latest::records(topics.into_iter(), observed, connection).await;
-    let mut notices = Vec::new();
+    let (latest, denied) = latest::records(topics.into_iter(), observed, connection).await;
+    let mut notices = Vec::from_iter(denied);
     for (service, part) in &parts {
         let follows = |topic: &str| follows_keys(topic, &latest, observed);
         // Topics of the flow's own follow the rule. Where none is known to, all may have another one in common.

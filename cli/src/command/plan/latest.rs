@@ -1,8 +1,9 @@
 //! The last records of topics, for what only records can tell.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use provision::plan::Notice;
 use provision::{Connection, Observed};
 use records::partitions::{Bounds, PartitionId};
 use records::read::Range;
@@ -24,20 +25,23 @@ const CHECKPOINT: &[u8] = b"\xff\xfftopology-";
 /// Records by topic and partition, in their order.
 pub(super) type Latest = BTreeMap<String, BTreeMap<i32, Vec<Record>>>;
 
-/// Some of the last records of each topic that is there. What cannot be read is left out: a plan needs no right to that.
+/// Some of the last records of each topic that is there. A plan does not require Read on them; without it, there is a notice.
 pub(super) async fn records<'t>(
     topics: impl Iterator<Item = &'t str>,
     observed: &Observed,
     connection: &Connection,
-) -> Latest {
+) -> (Latest, Option<Notice>) {
     let partitions = topics.filter_map(|name| Some((name, observed.topics.get(name)?))).flat_map(|(name, topic)| {
         (0..).take(PARTITIONS.min(topic.partitions as usize)).map(move |number| (name.to_owned(), number))
     });
     let (partitions, mut latest): (Vec<PartitionId>, _) = (partitions.collect(), Latest::new());
-    if !partitions.is_empty() {
-        drop(tokio::time::timeout(PATIENCE, read(&site::cluster(connection), &partitions, &mut latest)).await);
+    if partitions.is_empty() {
+        return (latest, None);
     }
-    latest
+    let result = tokio::time::timeout(PATIENCE, read(&site::cluster(connection), &partitions, &mut latest)).await;
+    let is_denied = matches!(result, Ok(Err(error)) if error.is_unauthorized());
+    let topics: BTreeSet<String> = partitions.into_iter().map(|(topic, _)| topic).collect();
+    (latest, is_denied.then(|| Notice::RecordsNotChecked { topics: Vec::from_iter(topics) }))
 }
 
 async fn read(cluster: &Cluster, partitions: &[PartitionId], latest: &mut Latest) -> Result<(), records::Error> {

@@ -1,0 +1,71 @@
+//! Finds out what the cluster's authorizer hides from this principal, and how it treats resources without ACLs.
+
+use std::collections::BTreeSet;
+
+use krafka::admin::{ConfigResource, DescribeConfigsOptions};
+use krafka::error::ErrorCode;
+use topology::access::{Operation, Right};
+
+use super::{Cluster, broker, failed};
+use crate::connection::Security;
+use crate::error::Error;
+use crate::observed::{ObservedAccess, ObservedAuthorizer};
+use crate::plan::AclIndex;
+
+const ALLOW_EVERYONE: &str = "allow.everyone.if.no.acl.found";
+
+/// A topic name that no ACL is expected to match. Its metadata is requested; it is never created.
+const UNMATCHED_TOPIC: &str = "__topology_no_acl";
+
+/// How many topics one metadata request names.
+const TOPICS_PER_REQUEST: usize = 2_000;
+
+impl Cluster {
+    /// Those of `topics` that this principal may not describe, whether they exist or not.
+    ///
+    /// A listing of all topics omits them silently; only a request by name is answered with an authorization error.
+    pub(crate) async fn hidden_topics(&self, topics: &[&str]) -> Result<BTreeSet<String>, Error> {
+        let mut hidden = BTreeSet::new();
+        for names in topics.chunks(TOPICS_PER_REQUEST) {
+            let asked = async { broker::metadata(&*self.any_broker().await?, names.to_vec()).await };
+            let answer = asked.await.map_err(|error| failed("describe its topics", error))?;
+            let denied = answer.topics.into_iter().filter(|it| it.error_code == ErrorCode::TopicAuthorizationFailed);
+            hidden.extend(denied.filter_map(|topic| topic.name));
+        }
+        Ok(hidden)
+    }
+
+    /// How the authorizer behaves. Nothing is requested unless `access` has the cluster's ACLs.
+    pub(crate) async fn authorizer(&self, access: Option<&ObservedAccess>) -> ObservedAuthorizer {
+        let Some(ObservedAccess::Told(acls)) = access else { return ObservedAuthorizer::default() };
+        let may_allow_everyone = match self.allows_everyone().await {
+            Some(allows) => allows,
+            None => !self.denies_without_acl(&AclIndex::of(acls)).await,
+        };
+        ObservedAuthorizer { principal: Some(self.principal.clone()), may_allow_everyone }
+    }
+
+    /// The brokers' setting; `None` if it is set to a value that they do not reveal, or may not be described.
+    async fn allows_everyone(&self) -> Option<bool> {
+        let broker = krafka::__private::kafka_metadata(&self.kafka).brokers().first()?.id();
+        let options = DescribeConfigsOptions::default().config_names(vec![ALLOW_EVERYONE.to_owned()]);
+        let asked = self.admin.describe_configs([ConfigResource::broker(broker)], options);
+        let mut answer = tokio::time::timeout(self.timeouts.request, asked).await.ok()?.ok()?;
+        let entries = answer.drain().next()?.1.ok()?;
+        match entries.into_iter().find(|entry| entry.name == ALLOW_EVERYONE) {
+            Some(entry) => entry.value?.trim().to_ascii_lowercase().parse().ok(),
+            None => Some(false),
+        }
+    }
+
+    /// Whether this principal is denied a topic that no ACL matches. Being allowed proves nothing: it may be a super user.
+    async fn denies_without_acl(&self, acls: &AclIndex<'_>) -> bool {
+        !acls.covers(&Right::topic(Operation::Describe, &UNMATCHED_TOPIC))
+            && self.hidden_topics(&[UNMATCHED_TOPIC]).await.is_ok_and(|hidden| !hidden.is_empty())
+    }
+}
+
+/// The principal that Kafka's default principal builder derives from a login.
+pub(super) fn principal(security: &Security) -> String {
+    format!("User:{}", security.sasl.as_ref().map_or("ANONYMOUS", |login| &login.username))
+}

@@ -1,0 +1,73 @@
+//! Sends topic changes with `validate_only`: the controller checks them, including its policies, and changes nothing.
+
+use std::collections::HashMap;
+
+use krafka::admin::{ConfigResource, CreatePartitionsOptions, CreateTopicsOptions, IncrementalAlterConfigsOptions};
+use krafka::error::{ErrorCode, KrafkaError};
+
+use super::configs::operations;
+use super::{Answer, Changed, Cluster, TopicToCreate, result_for};
+
+/// What the controller says about a change that was not made.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Validation {
+    Accepted,
+    /// It would be rejected for any principal.
+    Rejected {
+        why: String,
+        help: String,
+    },
+    /// It was not checked, for this reason: a phrase.
+    Unchecked(String),
+}
+
+impl Cluster {
+    pub(crate) async fn validate_topics(&self, topics: &[TopicToCreate<'_>]) -> Vec<Validation> {
+        let options = CreateTopicsOptions::default().validate_only(true).timeout(self.timeouts.request);
+        self.send_topics(topics, options).await.into_iter().map(Validation::of).collect()
+    }
+
+    pub(crate) async fn validate_partitions(&self, totals: &[(&str, u32)]) -> Vec<Validation> {
+        let options = CreatePartitionsOptions::default().validate_only(true).timeout(self.timeouts.request);
+        let requested = totals.iter().map(|(name, total)| (*name, i32::try_from(*total).unwrap_or(i32::MAX)));
+        let mut result = self.admin.create_partitions(requested, options).await;
+        totals.iter().map(|(name, _)| Validation::of(result_for(name, &mut result))).collect()
+    }
+
+    pub(crate) async fn validate_configs(&self, topics: &[(&str, Changed<'_>)]) -> Vec<Validation> {
+        let options = IncrementalAlterConfigsOptions::default().validate_only(true).timeout(self.timeouts.request);
+        let changes = topics.iter().map(|(name, changes)| (ConfigResource::topic(*name), operations(changes)));
+        let mut result = self.admin.incremental_alter_configs(changes, options).await.map(|items| {
+            items.into_iter().map(|(resource, result)| (resource.name, result)).collect::<HashMap<_, _>>()
+        });
+        topics.iter().map(|(name, _)| Validation::of(result_for(name, &mut result))).collect()
+    }
+}
+
+impl Validation {
+    fn of(result: Result<(), KrafkaError>) -> Self {
+        let code = if let Err(KrafkaError::Broker { code, .. }) = &result { Some(*code) } else { None };
+        match (Answer::of(result), code) {
+            (Answer::Done | Answer::Exists, _) => Self::Accepted,
+            (_, Some(ErrorCode::TopicAuthorizationFailed | ErrorCode::ClusterAuthorizationFailed)) => {
+                Self::Unchecked("this principal is not authorized to make these changes".to_owned())
+            }
+            (Answer::Refused { why, help }, Some(code)) if is_rejection(code) => Self::Rejected { why, help },
+            (Answer::Refused { why, .. } | Answer::Lost { why, .. }, _) => Self::Unchecked(why),
+        }
+    }
+}
+
+/// Whether an error is about the change itself, rather than about the principal or the moment.
+fn is_rejection(code: ErrorCode) -> bool {
+    matches!(
+        code,
+        ErrorCode::InvalidConfig
+            | ErrorCode::PolicyViolation
+            | ErrorCode::InvalidPartitions
+            | ErrorCode::InvalidReplicationFactor
+            | ErrorCode::InvalidReplicaAssignment
+            | ErrorCode::InvalidTopic
+            | ErrorCode::InvalidRequest
+    )
+}

@@ -1,0 +1,74 @@
+//! Evaluates a set of ACLs as Kafka's authorizer does, without scanning all of them for each question.
+
+use std::collections::HashMap;
+
+use topology::access::{Pattern, Resource, Right};
+
+use crate::observed::ObservedRight;
+
+/// The resource name and the host that match all.
+const WILDCARD: &str = "*";
+
+/// ACLs by their resource pattern.
+#[derive(Clone, Debug)]
+pub(crate) struct AclIndex<'a>(HashMap<(Resource, Pattern), HashMap<&'a str, Vec<&'a ObservedRight>>>);
+
+/// A principal at an address. The host `*` is an address that no ACL names.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Client<'a> {
+    pub(super) principal: &'a str,
+    pub(super) host: &'a str,
+}
+
+impl<'a> AclIndex<'a> {
+    pub(crate) fn of(acls: impl IntoIterator<Item = &'a ObservedRight>) -> Self {
+        let mut index = Self(HashMap::new());
+        acls.into_iter().for_each(|acl| index.insert(acl));
+        index
+    }
+
+    pub(super) fn insert(&mut self, acl: &'a ObservedRight) {
+        self.entry(acl).push(acl);
+    }
+
+    pub(super) fn remove(&mut self, acl: &'a ObservedRight) {
+        self.entry(acl).retain(|known| *known != acl);
+    }
+
+    /// Whether any ACL applies to every resource that `target` names, so that `allow.everyone.if.no.acl.found` does not.
+    pub(crate) fn covers(&self, target: &Right) -> bool {
+        !self.matching(target).is_empty()
+    }
+
+    /// Whether the ACLs let a client do `target`; `None` if no ACL covers the resource.
+    pub(super) fn allows(&self, client: Client<'_>, target: &Right) -> Option<bool> {
+        let matching = self.matching(target);
+        let applies =
+            |acl: &&&ObservedRight| acl.is_about(client.principal) && (acl.host == WILDCARD || acl.host == client.host);
+        let applicable = || matching.iter().filter(applies);
+        let is_denied = applicable().any(|acl| acl.is_denial && acl.right.denies(target));
+        let is_allowed = applicable().any(|acl| !acl.is_denial && acl.right.allows(target));
+        (!matching.is_empty()).then_some(is_allowed && !is_denied)
+    }
+
+    /// The same for a principal whose address is not known.
+    pub(super) fn allows_from_some_host(&self, principal: &str, target: &Right) -> Option<bool> {
+        let allowed = |acl: &ObservedRight| self.allows(Client { principal, host: &acl.host }, target) == Some(true);
+        let matching = self.matching(target);
+        (!matching.is_empty()).then(|| matching.into_iter().filter(|acl| acl.is_about(principal)).any(allowed))
+    }
+
+    fn entry(&mut self, acl: &'a ObservedRight) -> &mut Vec<&'a ObservedRight> {
+        let Right { resource, pattern, name, .. } = &acl.right;
+        self.0.entry((*resource, *pattern)).or_default().entry(name).or_default()
+    }
+
+    fn matching(&self, target: &Right) -> Vec<&'a ObservedRight> {
+        let name = target.name.as_str();
+        let exact = (target.pattern == Pattern::Literal && name != WILDCARD).then_some(name);
+        let literals = exact.into_iter().chain([WILDCARD]).map(|name| (Pattern::Literal, name));
+        let prefixes = (1..=name.len()).filter_map(|end| Some((Pattern::Prefixed, name.get(..end)?)));
+        let found = |(pattern, name): (Pattern, &str)| self.0.get(&(target.resource, pattern))?.get(name);
+        literals.chain(prefixes).filter_map(found).flatten().copied().collect()
+    }
+}
