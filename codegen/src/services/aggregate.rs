@@ -179,6 +179,13 @@ impl<'a> Result<'a> {
         self.update("add", arguments)
     }
 
+    /// The statement that prepares the variable `kept` for retractions, if the function can round.
+    pub(crate) fn make_retractable(&self) -> Option<TokenStream> {
+        let name = self.name();
+        matches!(self.outcome, Outcome::Function { function: Function::Sum | Function::Average, .. })
+            .then(|| quote!(kept.#name.make_retractable();))
+    }
+
     /// The statement that retracts a record from the variable `kept`.
     pub(crate) fn remove(&self, arguments: &TokenStream) -> Option<TokenStream> {
         let (name, remove) = (self.name(), &self.functions.remove);

@@ -3,8 +3,10 @@
 //! Each takes the records of a key one by one, and says at any time what they have come to.
 //!
 //! * `sum`: the accumulator of sums, and its encoding.
+//! * `exact`: sums of floating-point numbers that can be retracted.
 //! * `number`: the numeric types of results.
 
+mod exact;
 mod number;
 mod sum;
 
@@ -81,7 +83,7 @@ impl Count {
 /// `avg(...)`: the average.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Average {
-    sum: f64,
+    sum: Sum<f64>,
     count: i64,
 }
 
@@ -90,19 +92,24 @@ encoded!(Average<> { sum, count });
 impl Average {
     /// Adds one.
     pub fn add(&mut self, value: impl Number) {
-        self.sum += value.as_f64();
+        self.sum.add(value.as_f64());
         self.count += 1;
     }
 
     /// Takes one out that was added.
     pub fn remove(&mut self, value: impl Number) {
-        self.sum -= value.as_f64();
+        self.sum.remove(value.as_f64());
         self.count -= 1;
+    }
+
+    /// Makes the values that are added from now on retractable without a trace.
+    pub fn make_retractable(&mut self) {
+        self.sum.make_retractable();
     }
 
     /// Adds what another one is made of.
     pub fn merge(&mut self, other: Self) {
-        self.sum += other.sum;
+        self.sum.merge(other.sum);
         self.count += other.count;
     }
 
@@ -113,7 +120,7 @@ impl Average {
 
     /// The average; 0 of nothing.
     pub fn value(&self) -> f64 {
-        if self.count == 0 { 0.0 } else { self.sum / self.count.as_f64() }
+        if self.count == 0 { 0.0 } else { self.sum.divided_by(self.count.as_f64()) }
     }
 }
 

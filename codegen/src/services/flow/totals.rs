@@ -111,10 +111,12 @@ impl Flow<'_> {
         if !self.follows_rows(index) {
             return quote!(|kept| { #(#adds)* });
         }
+        let prepares = own.clone().filter_map(Result::make_retractable);
         let removes = own.filter_map(|result| result.remove(&arguments));
         let lent = self.lent(self.processor.stage(from).value);
         quote! {
             |kept| {
+                #(#prepares)*
                 if let Some(event) = &change.old { #lent #(#removes)* }
                 if let Some(event) = &change.new { #lent #(#adds)* }
             }

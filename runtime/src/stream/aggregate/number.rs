@@ -36,6 +36,11 @@ pub trait Number: Copy + Default {
     /// This many, or the largest value.
     fn of_count(count: i64) -> Self;
 
+    /// The nearest value, if this is a floating-point type.
+    fn of_float(_value: f64) -> Option<Self> {
+        None
+    }
+
     /// Whether the type can represent a count.
     fn holds_count(_count: i64) -> bool {
         true
@@ -156,6 +161,10 @@ impl Number for f64 {
     fn of_count(count: i64) -> Self {
         count.as_f64()
     }
+
+    fn of_float(value: f64) -> Option<Self> {
+        Some(value)
+    }
 }
 
 #[expect(clippy::cast_possible_truncation, reason = "a `float` has the digits that it has")]
@@ -168,6 +177,10 @@ impl Number for f32 {
 
     fn of_count(count: i64) -> Self {
         count.as_f64() as Self
+    }
+
+    fn of_float(value: f64) -> Option<Self> {
+        Some(value as Self)
     }
 }
 

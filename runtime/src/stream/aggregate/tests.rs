@@ -179,3 +179,55 @@ fn a_fold_forgets_and_merges_as_it_is_told() {
     fold.remove(|before| before.replace('b', ""));
     assert_eq!(fold.value(), "ac");
 }
+
+fn retractable<T: Number>() -> Sum<T> {
+    let mut sum = Sum::default();
+    sum.make_retractable();
+    sum
+}
+
+#[test]
+fn a_retracted_floating_point_value_leaves_no_trace() {
+    for outlier in [1e20, -1e300, f64::MAX, f64::MIN_POSITIVE / 8.0, f64::NAN, f64::INFINITY, f64::NEG_INFINITY] {
+        let (mut sum, mut average) = (retractable::<f64>(), Average::default());
+        average.make_retractable();
+        for value in [0.5, outlier, outlier, 1.75] {
+            sum.add(value);
+            average.add(value);
+        }
+        assert_eq!(sum.check("it").is_err(), outlier.to_bits() == f64::MAX.to_bits());
+        let mut sum = Sum::<f64>::decode(&mut Cursor::new(&bytes(&sum))).expect("it was encoded");
+        for value in [outlier, outlier] {
+            sum.remove(value);
+            average.remove(value);
+        }
+        assert_eq!([sum.value(), average.value()], [2.25, 1.125], "{outlier}");
+    }
+}
+
+#[test]
+#[expect(clippy::cast_precision_loss, reason = "the reference rounds once")]
+fn a_retractable_sum_is_the_exact_sum_rounded_once() {
+    let mut random = 1_u64;
+    for unit in [2_f64.powi(-1020), 2_f64.powi(-37), 1.0, 2_f64.powi(890)] {
+        let (mut sum, mut units) = (retractable::<f64>(), 0_i128);
+        for _ in 0..2000 {
+            random = random.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+            let value = i128::from(random.cast_signed() >> 11) << ((random >> 5) % 64);
+            units += value;
+            let mut one = Sum::<f64>::default();
+            one.add(value as f64 * unit);
+            sum.merge(one);
+            assert_eq!(sum.value().to_bits(), (units as f64 * unit).to_bits());
+        }
+    }
+}
+
+#[test]
+fn a_sum_of_an_earlier_release_becomes_retractable() {
+    let mut sum = Sum::<f32>::decode(&mut Cursor::new(&bytes(&1.5_f32))).expect("it is the number alone");
+    sum.make_retractable();
+    sum.add(1e30_f32);
+    sum.remove(1e30_f32);
+    assert_eq!(sum.value().to_bits(), 1.5_f32.to_bits());
+}
