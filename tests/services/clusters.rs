@@ -94,7 +94,7 @@ impl Embedded {
             }
             _ => {
                 let topic = (*random.choice(topics).expect("there is one")).to_owned();
-                let action = Action::MoveLeader { topic, partition: random.i32(..3), to: None };
+                let action = Action::MoveLeader { topic, partition: random.i32(0..3), to: None };
                 // All others may be out of sync.
                 return drop(cluster.perform(action));
             }
