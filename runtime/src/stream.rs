@@ -82,7 +82,7 @@ mod word;
 
 pub use calls::{Answer, Refusal};
 pub use change::{Change, unknown_row};
-pub use decide::{Rejection, Rules, Sourced, decide, happen};
+pub use decide::{Aggregates, Rejection, Rules, Sourced, decide, happen};
 pub use held::{Held, Hold, Told};
 pub use key::Key;
 pub use once::Once;

@@ -15,7 +15,7 @@ use std::time::Duration;
 use broker::{Fault, Mishap, RequestFault};
 use fastrand::Rng;
 use runtime::format::{Nothing, Utf8};
-use runtime::stream::{Part, Rejection, Rules, Sourced, State, Store, Table, decide, happen};
+use runtime::stream::{Aggregates, Part, Rejection, Rules, State, Store};
 use runtime::{CommandError, Context, HandlerError, Output, Processor, Producer, ProducerService, ServiceInfo, Topic};
 use topology_tests::poll;
 
@@ -80,12 +80,12 @@ fn change(event: &str) -> i64 {
 
 #[derive(Debug)]
 struct Accounts {
-    accounts: Table<Utf8, Sourced<i64>>,
+    accounts: Aggregates<Utf8, i64>,
 }
 
 impl State for Accounts {
     fn new() -> Self {
-        Self { accounts: Table::new(1) }
+        Self { accounts: Aggregates::new(1) }
     }
 
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
@@ -100,13 +100,13 @@ impl State for Accounts {
 /// The service that has the accounts.
 pub(crate) fn account(info: ServiceInfo) -> ExitCode {
     let ask = |id: &str, command: &str, state: &mut Accounts, output: &mut Output| {
-        let events = decide::<Account, _>(&mut state.accounts, id, command, output).into_iter();
+        let events = state.accounts.decide::<Account>(id, command, output).into_iter();
         events
             .into_iter()
             .try_for_each(|(version, event)| output.of_version(version, |output| output.send(&EVENTS, id, &event)))
     };
     let again = |id: &str, event: &str, state: &mut Accounts, output: &mut Output| {
-        happen::<Account, _>(&mut state.accounts, id, &event.to_owned(), output)
+        state.accounts.happen::<Account>(id, &event.to_owned(), output)
     };
     Processor::new(info, "accounts")
         .part(Part::<Accounts>::new().input(COMMANDS, ask).past(EVENTS, again))

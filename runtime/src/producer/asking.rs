@@ -85,7 +85,7 @@ pub struct Asking<'a> {
 
 impl Asking<'_> {
     /// Gives the command an id of your own: if one with it comes again, it has no second effect, also from another process. An
-    /// aggregate remembers the last 100.
+    /// aggregate deduplicates for five minutes, and its last 100 commands for ever.
     pub fn id(mut self, id: impl Into<String>) -> Self {
         if let Ok(demand) = &mut self.demand {
             demand.id = id.into();

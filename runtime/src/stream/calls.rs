@@ -38,7 +38,7 @@ impl Terms {
 }
 
 /// FNV-1a, which is the same in every release.
-fn fingerprint(id: &[u8]) -> u64 {
+pub(super) fn fingerprint(id: &[u8]) -> u64 {
     id.iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3))
 }
 

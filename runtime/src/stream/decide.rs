@@ -3,17 +3,26 @@
 //! Commands of one aggregate are decided about one after the other. What follows from a command, events or a refusal, is known
 //! before anything is written; its events, what they make of the aggregate and the position behind the command are committed
 //! together. The last commands that had ids are remembered with it, so that one that comes again has no second effect.
+//!
+//! * `aggregates`: the state store.
+//! * `deduplication`: the ids of commands before the last 100.
+
+mod aggregates;
+mod deduplication;
 
 use std::fmt;
 
 use topology_codec::{Cursor, Decode, DecodeError, Encode, encode};
 
-use super::calls::Answer;
+use super::calls::{Answer, fingerprint};
 use super::key::Key;
 use super::store::Store as _;
 use super::table::Table;
 use crate::error::HandlerError;
 use crate::output::Output;
+use crate::time;
+pub use aggregates::Aggregates;
+use deduplication::OlderCommands;
 
 /// How many commands with ids an aggregate remembers.
 const REMEMBERED: usize = 100;
@@ -107,6 +116,11 @@ impl<S> Sourced<S> {
         self.recent.iter().find(|(known, _)| *known == command).map(|(_, version)| *version)
     }
 
+    /// The command that the next one pushes out, with the version after it.
+    fn next_to_forget(&self) -> Option<(u64, u64)> {
+        self.recent.first().copied().filter(|_| self.recent.len() >= REMEMBERED)
+    }
+
     /// Remembers the command behind the last event. It may have led to the one before, too.
     fn remember(&mut self, command: u64) {
         if let Some((last, version)) = self.recent.last_mut().filter(|(last, _)| *last == command) {
@@ -148,16 +162,35 @@ fn number(number: u64, out: &mut Vec<u8>) {
 
 /// Decides about a command: what follows from it, each event with the version that it makes. Whoever waits is answered once all
 /// of that is committed.
+///
+/// A plain table deduplicates only the last 100 commands of an aggregate. Generated code uses [`Aggregates::decide`].
 pub fn decide<R: Rules, K: Key<Borrowed = R::Id>>(
     aggregates: &mut Table<K, Sourced<R::State>>,
     id: &R::Id,
     command: &R::Command,
     output: &mut Output,
 ) -> Vec<(u64, R::Event)> {
-    let known = aggregates.get(id);
+    handle::<R, K>((aggregates, None), id, command, output)
+}
+
+type Stores<'a, K, S> = (&'a mut Table<K, Sourced<S>>, Option<&'a mut OlderCommands>);
+
+fn handle<R: Rules, K: Key<Borrowed = R::Id>>(
+    (aggregates, older): Stores<'_, K, R::State>,
+    id: &R::Id,
+    command: &R::Command,
+    output: &mut Output,
+) -> Vec<(u64, R::Event)> {
+    let (known, updated) = aggregates.row(id).unzip();
     let version = known.map_or(0, |known| known.version);
     let terms = output.terms();
-    if let Some(version) = known.zip(terms.id).and_then(|(known, command)| known.behind(command)) {
+    // Older ids exist only once the aggregate's own list is full.
+    let oldest = known.zip(terms.id).and_then(|(known, _)| known.next_to_forget());
+    let older = older.zip(oldest).map(|(older, oldest)| (older, key_fingerprint::<K>(id), oldest));
+    let repeated = known.zip(terms.id).and_then(|(known, command)| {
+        known.behind(command).or_else(|| older.as_ref().and_then(|(older, key, _)| older.version((*key, command))))
+    });
+    if let Some(version) = repeated {
         output.answer(Answer::repeated(version));
         return Vec::new();
     }
@@ -184,10 +217,21 @@ pub fn decide<R: Rules, K: Key<Borrowed = R::Id>>(
             output.answer(Answer::rejected(version, &reason.into()));
             return Vec::new();
         }
+        let is_busy = updated
+            .is_some_and(|updated| updated.saturating_add(deduplication::WINDOW) >= output.time().min(time::now()));
+        if let Some((older, key, (command, version))) = older.filter(|_| is_busy) {
+            older.stage((key, command), version);
+        }
     }
     let versions = version + 1..;
     output.answer(Answer::accepted(version + events.len() as u64));
     versions.zip(events).collect()
+}
+
+fn key_fingerprint<K: Key>(id: &K::Borrowed) -> u64 {
+    let mut bytes = Vec::new();
+    K::write(id, &mut bytes);
+    fingerprint(&bytes)
 }
 
 /// An event of the history happens again. One without a version was written by somebody else: it counts where it was there

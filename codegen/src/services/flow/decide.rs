@@ -16,7 +16,7 @@ impl Flow<'_> {
             quote!(let event = #stored::from(event);)
         });
         let body = quote! {
-            stream::decide::<crate::#aggregate, _>(&mut state.#store, key, event, output).into_iter().try_for_each(
+            state.#store.decide::<crate::#aggregate>(key, event, output).into_iter().try_for_each(
                 |(version, event)| output.of_version(version, |output| { #stored #onward }),
             )
         };
@@ -38,7 +38,7 @@ impl Flow<'_> {
             (None, Some(owned)) => quote!(&event #owned),
             (None, None) => quote!(event),
         };
-        let body = quote!(stream::happen::<crate::#aggregate, _>(&mut state.#store, key, #event_value, output));
+        let body = quote!(state.#store.happen::<crate::#aggregate>(key, #event_value, output));
         let doc = format!(" An event of `{aggregate}` again, when its history is gone through.");
         let name = self.stages.again(index);
         self.signature(&quote!(pub(crate) fn #name), &doc, &key, ("event", &event), index, &body)

@@ -309,7 +309,8 @@ impl Flow<'_> {
             }
             Operation::Decide { state, .. } => {
                 let value = self.kept_type(state.value);
-                (quote!(stream::Table<#key, stream::Sourced<#value>>), self.empty_table(&form))
+                let on_disk = self.on_disk();
+                (quote!(stream::Aggregates<#key, #value>), quote!(stream::Aggregates::new(#form) #on_disk))
             }
             Operation::Dedupe { within } => {
                 let within = milliseconds(*within);
@@ -343,9 +344,13 @@ impl Flow<'_> {
 
     /// An empty table.
     fn empty_table(&self, form: &Literal) -> TokenStream {
-        let is_on_disk = self.processor.state.as_ref().is_some_and(|state| state.value == Medium::Disk);
-        let on_disk = is_on_disk.then(|| quote!(.on_disk()));
+        let on_disk = self.on_disk();
         quote!(stream::Table::new(#form) #on_disk)
+    }
+
+    /// The call that moves a store to disk, if the processor asks for that.
+    fn on_disk(&self) -> Option<TokenStream> {
+        self.processor.state.as_ref().is_some_and(|state| state.value == Medium::Disk).then(|| quote!(.on_disk()))
     }
 }
 

@@ -39,11 +39,11 @@ impl Rules for Account {
     }
 }
 
-struct Accounts(Table<Utf8, Sourced<i64>>);
+struct Accounts(Aggregates<Utf8, i64>);
 
 impl State for Accounts {
     fn new() -> Self {
-        Self(Table::new(1))
+        Self(Aggregates::new(1))
     }
 
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
@@ -57,11 +57,11 @@ impl State for Accounts {
 
 fn processor() -> Processor {
     let ask = |id: &str, amount: &i64, accounts: &mut Accounts, output: &mut Output| {
-        let mut events = decide::<Account, _>(&mut accounts.0, id, amount, output).into_iter();
+        let mut events = accounts.0.decide::<Account>(id, amount, output).into_iter();
         events.try_for_each(|(version, event)| output.of_version(version, |output| output.send(&EVENTS, id, &event)))
     };
     let again = |id: &str, event: &i64, accounts: &mut Accounts, output: &mut Output| {
-        happen::<Account, _>(&mut accounts.0, id, event, output)
+        accounts.0.happen::<Account>(id, event, output)
     };
     let part = Part::new().input(COMMANDS, ask).past(EVENTS, again);
     Processor::new(ServiceInfo { topology: "bank", name: "account" }, "account")
@@ -174,4 +174,33 @@ fn an_aggregate_with_two_million_events_is_as_small_as_any() {
     assert_eq!(Sourced::decode(&mut Cursor::new(&bytes)), Ok(account.clone()));
     let oldest = 2_000_000 - REMEMBERED as u64;
     assert_eq!((account.behind(oldest - 1), account.behind(oldest)), (None, Some(oldest + 1)));
+}
+
+#[test]
+fn a_busy_aggregate_deduplicates_for_the_whole_window_and_across_restarts() {
+    const START: i64 = 1_700_000_000_000;
+    // The rules refuse some amounts in some states, but never both 1 and 2.
+    let command = |key: &str, id: &str, amount: i64, after: i64| {
+        let headers = [(COMMAND.to_owned(), Some(id.into()))].into_iter().collect();
+        Message { headers, timestamp: Some(START + after), ..message(&COMMANDS, key.to_owned(), amount) }
+    };
+    let others = |key: &str, after: i64| -> Vec<_> {
+        (0..1200).map(|number| command(key, &format!("{after}-{number}"), number % 2 + 1, after)).collect()
+    };
+    let mut harness = Harness::from(processor());
+    let mut payments = 0;
+    let mut payments_after = |commands: &[Message<String, i64>]| {
+        assert_eq!(harness.send_messages(&COMMANDS, commands), Outcome::Done);
+        let events = harness.written(&EVENTS);
+        payments += events.iter().filter(|event| event.headers.get_str(COMMAND) == Some("payment")).count();
+        payments
+    };
+    let payment = |key: &str, after: i64| [1, 2].map(|amount| command(key, "payment", amount, after));
+    assert_eq!(payments_after(&[&payment("shop", 0)[..], &others("shop", 1), &payment("shop", 2)].concat()), 1);
+    assert_eq!(payments_after(&others("shop", deduplication::WINDOW)), 1);
+    assert_eq!(payments_after(&payment("shop", deduplication::WINDOW)), 1, "the ids are restored from the changelog");
+    let of_another = [&others("bar", deduplication::WINDOW)[..], &payment("bar", deduplication::WINDOW)].concat();
+    assert_eq!(payments_after(&of_another), 2, "an id belongs to one aggregate");
+    assert_eq!(payments_after(&others("shop", deduplication::WINDOW + 10)), 2);
+    assert_eq!(payments_after(&payment("shop", deduplication::WINDOW + 10)), 3, "ids expire");
 }
