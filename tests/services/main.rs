@@ -157,6 +157,11 @@ const CLAIMS: &[Claim] = &[
         outbox::a_relay_that_is_frozen_in_a_transaction_of_postgres_is_relieved,
     ),
     (
+        "reordering_the_topics_of_an_outbox_in_postgres_doubles_nothing",
+        outbox::reordering_the_topics_of_an_outbox_in_postgres_doubles_nothing,
+    ),
+    ("an_outbox_in_postgres_works_through_pgbouncer", outbox::an_outbox_in_postgres_works_through_pgbouncer),
+    (
         "what_is_committed_in_sqlite_comes_once_and_in_order",
         outbox::what_is_committed_in_sqlite_comes_once_and_in_order,
     ),

@@ -32,6 +32,9 @@ const ACCOUNTS: &str = "CREATE TABLE IF NOT EXISTS accounts (name text PRIMARY K
 const PAY: &str = "UPDATE accounts SET payments = payments + 1 WHERE name = $1 RETURNING payments";
 /// Where the database is.
 pub(crate) const DATABASE: &str = "DATABASE";
+/// Set for the version of the bank that lists another topic first.
+const REFUNDS_FIRST: &str = "REFUNDS_FIRST";
+const REFUNDS: Topic<Utf8, Utf8> = Topic::new("refunds");
 
 /// The number of a payment.
 struct Payment(i64);
@@ -101,8 +104,9 @@ macro_rules! bank {
                 }
 
                 let info = ServiceInfo { topology: "tests", name: "bank" };
-                let bank = OutboxService::<$database>::new(info, "tests-bank.outbox").topic(PAYMENTS);
-                bank.run(url, async |outbox, context| {
+                let bank = OutboxService::<$database>::new(info, "tests-bank.outbox");
+                let bank = if env::var_os(REFUNDS_FIRST).is_some() { bank.topic(REFUNDS) } else { bank };
+                bank.topic(PAYMENTS).run(url, async |outbox, context| {
                     let mut customers = JoinSet::new();
                     for _ in 0..$customers {
                         customers.spawn(pay(outbox.clone(), context.clone()));
@@ -275,6 +279,39 @@ pub(crate) fn a_relay_that_is_frozen_in_a_transaction_of_postgres_is_relieved() 
     poll::until("the next one relays", 60, || if watcher.ask(RELAYER) == relayer { Err(next.said()) } else { Ok(()) });
     frozen.kill();
     world.end::<Postgres>([next]);
+}
+
+pub(crate) fn reordering_the_topics_of_an_outbox_in_postgres_doubles_nothing() {
+    let postgres = postgres::Postgres::start();
+    payments::<Postgres>(&postgres.url());
+    let world = World::new::<Postgres>(postgres.url());
+    admin::create(&world.cluster, "refunds", 1, &[]);
+    world.registry.set_up(true);
+
+    // The relay commits its first records in Kafka, and cannot delete their rows.
+    let mut session = postgres.session();
+    session.ask("CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE ''no''; END'");
+    session.ask("CREATE TRIGGER refuse BEFORE DELETE ON topology_outbox EXECUTE FUNCTION refuse()");
+    let first = world.start(0);
+    let seen = world.goes_on(0, slice::from_ref(&first));
+    first.kill();
+    session.ask("DROP TRIGGER refuse ON topology_outbox");
+
+    let registry = ("TOPOLOGY_SCHEMA_REGISTRY_URL", world.registry.url());
+    let next = Service::start("bank", &world.cluster, &[(DATABASE, &world.url), registry, (REFUNDS_FIRST, "1")]);
+    world.goes_on(seen, slice::from_ref(&next));
+    world.end::<Postgres>([next]);
+}
+
+pub(crate) fn an_outbox_in_postgres_works_through_pgbouncer() {
+    let mut postgres = postgres::Postgres::start();
+    payments::<Postgres>(&postgres.url());
+    let mut world = World::new::<Postgres>(postgres.start_pgbouncer());
+    world.registry.set_up(true);
+    let bank = world.start(0);
+    world.goes_on(0, slice::from_ref(&bank));
+    world.url = postgres.url();
+    world.end::<Postgres>([bank]);
 }
 
 /// Makes the tables of a bank in SQLite.

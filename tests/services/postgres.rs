@@ -19,6 +19,7 @@ pub(crate) struct Postgres {
     folder: TempDir,
     user: Option<(u32, u32)>,
     server: Option<Child>,
+    pgbouncer: Option<Child>,
 }
 
 impl Postgres {
@@ -28,7 +29,7 @@ impl Postgres {
         if let Some((user, group)) = user {
             chown(folder.path(), Some(user), Some(group)).expect("root can give folders away");
         }
-        let mut postgres = Self { folder, user, server: None };
+        let mut postgres = Self { folder, user, server: None, pgbouncer: None };
         let mut initdb = postgres.command("initdb");
         initdb.args(["--username", "bank", "--auth", "trust", "--no-sync", "--encoding", "UTF8", "--pgdata"]);
         let made = initdb.arg(postgres.data()).output().expect("PostgreSQL's `initdb` is in the path");
@@ -58,6 +59,17 @@ impl Postgres {
         }
     }
 
+    /// Starts PgBouncer with its default settings in front of the server, and gives its URL.
+    pub(crate) fn start_pgbouncer(&mut self) -> String {
+        let folder = self.folder.path().display().to_string();
+        let settings = format!(
+            "[databases]\npostgres = host={folder} user=bank\n[pgbouncer]\nunix_socket_dir = {folder}\nauth_type = any\n"
+        );
+        std::fs::write(self.folder.path().join("pgbouncer.ini"), settings).expect("the folder is writable");
+        self.pgbouncer = Some(self.command("pgbouncer").arg("pgbouncer.ini").spawn().expect("it is in the path"));
+        format!("postgres://bank@localhost:6432/postgres?host={folder}")
+    }
+
     pub(crate) fn url(&self) -> String {
         format!("postgres://bank@localhost/postgres?host={}", self.folder.path().display())
     }
@@ -84,6 +96,9 @@ impl Postgres {
 
 impl Drop for Postgres {
     fn drop(&mut self) {
+        if let Some(mut pgbouncer) = self.pgbouncer.take() {
+            drop(pgbouncer.kill().and_then(|()| pgbouncer.wait()));
+        }
         self.stop();
     }
 }

@@ -8,10 +8,11 @@ use std::process::{Command, Stdio};
 use crate::shell;
 
 /// Programs that single tests run: each with a question that it answers, and what the names of its tests hold.
-const CLIENTS: [(&str, &str, &[&str]); 5] = [
+const CLIENTS: [(&str, &str, &[&str]); 6] = [
     ("kcat", "-V", &["kcat"]),
     ("npm", "--version", &["nodes_registry_clients", "in_a_browser"]),
     ("initdb", "--version", &["in_postgres"]),
+    ("pgbouncer", "--version", &["through_pgbouncer"]),
     ("systemd-analyze", "--version", &["systemd_finds"]),
     ("chromium", "--version", &["in_a_browser"]),
 ];

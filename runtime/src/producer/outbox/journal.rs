@@ -3,6 +3,9 @@
 //! The mark stands where a consumer group has its position, in a group of the outbox's own that never has members. All
 //! relays of an outbox have one transactional id, so whoever begins ends what the one before has left open, and that one
 //! writes nothing more.
+//!
+//! A committed offset belongs to a topic, so a mark names the topic that it is committed for: the next version of the service may
+//! list its topics in another order, or no longer have that one.
 
 use std::time::Duration;
 
@@ -23,6 +26,9 @@ use crate::service::{Service, ServiceError};
 
 /// How long one question to the cluster may take.
 const PATIENCE: Duration = Duration::from_secs(5);
+
+/// Separates a mark from the name of its topic.
+const AT: char = '@';
 
 /// Writes rows and marks.
 pub(super) struct Journal {
@@ -59,12 +65,8 @@ impl From<TransactionError> for Unwritten {
 }
 
 impl Journal {
-    /// Ends what another relay has left open, and keeps it from writing. Gives the last mark too.
-    pub(super) async fn open(
-        service: &Service,
-        encoder: &Encoder,
-        name: &'static str,
-    ) -> Result<(Self, String), String> {
+    /// Ends what another relay has left open, and keeps it from writing.
+    pub(super) async fn open(service: &Service, encoder: &Encoder, name: &'static str) -> Result<Self, String> {
         let topics = encoder.topics();
         let mut config = kafka::transactional_config(service, topics, name);
         config.set("transactional.id", name);
@@ -72,14 +74,34 @@ impl Journal {
         let producer = Producer::connect(&config, topics, service).map_err(text)?;
         producer.await_topics(service).await.map_err(text)?;
         let topic = topics.first().map(|schemas| schemas.topic).ok_or("the service has no topics")?;
-        let (atomic, mark) = block_in_place(|| {
-            let atomic = Atomic::begin(producer).map_err(|error| error.reason)?;
-            let consumer = kafka::consumer_config(service, name).create_with_context(Quiet);
-            let mark = consumer.and_then(|consumer| last_mark(&consumer, topic));
-            let mark = mark.map_err(|error| format!("the position of group `{name}` cannot be read: {error}"))?;
-            Ok::<_, String>((atomic, mark))
+        let atomic = block_in_place(|| Atomic::begin(producer)).map_err(|error| error.reason)?;
+        Ok(Self { atomic, group: name, topic })
+    }
+
+    /// A mark for the next transaction, from a name that nothing else has.
+    pub(super) fn mark(&self, unique: &str) -> String {
+        format!("{unique}{AT}{}", self.topic)
+    }
+
+    /// Whether the transaction with this mark was committed.
+    pub(super) fn has_committed(&self, mark: &str, service: &Service, encoder: &Encoder) -> Result<bool, String> {
+        let topics: Vec<&str> = match mark.split_once(AT) {
+            Some((_, topic)) => vec![topic],
+            // A mark of format 1 is with whichever topic was the first then.
+            None => encoder.topics().iter().map(|schemas| schemas.topic).collect(),
+        };
+        let marks = block_in_place(|| {
+            let consumer = kafka::consumer_config(service, self.group).create_with_context(Quiet)?;
+            last_marks(&consumer, &topics)
+        });
+        let marks = marks.map_err(|error| {
+            format!(
+                "the committed offset of group `{}` for `{}` cannot be read: {error}",
+                self.group,
+                topics.join("`, `")
+            )
         })?;
-        Ok((Self { atomic, group: name, topic }, mark))
+        Ok(!mark.is_empty() && marks.iter().any(|committed| committed == mark))
     }
 
     /// Writes rows together with their mark: all or nothing. Blocks.
@@ -123,14 +145,16 @@ impl Journal {
     }
 }
 
-/// What the last transaction that was committed has left beside the position; empty if there was none.
-fn last_mark(consumer: &BaseConsumer<Quiet>, topic: &str) -> Result<String, KafkaError> {
+/// The metadata of the group's committed offset for each topic; empty where there is none.
+fn last_marks(consumer: &BaseConsumer<Quiet>, topics: &[&str]) -> Result<Vec<String>, KafkaError> {
     let mut partitions = TopicPartitionList::new();
-    partitions.add_partition(topic, 0);
+    for topic in topics {
+        partitions.add_partition(topic, 0);
+    }
     let committed = consumer.committed_offsets(partitions, PATIENCE)?;
     let elements = committed.elements();
     elements.iter().try_for_each(TopicPartitionListElem::error)?;
-    Ok(elements.first().map(|element| element.metadata().to_owned()).unwrap_or_default())
+    Ok(elements.iter().map(|element| element.metadata().to_owned()).collect())
 }
 
 /// Asks one question, whose answer says what went wrong.

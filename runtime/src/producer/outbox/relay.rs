@@ -89,13 +89,14 @@ impl<D: Storage> Relay<D> {
         let mut connection = answer(self.options.connect()).await?;
         let Some(noted) = self.take_place(&mut connection).await? else { return Ok(()) };
         self.service.waits_quietly(Need::Outbox, "the outbox waits for the cluster");
-        let (journal, mark) = Journal::open(&self.service, &self.shared.encoder, self.shared.name).await?;
-        let is_written = !mark.is_empty() && mark == noted.mark;
+        let journal = Journal::open(&self.service, &self.shared.encoder, self.shared.name).await?;
+        let is_written =
+            noted.ids != NO_IDS && journal.has_committed(&noted.mark, &self.service, &self.shared.encoder)?;
         let mut written = if is_written { noted.ids } else { NO_IDS.to_owned() };
         let mut tries = Tries::new();
         loop {
             let is_finishing = self.finishing.is_set();
-            let mark = unique();
+            let mark = journal.mark(&unique());
             let next = D::next(&mut connection, self.shared.name, &self.me, &written, &mark, tries.most);
             let Next { mut rows, are_all } = answer(next).await?.ok_or(RELIEVED)?;
             self.service.metrics().set_outbox(rows.first().map(|row| row.time));

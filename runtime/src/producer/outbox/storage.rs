@@ -239,7 +239,8 @@ storage!(sqlx::Postgres {
         "SELECT pg_advisory_xact_lock(hashtext('topology_outbox')), set_config('client_min_messages', 'warning', true);\n",
         include_str!("postgres.sql")
     ),
-    options: |options| options,
+    // PgBouncer refuses this startup parameter by default, and PostgreSQL needs it only before version 12.
+    options: |options| options.extra_float_digits(None),
     // A relay that vanishes in this transaction keeps its locks until the server notices, which can take hours, and the next
     // relay would wait for them. One that is still there has given up after this time.
     begin: "BEGIN; SET LOCAL idle_in_transaction_session_timeout = '10s'",
