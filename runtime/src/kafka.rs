@@ -147,10 +147,20 @@ pub(crate) fn transactional_config(service: &Service, topics: &[TopicSchemas], g
         // Who reads only what is committed waits for so long when a process vanishes for good. Records that cannot be written
         // by then are written again in the next transaction.
         .set("transaction.timeout.ms", "30000")
-        .set("message.timeout.ms", "30000")
         // The client asks anew who coordinates the group only when some connection comes or goes. When the coordinator has
         // died and no other does, a commit would hang for good (librdkafka #5511): idle ones go in time for that.
         .set("connections.max.idle.ms", "10000");
+    within_transaction_timeout(overridden(config, service.settings()))
+}
+
+/// Limits the delivery timeout to that of a transaction, as librdkafka demands.
+fn within_transaction_timeout(mut config: ClientConfig) -> ClientConfig {
+    let timeouts =
+        ["message.timeout.ms", "transaction.timeout.ms"].map(|property| config.get(property)?.parse::<u32>().ok());
+    // 0 is no limit.
+    if let Some(shortest) = timeouts.into_iter().flatten().filter(|timeout| *timeout > 0).min() {
+        config.set("message.timeout.ms", shortest.to_string());
+    }
     config
 }
 
@@ -313,6 +323,17 @@ mod tests {
     fn told(state: &str) -> Statistics {
         let broker = Broker { nodeid: 1, state: state.to_owned(), ..Broker::default() };
         Statistics { brokers: [("1".to_owned(), broker)].into(), ..Statistics::default() }
+    }
+
+    #[test]
+    fn the_delivery_timeout_fits_into_any_transaction_timeout() {
+        for (delivery, transaction, expected) in
+            [("0", "120000", "120000"), ("120000", "30000", "30000"), ("900", "30000", "900")]
+        {
+            let mut config = ClientConfig::new();
+            config.set("message.timeout.ms", delivery).set("transaction.timeout.ms", transaction);
+            assert_eq!(within_transaction_timeout(config).get("message.timeout.ms"), Some(expected));
+        }
     }
 
     #[test]

@@ -42,7 +42,13 @@ pub(super) fn refusal(property: &str, value: &str) -> Option<&'static str> {
         "partition.assignment.strategy" => {
             unless(&["cooperative-sticky"], "all members of a group have to use the same")
         }
-        "transactional.id" => Some("this runtime does not use transactions"),
+        "transactional.id" => {
+            Some("it is derived from the group and the instance, so that a restarted instance fences its predecessor")
+        }
+        "isolation.level" => {
+            unless(&["read_committed"], "records of aborted transactions would be processed and restored into state")
+        }
+        "group.protocol" => unless(&["classic"], "services do not support the consumer rebalance protocol of KIP-848"),
         "allow.auto.create.topics" => unless(&["false"], "topics are created by `topology apply`"),
         "statistics.interval.ms" => Some("the lag metrics depend on it"),
         _ => None,
