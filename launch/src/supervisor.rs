@@ -12,6 +12,7 @@ mod probe;
 mod runner;
 mod shutdown;
 mod spec;
+mod stability;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;

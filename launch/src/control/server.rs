@@ -81,7 +81,7 @@ async fn answer(stream: UnixStream, supervisor: Supervisor, probes: ProbeFactory
             let names: Vec<String> = specs.iter().map(|spec| spec.name.clone()).collect();
             let work = async {
                 let changes = supervisor.reconcile(specs, others).await?;
-                supervisor.wait_ready(&names, Duration::from_millis(limit_ms)).await?;
+                supervisor.wait_stable(&names, &changes, Duration::from_millis(limit_ms)).await?;
                 Ok(Answer::Changes { changes })
             };
             with_events(&mut write, events, refused(work)).await
@@ -90,7 +90,7 @@ async fn answer(stream: UnixStream, supervisor: Supervisor, probes: ProbeFactory
             let work = async {
                 let changes = supervisor.act(action, &names).await?;
                 let begun: Vec<String> = changes.started.iter().chain(&changes.restarted).cloned().collect();
-                supervisor.wait_ready(&begun, Duration::from_millis(limit_ms)).await?;
+                supervisor.wait_stable(&begun, &changes, Duration::from_millis(limit_ms)).await?;
                 Ok(Answer::Changes { changes })
             };
             with_events(&mut write, events, refused(work)).await

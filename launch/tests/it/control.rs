@@ -131,3 +131,13 @@ async fn a_stop_waits_for_a_supervisor_that_hangs_up_before_it_exits() {
     hang_up.abort();
     exiting.wait().unwrap();
 }
+
+#[tokio::test]
+async fn a_service_that_crashes_each_time_that_it_is_ready_is_not_reconciled() {
+    let fixture = Fixture::new().await;
+    let _server = serve(fixture.supervisor.clone(), probes()).unwrap();
+    let client = connect(&fixture.project()).await.unwrap().unwrap();
+    let specs = vec![shell("service", "sleep 0.2; echo bad record; exit 1")];
+    let error = client.reconcile(specs, Others::Stop, LIMIT, |_| {}).await.unwrap_err();
+    assert_eq!(client.status().await.unwrap().processes[0].record.phase, Phase::CrashLooping, "{error:?}");
+}

@@ -48,6 +48,7 @@ async fn reconcile(job: Job<'_>, client: Client) -> Result<ExitStatus, Failure> 
     start_cluster(&client, &status, terminal).await?;
     let build = cargo::build(job.project, job.topology, job.profile, &run, terminal);
     let (planned, built) = tokio::try_join!(job.plan(&endpoints), build)?;
+    refuse_unreadable_state(&planned.plan)?;
     let planned = if stop_outgoing_flows(&client, &status, &planned.plan, terminal).await? {
         let planned = Box::pin(job.plan(&endpoints)).await;
         planned
@@ -74,6 +75,20 @@ async fn reconcile(job: Job<'_>, client: Client) -> Result<ExitStatus, Failure> 
     terminal.step("Unchanged", &format!("{} processes", changes.unchanged.len()));
     terminal.step("Up", &format!("to date after {}", seconds(began.elapsed())));
     Ok(ExitStatus::Clean)
+}
+
+/// Fails before anything is changed if a new version of a service cannot read its state, so that the old version keeps running.
+fn refuse_unreadable_state(plan: &Plan) -> Result<(), Failure> {
+    let repair = plan.notices.iter().find_map(|notice| match notice {
+        Notice::StateOutdated { aggregate } => Some((aggregate, "aggregates rebuild")),
+        Notice::StageOutdated { processor, .. } => Some((processor, "replay")),
+        _ => None,
+    });
+    let Some((service, command)) = repair else { return Ok(()) };
+    Err(Failure::findings(format!(
+        "the new version of `{service}` cannot read its state; nothing was changed or restarted"
+    ))
+    .help(format!("run `topology apply`, then `topology {command} {service} --restart`, then `topology up` again")))
 }
 
 /// Stops the processors whose running flow uses an internal topic that the new flow abandons, and says whether there were any.

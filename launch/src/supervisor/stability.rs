@@ -1,0 +1,69 @@
+//! Tells a service that works from one that is ready for a moment before each crash.
+
+use std::time::{Duration, Instant, SystemTime};
+
+use super::{Changes, Kind, Supervisor};
+use crate::Error;
+use crate::state::{ProcessRecord, State};
+
+/// How long a service that was just started has to stay ready.
+const AFTER_START: Duration = Duration::from_secs(1);
+/// How long one that has crashed recently has to.
+const AFTER_CRASH: Duration = Duration::from_secs(5);
+
+impl Supervisor {
+    /// Waits until the named processes are ready, and the services among them stay so.
+    ///
+    /// # Errors
+    ///
+    /// As [`wait_ready`](Self::wait_ready). A service that crashes each time that it is ready ends as a crash loop.
+    pub(crate) async fn wait_stable(&self, names: &[String], changes: &Changes, limit: Duration) -> Result<(), Error> {
+        let deadline = Instant::now() + limit;
+        self.wait_ready(names, limit).await?;
+        loop {
+            let mut states = self.inner.shared.state.subscribe();
+            let before = self.inner.shared.state.snapshot();
+            let services = || names.iter().filter_map(|name| before.processes.get(name)).filter(is_service);
+            let Some(period) = services().filter_map(|service| self.probation(service, changes)).max() else {
+                return Ok(());
+            };
+            let has_crashed = |state: &State| {
+                services().any(|was| {
+                    let is_well = |now: &ProcessRecord| now.is_settled() && now.restarts == was.restarts;
+                    !state.processes.get(&was.name).is_some_and(is_well)
+                })
+            };
+            if tokio::time::timeout(period, states.wait_for(has_crashed)).await.is_err() {
+                return Ok(());
+            }
+            let left = deadline.saturating_duration_since(Instant::now());
+            if left.is_zero() {
+                let state = self.inner.shared.state.snapshot();
+                let unstable = services().filter(|service| self.probation(service, changes).is_some());
+                let why = |service: &ProcessRecord| {
+                    self.why_not_ready(&service.name, state.processes.get(&service.name), limit)
+                };
+                return Err(Error::NotReady { processes: unstable.map(why).collect() });
+            }
+            self.wait_ready(names, left).await?;
+        }
+    }
+
+    /// How long a service has to stay ready; `None` if it has proved itself or has finished.
+    fn probation(&self, service: &ProcessRecord, changes: &Changes) -> Option<Duration> {
+        let started = SystemTime::UNIX_EPOCH + Duration::from_millis(service.started_at?);
+        let is_young = started.elapsed().unwrap_or_default() < self.inner.shared.settings.crash_loop_window;
+        if service.has_finished() {
+            None
+        } else if service.restarts > 0 && is_young {
+            Some(AFTER_CRASH)
+        } else {
+            (changes.started.contains(&service.name) || changes.restarted.contains(&service.name))
+                .then_some(AFTER_START)
+        }
+    }
+}
+
+fn is_service(record: &&ProcessRecord) -> bool {
+    record.kind == Kind::Service
+}
