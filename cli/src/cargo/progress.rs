@@ -21,6 +21,8 @@ pub(super) struct Progress {
     began: Instant,
     told: Instant,
     state: State,
+    /// What cargo has said since its last progress line, such as that it waits for a lock.
+    latest: Option<String>,
     bar: ProgressBar,
     log: Option<File>,
 }
@@ -39,7 +41,7 @@ impl Progress {
     pub(super) fn new(terminal: Terminal, log: Option<File>) -> Self {
         let bar = terminal.progress("{spinner} {pos} of {len} crates built in {elapsed}, now {msg}");
         let now = Instant::now();
-        Self { terminal, began: now, told: now, state: State::default(), bar, log }
+        Self { terminal, began: now, told: now, state: State::default(), latest: None, bar, log }
     }
 
     /// Takes a line of cargo's stderr; gives it back if it is a message and not progress.
@@ -48,23 +50,33 @@ impl Progress {
             self.bar.set_length(state.total);
             self.bar.set_position(state.done);
             self.bar.set_message(state.current.clone());
-            self.state = state;
+            (self.state, self.latest) = (state, None);
             return None;
         }
         // What clears the progress line before a message.
         let line = line.trim_start_matches("\x1b[K");
         self.log(line);
+        if !line.trim().is_empty() {
+            self.latest = Some(line.trim().to_owned());
+            if self.state.total == 0 {
+                self.bar.set_message(line.trim().to_owned());
+            }
+        }
         (!line.is_empty()).then_some(line)
     }
 
     /// Says how far the build is where nobody sees the bar. To be called often.
     pub(super) fn tick(&mut self) {
-        if self.told.elapsed() < INTERVAL || self.state.total == 0 {
+        if self.told.elapsed() < INTERVAL {
             return;
         }
         self.told = Instant::now();
-        let State { done, total, current } = &self.state;
-        let text = format!("{done} of {total} crates built in {} s, now {current}", self.began.elapsed().as_secs());
+        let (State { done, total, current }, seconds) = (&self.state, self.began.elapsed().as_secs());
+        let text = match (total, &self.latest) {
+            (0, Some(latest)) => format!("nothing yet after {seconds} s; cargo says: {latest}"),
+            (0, None) => format!("nothing yet after {seconds} s; cargo has not begun"),
+            _ => format!("{done} of {total} crates built in {seconds} s, now {current}"),
+        };
         self.log(&text);
         if self.bar.is_hidden() {
             self.terminal.step("Building", &text);
