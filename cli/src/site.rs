@@ -7,6 +7,7 @@
 //! * `group`: consumer groups, where they are and who is in them.
 
 mod schemas;
+mod decoded;
 mod encoders;
 mod group;
 
@@ -27,6 +28,7 @@ use crate::failure::Failure;
 use crate::interrupt;
 use crate::project::{self, Project};
 
+pub(crate) use self::decoded::{Decoded, VALUE_TYPE};
 pub(crate) use self::encoders::{Encoders, simple_name};
 pub(crate) use self::group::{Group, Owner};
 pub(crate) use self::schemas::{RegistrySchemas, document};
@@ -111,12 +113,16 @@ impl Site {
 
     /// What the key and the value of a record are. Records that failed are elsewhere than they were, and say where.
     pub(crate) fn payloads(&self, record: &Record) -> (Payload, Payload) {
-        let origin = record.headers.iter().find(|header| header.name == b"topology-topic");
-        let origin = origin.and_then(|header| std::str::from_utf8(header.value.as_deref()?).ok());
-        let declared = origin.and_then(|topic| self.declared(topic)).or_else(|| self.declared(&record.place.topic));
-        declared.map_or((Payload::Unknown, Payload::Unknown), |topic| {
+        self.origin(record).map_or((Payload::Unknown, Payload::Unknown), |topic| {
             (payload(topic.key.value), payload(topic.value.value))
         })
+    }
+
+    /// The declared topic that a record, or the original of a dead letter, was written to.
+    fn origin(&self, record: &Record) -> Option<&ir::Topic> {
+        let origin = record.headers.iter().find(|header| header.name == b"topology-topic");
+        let origin = origin.and_then(|header| std::str::from_utf8(header.value.as_deref()?).ok());
+        origin.and_then(|topic| self.declared(topic)).or_else(|| self.declared(&record.place.topic))
     }
 
     /// The schemas of the registry.

@@ -89,6 +89,16 @@ impl<S: Schemas> Decoder<S> {
         })
     }
 
+    /// The name of the type, without its namespace, of a key or a value that was [read](Self::read).
+    pub fn type_name(&self, bytes: &[u8]) -> Option<String> {
+        let frame = Frame::of(bytes)?;
+        let name = match self.known.get(&frame.schema)?.as_ref().ok()? {
+            Document::Protobuf(document) => protobuf::message_name(document, frame.payload),
+            document => document.record_name(),
+        }?;
+        name.rsplit('.').next().map(str::to_owned)
+    }
+
     fn framed(&mut self, frame: Frame<'_>) -> Result<Result<Value, Misfit>, S::Error> {
         if !self.known.contains_key(&frame.schema) {
             let found = self.schemas.schema(frame.schema)?;

@@ -29,6 +29,12 @@ pub(crate) fn read(document: &Document, payload: &[u8]) -> Result<Value, Misfit>
         .map_err(|error| Misfit::new(error.to_string()))
 }
 
+/// The full name of the message in a payload.
+pub(crate) fn message_name(document: &Document, payload: &[u8]) -> Option<String> {
+    let indexes = indexes(&mut codec::Cursor::new(payload)).ok()?;
+    Some(message(document, &indexes)?.full_name().to_owned())
+}
+
 /// The payload of a JSON value: the indexes of the message and its encoding.
 pub(crate) fn write(document: &Document, message: &str, value: &Value) -> Result<Vec<u8>, Misfit> {
     let (descriptor, indexes) = named(document, message)?;

@@ -6,11 +6,13 @@ use records::headers::Header;
 use records::moment;
 use serde_json::Value;
 
+use crate::site::Decoded;
+
 /// How many bytes of what cannot be read are shown.
 const SHOWN_BYTES: usize = 16;
 
 /// The line, with its end.
-pub(crate) fn line(record: &Record, key: &Part, value: &Part, color: bool) -> String {
+pub(crate) fn line(record: &Record, decoded: &Decoded, color: bool) -> String {
     let (dim, red, plain) = if color { ("\x1b[2m", "\x1b[31m", "\x1b[0m") } else { ("", "", "") };
     let time = record.timestamp.map_or_else(|| "-".to_owned(), moment::text);
     let part = |part: &Part, absent: &str| match part {
@@ -20,7 +22,9 @@ pub(crate) fn line(record: &Record, key: &Part, value: &Part, color: bool) -> St
             format!("{red}unreadable: {}{plain} {}", harmless(&reason.to_string()), hexadecimal(bytes))
         }
     };
-    let mut line = format!("{dim}{}  {time}{plain}  {}  {}", record.place, part(key, "-"), part(value, "(tombstone)"));
+    let (key, value) = (part(&decoded.key, "-"), part(&decoded.value, "(tombstone)"));
+    let value_type = decoded.value_type.as_deref().map(|name| harmless(name) + " ").unwrap_or_default();
+    let mut line = format!("{dim}{}  {time}{plain}  {key}  {value_type}{value}", record.place);
     for header in &record.headers {
         line += &format!("  {dim}{}={}{plain}", harmless(&header.name()), header_text(header));
     }

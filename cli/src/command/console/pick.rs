@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use console::{Records, Wanted};
 use records::decode::Decoder;
-use records::document::document;
 use records::filter::Filter;
 use records::partitions::PartitionId;
 use records::{Point, Reader, Record};
@@ -15,7 +14,7 @@ use super::schemas::{self, PageSchemas};
 use super::tried;
 use crate::failure::Failure;
 use crate::interrupt;
-use crate::site::Site;
+use crate::site::{Decoded, Site};
 
 /// So many records are shown at most.
 const MOST: usize = 100;
@@ -84,11 +83,8 @@ pub(super) fn shown(
     decoder: &mut Decoder<PageSchemas>,
     record: &Record,
 ) -> Result<(usize, Value), Failure> {
-    let (key, value) = site.payloads(record);
-    let key = decoder.read(key, record.key.as_deref())?;
-    let value = decoder.read(value, record.value.as_deref())?;
     let bytes = [&record.key, &record.value].into_iter().flatten().map(Vec::len).sum();
-    let mut document = document(record, &key, &value);
+    let mut document = Decoded::of(site, decoder, record)?.document(record);
     tried::add(site, record, &mut document);
     Ok((bytes, document))
 }

@@ -1,7 +1,6 @@
 //! `dlq list` and `dlq show`.
 
-use records::decode::{Decoder, Part, Schemas};
-use records::document::document;
+use records::decode::{Decoder, Schemas};
 use records::letters::Letter;
 use records::{Record, moment};
 use serde_json::{Value, json};
@@ -12,7 +11,7 @@ use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::render::record::harmless;
-use crate::site::Site;
+use crate::site::{Decoded, Site, VALUE_TYPE};
 use crate::table::Table;
 
 pub(crate) fn list(args: &DlqListArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
@@ -97,7 +96,7 @@ pub(crate) fn show(args: &DlqShowArgs, scope: &Scope) -> Result<ExitStatus, Fail
 /// A letter with its record.
 pub(crate) fn shown(post: &Post, letter: &Letter, whole: &Value, is_replayed: bool) -> Value {
     let mut document = summary(post, letter, is_replayed);
-    for member in ["key", "value", "headers", "key_schema", "value_schema", "unreadable"] {
+    for member in ["key", "value", "headers", "key_schema", "value_schema", VALUE_TYPE, "unreadable"] {
         if let Some(value) = whole.get(member) {
             document[member] = value.clone();
         }
@@ -120,12 +119,10 @@ pub(crate) fn whole(
     decoder: &mut Decoder<impl Schemas<Error = Failure>>,
     record: &Record,
 ) -> Result<Value, Failure> {
-    let (key, value) = site.payloads(record);
-    let key: Part = decoder.read(key, record.key.as_deref())?;
-    let value = decoder.read(value, record.value.as_deref())?;
+    let decoded = Decoded::of(site, decoder, record)?;
     let mut original = record.clone();
     original.headers.retain(|header| !header.name.starts_with(b"topology-"));
-    Ok(document(&original, &key, &value))
+    Ok(decoded.document(&original))
 }
 
 fn text(letter: &Letter, whole: &Value, is_replayed: bool) -> String {
@@ -134,6 +131,9 @@ fn text(letter: &Letter, whole: &Value, is_replayed: bool) -> String {
     let replayed = if is_replayed { " · replayed" } else { "" };
     let mut text = format!("{} · {} after {tries} · {failed_at}{replayed}\n", letter.origin, harmless(&letter.kind));
     text += &format!("  error    {}\n", harmless(&letter.error).replace('\n', "\n           "));
+    if let Some(name) = whole[VALUE_TYPE].as_str() {
+        text += &format!("  type     {}\n", harmless(name));
+    }
     for side in ["key", "value"] {
         let unreadable = whole["unreadable"].get(side);
         let shown = match unreadable {

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use records::decode::Decoder;
-use records::document::document;
 use records::filter::{Filter, Part};
 use records::partitions::PartitionId;
 use records::read::Range;
@@ -15,7 +14,7 @@ use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::interrupt;
 use crate::render::record;
-use crate::site::{Site, no_partition};
+use crate::site::{Decoded, Site, no_partition};
 use crate::terminal::{self, Terminal};
 
 pub(crate) fn run(args: &TailArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
@@ -81,16 +80,14 @@ async fn follow(
     while args.limit.is_none_or(|limit| seen.shown < limit) && !terminal::is_unread() {
         let Some(found) = reader.next().await? else { break };
         seen.read += 1;
-        let (key, value) = site.payloads(&found);
-        let key = decoder.read(key, found.key.as_deref())?;
-        let value = decoder.read(value, found.value.as_deref())?;
-        let document = document(&found, &key, &value);
+        let decoded = Decoded::of(site, &mut decoder, &found)?;
+        let document = decoded.document(&found);
         seen.unmet.retain(|part| !part.is_in(&document));
         if args.filter.as_ref().is_none_or(|filter| filter.admits(&document)) {
             seen.shown += 1;
             terminal.result(&match args.format {
                 Format::Json => format!("{document}\n"),
-                Format::Human => record::line(&found, &key, &value, terminal.color_stdout),
+                Format::Human => record::line(&found, &decoded, terminal.color_stdout),
             });
         }
     }

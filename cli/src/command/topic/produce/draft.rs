@@ -11,7 +11,7 @@ use topology::ir::Side;
 use crate::args::ProduceArgs;
 use crate::failure::Failure;
 use crate::project::read_input;
-use crate::site::{Encoders, Site};
+use crate::site::{Encoders, Site, VALUE_TYPE};
 
 /// How keys and values of a topic are written.
 pub(super) struct Sides {
@@ -72,7 +72,10 @@ fn draft(args: &ProduceArgs, text: &str, sides: &Sides, empty: &Draft) -> Result
         }
         let timestamp = record["timestamp"].as_str().and_then(moment::parse);
         let headers = read_headers(&record["headers"]).map_err(|misfit| Misfit::new(format!("headers: {misfit}")))?;
-        return Ok(Draft { number, key: record["key"].clone(), value: record["value"].clone(), headers, timestamp });
+        // Without its type, a value would be written as the first type that has the same fields.
+        let named = record[VALUE_TYPE].as_str().map(|name| json!({ name: record["value"] }));
+        let value = named.filter(|named| sides.value.named(named).is_some()).unwrap_or_else(|| record["value"].clone());
+        return Ok(Draft { number, key: record["key"].clone(), value, headers, timestamp });
     }
     let key = args.key.as_ref().map(|key| sides.key.parse(key)).transpose();
     let key = key.map_err(|misfit| Misfit::new(format!("--key: {misfit}")))?.unwrap_or_default();
