@@ -19,7 +19,7 @@ pub(crate) fn read(project: &Project, plan: &Plan) -> Result<Passwords, Failure>
         }),
         PasswordSource::File(path) => {
             let bytes = project::read_file(&project.root.join(path)).map_err(|error| error.to_string())?;
-            String::from_utf8(bytes).map_err(|_| "it is no text".to_owned())
+            String::from_utf8(project::without_byte_order_mark(bytes)).map_err(|_| "it is no text".to_owned())
         }
     };
     Passwords::of(plan, read).map_err(|error| connect::failed(&error))

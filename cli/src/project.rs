@@ -114,7 +114,12 @@ pub(crate) fn read_input(file: Option<&Path>) -> Result<(String, Vec<u8>), Failu
         None => io::stdin().read_to_end(&mut bytes).map(drop),
     };
     read.map_err(|error| Failure::usage(format!("{name} could not be read")).because(&error))?;
-    Ok((name, bytes))
+    Ok((name, without_byte_order_mark(bytes)))
+}
+
+/// Removes the mark with which Windows programs begin a UTF-8 file.
+pub(crate) fn without_byte_order_mark(bytes: Vec<u8>) -> Vec<u8> {
+    bytes.strip_prefix("\u{feff}".as_bytes()).map(<[u8]>::to_vec).unwrap_or(bytes)
 }
 
 fn find_upwards() -> Result<PathBuf, Failure> {

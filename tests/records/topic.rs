@@ -171,3 +171,33 @@ fn a_broker_that_refuses_a_record_says_what_to_do() {
     let raw = ["topic", "produce", "visits", "no frame", "--bootstrap-servers", &site.servers];
     insta::assert_snapshot!("refused_by_broker", binary::run(strangers.path(), &raw).transcript());
 }
+
+#[test]
+fn input_may_have_a_byte_order_mark_and_whole_numbers_a_fraction() {
+    let site = Site::start();
+    site.feed(&["topic", "produce", "notes", "--key", "a"], "\u{feff}hello\r\n").expect_code(0);
+    assert_eq!(site.lines(&["topic", "tail", "notes", "--until-end"])[0]["value"], "hello");
+    let order = "\u{feff}{\"id\": \"o1\", \"amount\": 1, \"lines\": [{\"sku\": \"tea\", \"count\": 2.0}]}\n";
+    site.feed(&["topic", "produce", "orders"], order).expect_code(0);
+    assert_eq!(site.lines(&["topic", "tail", "orders", "--until-end"])[0]["value"]["lines"][0]["count"], 2);
+    site.feed(&["topic", "produce", "orders"], &order.replace("2.0", "2.5")).expect_code(1);
+}
+
+#[test]
+fn types_with_the_same_fields_are_told_apart_and_survive_a_copy() {
+    let site = Site::start();
+    for name in ["Reserved", "Released"] {
+        let schema = json!({ "type": "record", "name": name, "namespace": "shop", "fields": [{ "name": "seat", "type": "int" }] });
+        fs::write(site.path().join(format!("schemas/{name}.avsc")), schema.to_string()).expect("it is writable");
+    }
+    site.redeclare(&[
+        ("schemas: { ", "schemas: { reserved: schemas/Reserved.avsc, released: schemas/Released.avsc, "),
+        ("topics:\n", "topics:\n  seats: { value: [reserved, released], subject_name_strategy: topic_record }\n"),
+    ]);
+    site.run(&["topic", "produce", "seats", "--partition", "0", r#"{"Released": {"seat": 7}}"#]).expect_code(0);
+    let tail = ["topic", "tail", "seats", "--until-end"];
+    assert!(site.run(&tail).expect_code(0).stdout.contains(r#"Released {"seat":7}"#));
+    site.feed(&["topic", "produce", "seats", "--records"], &site.lines(&tail)[0].to_string()).expect_code(0);
+    let types: Vec<_> = site.lines(&tail).iter().map(|record| record["value_type"].clone()).collect();
+    assert_eq!(types, ["Released", "Released"]);
+}

@@ -9,6 +9,7 @@ use serde_json::{Map, Value};
 
 use super::{branch_name, logical, optional};
 use crate::misfit::{Misfit, described};
+use crate::plain::whole;
 
 /// The encoding of a JSON value. Fields that it lacks get the default of the schema.
 pub(crate) fn write(document: &Document, value: &Value) -> Result<Vec<u8>, Misfit> {
@@ -37,7 +38,7 @@ impl Writer<'_> {
             Type::Null => value.is_null().then_some(()).ok_or_else(|| needed("null", value))?,
             Type::Boolean => encode::boolean(value.as_bool().ok_or_else(|| needed("true or false", value))?, out),
             Type::Int => encode::int(int(value)?, out),
-            Type::Long => encode::long(value.as_i64().ok_or_else(|| needed("a whole number of 64 bits", value))?, out),
+            Type::Long => encode::long(whole(value).ok_or_else(|| needed("a whole number of 64 bits", value))?, out),
             #[expect(clippy::cast_possible_truncation, reason = "a float has fewer digits than JSON's numbers")]
             Type::Float => encode::float(number(value)? as f32, out),
             Type::Double => encode::double(number(value)?, out),
@@ -141,7 +142,7 @@ impl Writer<'_> {
             _ => {
                 let number = match value {
                     Value::String(text) => logical::time_number(logical, text),
-                    _ => value.as_i64(),
+                    _ => whole(value),
                 };
                 let number = number.ok_or_else(|| needed(logical::time_example(logical), value))?;
                 if logical::base(logical) == "int" {
@@ -201,7 +202,7 @@ fn symbol(symbols: &[Symbol], value: &Value) -> Result<usize, Misfit> {
 }
 
 fn int(value: &Value) -> Result<i32, Misfit> {
-    let int = value.as_i64().and_then(|number| i32::try_from(number).ok());
+    let int = whole(value).and_then(|number| i32::try_from(number).ok());
     int.ok_or_else(|| needed("a whole number of 32 bits", value))
 }
 

@@ -8,6 +8,7 @@ use std::num::NonZeroU32;
 use std::ops::RangeInclusive;
 use std::str::FromStr;
 
+use super::unit;
 use super::word::Word;
 use crate::diagnostic::{Diagnostic, Label};
 use crate::findings::Findings;
@@ -272,7 +273,8 @@ impl<'t> Field<'t> {
     pub(super) fn number(&self, range: RangeInclusive<u32>, findings: &mut Findings) -> Option<Spanned<u32>> {
         self.text("a whole number", findings)?;
         let Kind::Scalar(scalar) = self.value.kind() else { return None };
-        let digits = scalar.text.strip_prefix(['-', '+']).unwrap_or(&scalar.text);
+        let text = unit::whole(&scalar.text).unwrap_or_else(|| scalar.text.to_string());
+        let digits = text.strip_prefix(['-', '+']).unwrap_or(&text);
         if digits.is_empty() || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
             return self.mismatch("a whole number", findings);
         }
@@ -282,7 +284,7 @@ impl<'t> Field<'t> {
             findings.push(finding.help("remove the quotes").fix(self.location(), scalar.text.to_string()));
             return None;
         }
-        let number = scalar.text.trim_start_matches('+').parse().ok().filter(|number| range.contains(number));
+        let number = text.trim_start_matches('+').parse().ok().filter(|number| range.contains(number));
         if number.is_none() {
             findings.push(self.out_of_range(&scalar.text, range));
         }
@@ -323,8 +325,10 @@ impl<'t> Field<'t> {
     /// A plain `true` or `false`.
     pub(super) fn flag(&self, findings: &mut Findings) -> Option<bool> {
         match self.value.kind() {
-            Kind::Scalar(scalar) if scalar.is_plain && &*scalar.text == "true" => Some(true),
-            Kind::Scalar(scalar) if scalar.is_plain && &*scalar.text == "false" => Some(false),
+            Kind::Scalar(scalar) if scalar.is_plain && matches!(&*scalar.text, "true" | "True" | "TRUE") => Some(true),
+            Kind::Scalar(scalar) if scalar.is_plain && matches!(&*scalar.text, "false" | "False" | "FALSE") => {
+                Some(false)
+            }
             _ => self.mismatch("`true` or `false`", findings),
         }
     }
@@ -420,7 +424,7 @@ impl<'t> Field<'t> {
             Kind::Sequence(_) => "a list",
             Kind::Scalar(scalar) if !scalar.is_plain => "a text",
             Kind::Scalar(scalar) => match &*scalar.text {
-                "true" | "false" => "true or false",
+                "true" | "True" | "TRUE" | "false" | "False" | "FALSE" => "true or false",
                 text if text.parse::<f64>().is_ok_and(f64::is_finite) => "a number",
                 _ => "a text",
             },

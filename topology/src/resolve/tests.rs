@@ -598,3 +598,15 @@ fn snapshots_of_tests() {
         test("no dead letters", &format!("{given}        dead_letters: []\n")),
     ]));
 }
+
+#[test]
+fn booleans_and_whole_numbers_may_be_written_as_other_tools_print_them() {
+    let topology = topology(
+        "topics:\n  a: { value: bytes, protected: TRUE, partitions: 2.0, config: { retention.ms: 2.592e+09, min.insync.replicas: 2.0 } }\n",
+    );
+    let topic = &topology.topics[0];
+    let config: Vec<String> = topic.config.iter().map(|(key, value)| format!("{key}={value}")).collect();
+    assert_eq!(config, ["retention.ms=2592000000", "min.insync.replicas=2"]);
+    assert_eq!(topic.partitions.value.get(), 2);
+    assert_eq!(["2.5", "1e16", "inf", "2"].map(unit::whole), [None, None, None, None]);
+}

@@ -223,8 +223,11 @@ fn setting(entry: &Field<'_>, findings: &mut Findings) -> Option<Spanned<String>
         _ => entry.text("a number, a text, or a list of them", findings)?.value.to_owned(),
     };
     let converted = match entry.key.text().rsplit_once('.') {
-        Some((_, "ms")) => unit::duration(&text).ok().map(|duration| duration.as_millis().to_string()),
-        Some((_, "bytes")) => unit::bytes(&text).ok().map(|bytes| bytes.to_string()),
+        Some((_, "ms")) => {
+            unit::duration(&text).ok().map(|duration| duration.as_millis().to_string()).or_else(|| unit::whole(&text))
+        }
+        Some((_, "bytes")) => unit::bytes(&text).ok().map(|bytes| bytes.to_string()).or_else(|| unit::whole(&text)),
+        Some((_, "replicas" | "messages" | "level")) => unit::whole(&text),
         _ => None,
     };
     Some(Spanned::new(converted.unwrap_or(text), entry.location()))

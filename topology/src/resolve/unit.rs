@@ -48,6 +48,14 @@ pub(super) fn bytes(text: &str) -> Result<u64, UnitError> {
     sum(text, BYTES)
 }
 
+/// The digits of a whole number that is written as a floating-point number, such as `2.0` or `2.592e+09`: JSON tools print them so.
+pub(super) fn whole(text: &str) -> Option<String> {
+    /// From here on, a floating-point number no longer tells neighbouring integers apart.
+    const EXACT: f64 = 9_007_199_254_740_992.0;
+    let number: f64 = text.parse().ok().filter(|_| text.contains(['.', 'e', 'E']))?;
+    (number.fract() == 0.0 && number.abs() < EXACT).then(|| number.to_string())
+}
+
 /// How often something happens, such as `500/s` or `20/m`, in times a second.
 pub(super) fn rate(text: &str) -> Result<f64, UnitError> {
     let (number, unit) = leading(text.trim(), |c| c.is_ascii_digit());

@@ -43,7 +43,7 @@ fn read(path: &Path) -> Result<String, Failure> {
 }
 
 fn laid_out(path: &Path, text: &str) -> Result<String, Failure> {
-    match path.extension().and_then(|extension| extension.to_str()) {
+    match path.extension().and_then(|extension| extension.to_str()).map(str::to_ascii_lowercase).as_deref() {
         Some("proto" | "avdl") => Ok(layout::braces(text)),
         Some("avsc" | "avpr") => layout::avro(text).map_err(|error| not_json(path, &error)),
         Some("json") => {

@@ -175,7 +175,7 @@ fn format(place: &Place, args: &SchemaTextArgs) -> Result<Format, Failure> {
         return Ok(format.into());
     }
     let extension = place.path().extension().and_then(|extension| extension.to_str()).unwrap_or_default();
-    match extension {
+    match extension.to_ascii_lowercase().as_str() {
         "avsc" | "avdl" | "avpr" => Ok(Format::Avro),
         "proto" => Ok(Format::Protobuf),
         "json" => Ok(Format::Json),
