@@ -67,6 +67,8 @@ pub(crate) struct Aside {
     streak: Arc<Streak>,
     /// The shortest pause between two records that are set aside although all fail.
     least_pause: Duration,
+    /// Whether a doubtful record is probed before it is added to a transaction.
+    probes: bool,
 }
 
 /// Where a record is set aside.
@@ -82,12 +84,17 @@ impl Aside {
     /// Sets records aside with the service's producer; none if there are no topics for that.
     pub(crate) fn new(topics: FailureTopics, producer: Producer, service: &'static str) -> Option<Self> {
         let streak = Arc::default();
-        (!topics.is_empty()).then(|| Self { topics, producer, service, streak, least_pause: LEAST_PAUSE })
+        (!topics.is_empty()).then(|| Self { topics, producer, service, streak, least_pause: LEAST_PAUSE, probes: true })
     }
 
     /// The same for a test, in which pauses take no time.
     pub(crate) fn without_pauses(self) -> Self {
         Self { least_pause: Duration::ZERO, ..self }
+    }
+
+    /// The same for a caller that cannot wait.
+    pub(crate) fn without_probes(self) -> Self {
+        Self { probes: false, ..self }
     }
 
     /// Whether a topic is one of these.
@@ -139,6 +146,9 @@ impl Aside {
         // Its time is now, so that retention and the time until the next try count from here.
         let record =
             Outgoing { topic: number, key: raw.key, value: raw.value, headers: &headers, ..Outgoing::default() };
+        if self.probes && self.producer.doubts(&record) {
+            self.producer.admit(&record).await?;
+        }
         self.producer.write_for(&record, tally).await
     }
 

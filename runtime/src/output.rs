@@ -1,5 +1,8 @@
 //! What a handler or a flow writes for one record.
 
+#[cfg(feature = "streams")]
+mod refused;
+
 use std::fmt;
 use std::ops::Range;
 #[cfg(feature = "streams")]
@@ -64,6 +67,8 @@ pub struct Output {
     /// How many events the aggregate has had with the one that is written.
     #[cfg(feature = "streams")]
     version: Option<u64>,
+    #[cfg(feature = "streams")]
+    checks: refused::StepChecks,
 }
 
 /// A record that leaves when its handler has returned `Ok`.
@@ -133,6 +138,8 @@ impl Output {
             answer: None,
             #[cfg(feature = "streams")]
             version: None,
+            #[cfg(feature = "streams")]
+            checks: refused::StepChecks::default(),
         }
     }
 
@@ -332,6 +339,7 @@ impl Output {
         {
             self.late.clear();
             self.answer = None;
+            self.checks.clear();
         }
     }
 
@@ -395,8 +403,7 @@ impl Output {
     pub(crate) fn refuse(&mut self, error: &SendError) {
         let events = std::mem::take(&mut self.records).len() as u64;
         let version = self.answer.take().map_or(0, |answer| answer.version.saturating_sub(events));
-        self.answer =
-            Some(Answer::rejected(version, &format!("an event that follows from it is too large: {error}").into()));
+        self.answer = Some(Answer::rejected(version, &format!("its effects cannot be written: {error}").into()));
     }
 
     /// What its sender is told.
@@ -443,9 +450,18 @@ impl Output {
     ///
     /// What follows from several records has no time and no headers of theirs, unless it says of which: [`Staged::follows`].
     pub(crate) async fn write(&self, raw: Option<&Raw<'_>>, tally: &mut Tally) -> Result<(), Failure> {
-        let Some(producer) = self.producer.as_ref().filter(|_| !self.records.is_empty()) else { return Ok(()) };
+        let Some(producer) = &self.producer else { return Ok(()) };
+        #[cfg(feature = "streams")]
+        if self.checks.has_entries() {
+            Box::pin(self.admit_state(producer, raw)).await?;
+        }
+        if self.records.is_empty() {
+            return Ok(());
+        }
+        #[cfg(feature = "streams")]
+        let mut given_up = Vec::new();
         let (inherited, before) = (raw.map(|raw| self.inherited(raw)).unwrap_or_default(), tally.mark());
-        for staged in &self.records {
+        for (number, staged) in self.records.iter().enumerate() {
             let own = staged.headers.iter().map(|(name, value)| (name.as_bytes(), value.as_deref()));
             let stamp = staged.stamp.clone().map(|range| (STAMP.as_bytes(), self.bytes.get(range)));
             let all: Vec<Header<'_>>;
@@ -457,7 +473,8 @@ impl Output {
                     &all
                 }
             };
-            let record = Outgoing {
+            #[cfg_attr(not(feature = "streams"), expect(unused_mut, reason = "only flows have subtotals"))]
+            let mut record = Outgoing {
                 topic: staged.topic,
                 partition: staged.partition,
                 key: staged.key.of(&self.bytes),
@@ -466,12 +483,38 @@ impl Output {
                 headers,
                 earlier: staged.earlier,
             };
-            if let Err(error) = producer.write_for(&record, tally).await {
-                // What a record has led to is written whole or not at all, where that can be.
-                tally.keep_only(before);
-                return Err(error.into());
+            let mut written = Ok(());
+            if producer.doubts(&record) {
+                // A subtotal that is joined later would not be the record that was admitted.
+                #[cfg(feature = "streams")]
+                if let Earlier::IsJoined(_) = record.earlier {
+                    record.earlier = Earlier::Stays;
+                }
+                written = Box::pin(producer.admit(&record)).await;
             }
+            if written.is_ok() {
+                written = producer.write_for(&record, tally).await;
+            }
+            let failure = match (written, number) {
+                (Ok(()), _) => continue,
+                #[cfg(feature = "streams")]
+                (Err(error), number) if self.checks.is_due(number) => {
+                    match Box::pin(self.give_up_result((&record, error), raw, tally)).await {
+                        Ok(report) => {
+                            given_up.push(report);
+                            continue;
+                        }
+                        Err(failure) => failure,
+                    }
+                }
+                (Err(error), _) => error.into(),
+            };
+            // What a record has led to is written whole or not at all, where that can be.
+            tally.keep_only(before);
+            return Err(failure);
         }
+        #[cfg(feature = "streams")]
+        self.report_results(given_up);
         Ok(())
     }
 }

@@ -9,6 +9,7 @@
 //! * `delivery`: what becomes of a record that was handed to the client.
 //! * `tally`, `lost`: the acknowledgements of records that nobody waits for one by one.
 //! * `transactions`, with `kept`: exactly once, if a service wants that.
+//! * `limits`: which records a topic may refuse.
 //! * `broadcast`: control records that end a transaction.
 //! * `atomic`: transactions that somebody waits for one by one.
 //! * `transactor`: what both are written with.
@@ -25,6 +26,7 @@ mod broadcast;
 mod client;
 mod delivery;
 mod kept;
+mod limits;
 mod lost;
 #[cfg(feature = "outbox")]
 pub mod outbox;

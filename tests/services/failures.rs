@@ -1,8 +1,11 @@
 //! Records that cannot be handled: tried again later, given up with everything that is known about them, never lost.
 
 use std::fs;
+use std::time::Duration;
 
+use rdkafka::config::ClientConfig;
 use rdkafka::message::{Headers, Message, OwnedMessage};
+use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use serde_json::json;
 use topology_tests::poll;
 
@@ -99,6 +102,27 @@ pub(crate) fn a_service_for_which_everything_fails_waits() {
     let moved = admin::end(&cluster, "fragile-retry-1s", 0);
     assert!((15..25).contains(&moved), "{moved} of 100 were sent to the retry topic");
     assert_eq!(service.end(), 0);
+}
+
+pub(crate) fn poison_records_and_retry_topics_do_not_trip_the_circuit_breaker() {
+    let cluster = cluster();
+    let producer: BaseProducer = ClientConfig::new()
+        .set("bootstrap.servers", cluster.bootstrap_servers())
+        .create()
+        .expect("a client can be made");
+    // The last ones fail among successes, and come back from the retry topic one after the other.
+    let values =
+        [[&b"\xff"[..]; 40], [&b"reject"[..]; 40]].concat().into_iter().chain([&b"when open"[..], b"fine"].repeat(40));
+    for value in values {
+        producer.send(BaseRecord::<[u8], [u8]>::to("orders").payload(value)).expect("there is room");
+    }
+    producer.flush(Duration::from_secs(30)).expect("the cluster takes them");
+    let service = Service::start("stubborn", &cluster, &[]);
+    poll::until("all that fail are dead letters", 30, || {
+        let letters = admin::end(&cluster, DEAD_LETTERS, 0);
+        if letters == 120 { Ok(()) } else { Err(format!("{letters}: {}", service.said())) }
+    });
+    assert!(!service.end_well().contains("all records fail"));
 }
 
 pub(crate) fn many_that_fail_at_a_time_wait_together() {

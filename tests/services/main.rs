@@ -23,6 +23,7 @@ mod outbox;
 mod postgres;
 mod queueing;
 mod process;
+mod recovery;
 mod replays;
 #[cfg(feature = "tls")]
 mod rights;
@@ -63,6 +64,20 @@ const CLAIMS: &[Claim] = &[
     ),
     ("a_dead_letter_that_is_sent_back_is_tried_again", failures::a_dead_letter_that_is_sent_back_is_tried_again),
     ("a_service_for_which_everything_fails_waits", failures::a_service_for_which_everything_fails_waits),
+    (
+        "poison_records_and_retry_topics_do_not_trip_the_circuit_breaker",
+        failures::poison_records_and_retry_topics_do_not_trip_the_circuit_breaker,
+    ),
+    ("a_copier_that_is_fenced_again_and_again_goes_on", recovery::a_copier_that_is_fenced_again_and_again_goes_on),
+    ("a_copier_whose_end_txn_times_out_goes_on", recovery::a_copier_whose_end_txn_times_out_goes_on),
+    (
+        "services_say_that_their_broker_hangs_and_end_in_time",
+        recovery::services_say_that_their_broker_hangs_and_end_in_time,
+    ),
+    (
+        "a_producer_that_blocks_its_thread_ends_in_time_and_reports_its_lost_record",
+        recovery::a_producer_that_blocks_its_thread_ends_in_time_and_reports_its_lost_record,
+    ),
     ("many_that_fail_at_a_time_wait_together", failures::many_that_fail_at_a_time_wait_together),
     ("an_output_is_seen_while_the_next_record_is_in_work", once::an_output_is_seen_while_the_next_record_is_in_work),
     (

@@ -60,6 +60,12 @@ pub(crate) fn run(role: &str) -> ExitCode {
         "patient once" => {
             Consumer::new(info("patient"), "patient").exactly_once().handler(ORDERS, Patient).sink(COPIES).run()
         }
+        "blocker" => ProducerService::new(info("blocker")).topic(ORDERS).run(async |producer, _| {
+            producer.queue(&ORDERS, Payload::Lent(&()), Payload::Lent("last")).await?;
+            loop {
+                std::thread::park();
+            }
+        }),
         "slow" => Consumer::new(info("slow"), "slow").topic(ORDERS, handle_slowly).run(),
         "archiver" => Processor::new(info("archiver"), "archivers")
             .exactly_once()

@@ -10,15 +10,18 @@
 //! * [`failing`]: what follows when a try fails.
 //! * [`given_up`]: what follows when no other try does.
 //! * [`quiet`]: time that passes without records.
+//! * [`rollback`]: a restart from the last commit.
 //! * [`together`]: records that a handler takes many at a time.
 
 mod failing;
 mod given_up;
 mod quiet;
+mod rollback;
 mod run;
 mod together;
 
 pub(crate) use given_up::Origins;
+pub(crate) use rollback::{Rollback, RollbackCause};
 
 use std::collections::VecDeque;
 use std::future::poll_fn;
@@ -44,7 +47,7 @@ use crate::policy::OnError;
 use crate::producer::{Handled, MAX_RECORDS, Tally, Transactions};
 use crate::readiness::{Readiness, Stall};
 use crate::registry::Registry;
-use crate::service::Ending;
+use crate::service::{Ending, ServiceError};
 
 use quiet::Quiet;
 use run::Run;
@@ -69,7 +72,7 @@ const ACK_OVERDUE: Duration = Duration::from_secs(15);
 const _: () = assert!(TAKEN <= MAX_RECORDS, "a tally can tell the records of a run apart");
 
 /// What all tasks of one topic use.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Tools {
     pub(crate) on_error: OnError,
     pub(crate) aside: Option<Aside>,
@@ -119,7 +122,7 @@ impl Tools {
     }
 }
 
-/// The partition was halted, or the service ends: nothing further is handled.
+/// The partition was halted, the task is rolled back, or the service ends: nothing further is handled.
 #[derive(Debug)]
 struct Halted;
 
@@ -152,6 +155,13 @@ pub(crate) struct Worker<H: Handle> {
     outage: Option<Stall>,
     /// Set while the oldest run in flight is overdue.
     unacknowledged: Option<Stall>,
+    rollback: Arc<Rollback>,
+    /// Why the changes of the last run could not be handed over. The task is rolled back once the runs before it are committed.
+    oversized: Option<SendError>,
+    /// How many refusals have rolled the task back since its last commit of a record.
+    rollbacks: u32,
+    /// Whether the open run has a record that was skipped or dead-lettered.
+    has_given_up: bool,
 }
 
 impl<H: Handle> Worker<H> {
@@ -178,6 +188,10 @@ impl<H: Handle> Worker<H> {
             tools,
             topics,
             context,
+            rollback: Rollback::new(&settled),
+            oversized: None,
+            rollbacks: 0,
+            has_given_up: false,
             settled,
             laps: Laps::new(),
             quiet,
@@ -189,19 +203,26 @@ impl<H: Handle> Worker<H> {
 
     /// Works until the partition is halted; then waits for the acknowledgements that are still due.
     pub(crate) async fn run(mut self) {
-        if let Err(error) = self.handle.begin(&mut self.scratch, &self.lanes[0], &self.tools).await {
-            return self.tools.ending.fail(error);
-        }
         let partition = self.lane().partition();
-        self.supply = self.handle.open(&mut self.scratch, partition, std::mem::take(&mut self.inputs));
-        if let Some(quiet) = self.tools.quiet {
-            self.pass_time(quiet, Vec::new()).await.ok();
+        loop {
+            if let Err(error) = self.handle.begin(&mut self.scratch, &self.lanes[0], &self.tools).await {
+                return self.tools.ending.fail(error);
+            }
+            self.supply = self.handle.open(&mut self.scratch, partition, std::mem::take(&mut self.inputs));
+            if let Some(quiet) = self.tools.quiet {
+                self.pass_time(quiet, Vec::new()).await.ok();
+            }
+            while self.step().await.is_ok() {}
+            if let Some(run) = self.open.take() {
+                self.close(run).await.ok();
+            }
+            self.drain().await;
+            let oversized = self.oversized.take().map(|error| RollbackCause::Refused { error, key: None });
+            let Some(cause) = self.rollback.cause().cloned().or(oversized) else { break };
+            if self.roll_back(cause).is_err() {
+                return;
+            }
         }
-        while self.step().await.is_ok() {}
-        if let Some(run) = self.open.take() {
-            self.close(run).await.ok();
-        }
-        self.drain().await;
         if self.in_flight.is_empty() && !self.has_failed && !self.lane().is_lost() {
             self.handle.leave(self.scratch, partition);
         }
@@ -210,8 +231,10 @@ impl<H: Handle> Worker<H> {
     /// Waits for the acknowledgements that are still due, up to the first record that lost something.
     async fn drain(&mut self) {
         while let Some(run) = self.in_flight.front() {
+            // Read first: the runs before a rollback are settled before it is requested.
+            let is_rolled_back = self.rollback.cause().is_some();
             if !run.tally.is_settled() {
-                if self.lane().is_lost() {
+                if is_rolled_back || self.lane().is_lost() {
                     break;
                 }
                 self.settled.notified().await;
@@ -232,6 +255,9 @@ impl<H: Handle> Worker<H> {
     /// Everything of a run is done with.
     fn finish(&mut self, run: &mut Run) {
         self.unacknowledged = None;
+        if run.count > 0 {
+            self.rollbacks = 0;
+        }
         run.advance(&self.lanes);
         run.tally.keep_promises();
         self.topics.iter().zip(&run.counts).for_each(|(topic, count)| topic.metrics.done(*count));
@@ -406,6 +432,8 @@ impl<H: Handle> Worker<H> {
         // A transaction holds back what others are to see, and the next handler may take as long as it likes.
         (self.tools.transactions.is_some() && self.handle.may_wait())
             || self.weight(run) >= MAX_UNCOMMITTED
+            // The record that a rollback has found is committed at once, so that the next refusal does not undo it.
+            || (self.rollbacks > 0 && self.has_given_up)
             || now.is_some_and(|now| now - run.began > LONGEST_RUN)
     }
 
@@ -433,8 +461,15 @@ impl<H: Handle> Worker<H> {
     /// Lets a run wait for its acknowledgements, with what state has changed by.
     async fn send_off(&mut self, mut run: Run) -> Result<(), Halted> {
         let partition = self.lane().partition();
+        self.has_given_up = false;
         if let Err(error) = self.handle.finish(&mut self.scratch, partition, &mut run.tally).await {
-            self.tools.ending.fail(error);
+            match (error, &self.tools.transactions) {
+                (ServiceError::Lost(SendError::Refused { topic, reason }), Some(transactions)) => {
+                    transactions.watch(&topic);
+                    self.oversized = Some(SendError::Refused { topic, reason });
+                }
+                (error, _) => self.tools.ending.fail(error),
+            }
             self.has_failed = true;
             return Err(Halted);
         }
@@ -451,27 +486,29 @@ impl<H: Handle> Worker<H> {
                 });
                 let ends: Vec<Handled> = ends.collect();
                 self.handle.checkpoint(&mut self.scratch, &ends, &mut run.tally);
-                transactions.commit(ends, self.origins(&run), &mut run.tally);
+                transactions.commit(ends, self.origins(&run), &self.rollback, &mut run.tally);
             }
         }
         self.in_flight.push_back(run);
         Ok(())
     }
 
-    /// The records of a run, unless changes of state or subtotals belong to the transaction: those cannot be taken back singly.
+    /// The records of a run, if the output of each can be taken back singly. State, subtotals and the output of a batch cannot.
     fn origins(&self, run: &Run) -> Option<Origins> {
         let topics = || (0..self.lanes.len()).map(|input| self.handle.topic(input)).collect();
-        (!self.handle.keeps() && !run.tally.joins())
-            .then(|| Origins::new(topics(), Arc::clone(&run.records), run.together.clone(), Arc::clone(&self.tools)))
+        (!self.handle.keeps() && !run.tally.joins() && run.together.len() <= 1)
+            .then(|| Origins::new(topics(), Arc::clone(&run.records), Arc::clone(&self.tools)))
     }
 
     /// Moves the offset over the runs at the front that have their acknowledgements, and repeats the records of which
     /// something was not written. Those behind them may be in their topics already.
     async fn settle(&mut self) -> Result<(), Halted> {
         while let Some(mut run) = self.in_flight.pop_front_if(|run| run.tally.is_settled()) {
-            let mut refused = run.tally.refused();
-            if let Some((_, error)) = refused.first().filter(|_| !run.together.is_empty()) {
-                let error = error.clone();
+            let mut refused: Vec<_> =
+                run.tally.refused().into_iter().map(|(place, error)| (place, Some(error))).collect();
+            if let Some((_, error)) = refused.first().filter(|_| run.together.len() > 1) {
+                // Which record of a batch has caused a refusal shows when each is handled alone.
+                let error = error.clone().filter(|error| !matches!(error, SendError::Refused { .. }));
                 refused = run.together.iter().map(|place| (*place, error.clone())).collect();
             }
             for (place, error) in refused {
@@ -488,16 +525,18 @@ impl<H: Handle> Worker<H> {
             }
             self.finish(&mut run);
         }
-        Ok(())
+        if self.rollback.cause().is_some() { Err(Halted) } else { Ok(()) }
     }
 
-    /// Sends the outputs of a record again, until they are all written.
-    async fn repair(&mut self, raw: &Raw<'_>, error: SendError, arrived: Instant) -> Result<(), Halted> {
+    /// Sends the outputs of a record again, until they are all written. `error` is why they were not, if that is known.
+    async fn repair(&mut self, raw: &Raw<'_>, mut error: Option<SendError>, arrived: Instant) -> Result<(), Halted> {
         let settled = Arc::new(Notify::new());
-        let mut refused = Some(error);
-        while let Some(error) = refused {
+        loop {
             let mut tally = Tally::new(&settled);
-            Box::pin(self.persist(raw, error.into(), arrived, &mut tally)).await?;
+            match error {
+                Some(error) => Box::pin(self.persist(raw, error.into(), arrived, &mut tally)).await?,
+                None => Box::pin(self.handle(raw, arrived, &mut tally)).await?,
+            }
             tally.close();
             while !tally.is_settled() {
                 tokio::select! {
@@ -505,9 +544,11 @@ impl<H: Handle> Worker<H> {
                     () = self.lanes[0].halted() => return Err(Halted),
                 }
             }
-            refused = tally.refused().into_iter().next().map(|(_, error)| error);
+            error = tally.refused().into_iter().next().map(|(_, error)| error);
+            if error.is_none() {
+                return Ok(());
+            }
         }
-        Ok(())
     }
 
     /// Tries a record until it succeeds or is given up.

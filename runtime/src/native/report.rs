@@ -7,6 +7,7 @@ use std::slice;
 
 use rdkafka::bindings::{self, rd_kafka_event_t, rd_kafka_message_t, rd_kafka_topic_t};
 use rdkafka::error::RDKafkaErrorCode;
+use rdkafka::types::RDKafkaRespErr;
 
 use super::headers::{Header, Headers};
 use super::outgoing::{Earlier, Outgoing};
@@ -68,11 +69,33 @@ impl<'a, T> Iterator for Reports<'a, T> {
     fn next(&mut self) -> Option<Self::Item> {
         // SAFETY: the event is alive for `'a`, and gives each message once.
         unsafe {
-            let message = bindings::rd_kafka_event_message_next(self.event).as_ref()?;
+            let message = NonNull::new(bindings::rd_kafka_event_message_next(self.event).cast_mut())?;
+            let timestamp = timestamp_if_failed(message.as_ptr());
+            let message = message.as_ref();
             let receipt = Receipt::from_opaque(message._private);
             let topic = self.topics.iter().position(|topic| topic.as_ptr() == message.rkt);
-            Some((Report { topic: topic.unwrap_or_default(), message }, receipt))
+            Some((Report { topic: topic.unwrap_or_default(), timestamp, message }, receipt))
         }
+    }
+}
+
+/// The timestamp of a record that was not written. librdkafka tells it only of a message without an error.
+///
+/// # Safety
+///
+/// `message` must be alive, and nothing else may refer to it.
+unsafe fn timestamp_if_failed(message: *mut rd_kafka_message_t) -> Option<i64> {
+    let mut kind = bindings::rd_kafka_timestamp_type_t::RD_KAFKA_TIMESTAMP_NOT_AVAILABLE;
+    // SAFETY: the caller's promise; `err` is a public field, and has its value again afterwards.
+    unsafe {
+        let error = (*message).err;
+        if error == RDKafkaRespErr::RD_KAFKA_RESP_ERR_NO_ERROR {
+            return None;
+        }
+        (*message).err = RDKafkaRespErr::RD_KAFKA_RESP_ERR_NO_ERROR;
+        let timestamp = bindings::rd_kafka_message_timestamp(message, &raw mut kind);
+        (*message).err = error;
+        Some(timestamp)
     }
 }
 
@@ -87,6 +110,8 @@ impl<T> Drop for Reports<'_, T> {
 pub(crate) struct Report<'a> {
     /// The number of its topic.
     pub(crate) topic: usize,
+    /// Known if it was not written.
+    timestamp: Option<i64>,
     message: &'a rd_kafka_message_t,
 }
 
@@ -111,7 +136,6 @@ impl<'a> Report<'a> {
         'a: 'h,
     {
         let message = self.message;
-        let mut kind = bindings::rd_kafka_timestamp_type_t::RD_KAFKA_TIMESTAMP_NOT_AVAILABLE;
         // SAFETY: the message is alive for `'a`; a key or payload that is not null has its length.
         unsafe {
             let bytes = |start: *mut c_void, length| {
@@ -122,7 +146,7 @@ impl<'a> Report<'a> {
                 partition: Some(message.partition),
                 key: bytes(message.key, message.key_len),
                 value: bytes(message.payload, message.len),
-                timestamp: Some(bindings::rd_kafka_message_timestamp(message, &raw mut kind)),
+                timestamp: self.timestamp,
                 headers,
                 earlier: Earlier::Stays,
             }

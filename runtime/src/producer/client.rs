@@ -1,9 +1,8 @@
 //! The client of librdkafka, the thread that hears of its records' fate, and a second client for refused batches.
 //!
-//! A broker compares a whole batch with what its topic allows, and the client then gives up every record in it. The
-//! fault may be of none of them, so each is sent once more in a batch of its own; what is refused then is too large
-//! itself. That costs the order of these records among those that were sent later, and happens only where a topic
-//! allows less than its manifest says.
+//! A broker refuses a whole batch, for its size or for one of its records, and the client then fails every record in it. So
+//! each is sent once more in a batch of its own, and only what is refused then has failed. That costs the order of these
+//! records among those that were sent later.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -18,6 +17,7 @@ use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 
 use super::delivery::{Delivery, Ticket, refusal};
+use super::limits::{Limits, Refusal};
 use super::lost::Lost;
 use super::tally::{Settling, Tallies};
 use super::transactions::Turn;
@@ -32,6 +32,13 @@ use crate::service::{Ending, Service, ServiceError, ShutdownDeadline};
 const POLL: Duration = Duration::from_millis(500);
 /// How long a sender sleeps at most before it looks again whether the client's queue has room.
 const ROOM_CHECK: Duration = Duration::from_millis(50);
+/// The errors that a record can get because of another one in its batch.
+const REFUSED_BATCH: [RDKafkaErrorCode; 4] = [
+    RDKafkaErrorCode::MessageSizeTooLarge,
+    RDKafkaErrorCode::InvalidDifferentRecord,
+    RDKafkaErrorCode::InvalidRecord,
+    RDKafkaErrorCode::InvalidTimestamp,
+];
 
 /// The client of one service.
 pub(super) struct Client {
@@ -45,9 +52,10 @@ pub(super) struct Told {
     topics: Vec<(&'static str, Arc<ProducedTopic>)>,
     pub(super) tallies: Arc<Tallies>,
     pub(super) lost: Lost,
+    pub(super) limits: Limits,
     /// The offset behind the last record that was written to a partition, by the number of its topic.
     ends: Mutex<HashMap<(usize, i32), i64>>,
-    readiness: Arc<Readiness>,
+    pub(super) readiness: Arc<Readiness>,
     room: Room,
     /// Rung after every error of the client.
     alarm: Notify,
@@ -64,6 +72,7 @@ impl Client {
             topics: topics.iter().map(|topic| (*topic, service.metrics().produced(topic))).collect(),
             tallies: Arc::default(),
             lost: Lost::default(),
+            limits: Limits::new(topics.len()),
             ends: Mutex::default(),
             readiness: Arc::clone(service.readiness()),
             room: Room::of(config),
@@ -258,8 +267,8 @@ impl WriterContext for Callbacks {
                         Receipt::Ticket(ticket) => drop(ticket.send(Ok(Delivery { partition, offset }))),
                     }
                 }
-                (Err(RDKafkaErrorCode::MessageSizeTooLarge), Some(singly)) => {
-                    singly.send(report, receipt, &mut settling)
+                (Err(code), Some(singly)) if REFUSED_BATCH.contains(&code) => {
+                    singly.send((report, code), receipt, &mut settling);
                 }
                 (Err(code), _) => self.told.refuse(report.topic, code, receipt, &mut settling),
             }
@@ -287,7 +296,12 @@ impl Told {
         metrics.failed();
         let error = refusal(name, code);
         match receipt {
-            Receipt::None => self.lost.add(error),
+            Receipt::None => {
+                if let SendError::Refused { .. } = error {
+                    self.limits.note_refusal(Refusal { topic, code });
+                }
+                self.lost.add(error);
+            }
             Receipt::Number(number) => settling.settle(number, Err(error)),
             Receipt::Ticket(ticket) => drop(ticket.send(Err(error))),
         }
@@ -339,10 +353,15 @@ struct Singly {
 }
 
 impl Singly {
-    fn send(&self, report: Report<'_>, receipt: Receipt<Ticket>, settling: &mut Settling<'_>) {
+    fn send(
+        &self,
+        (report, code): (Report<'_>, RDKafkaErrorCode),
+        receipt: Receipt<Ticket>,
+        settling: &mut Settling<'_>,
+    ) {
         let topic = report.topic;
-        let Some(polled) = self.writer.get_or_init(|| self.connect(topic)) else {
-            return self.told.refuse(topic, RDKafkaErrorCode::MessageSizeTooLarge, receipt, settling);
+        let Some(polled) = self.writer.get_or_init(|| self.connect(topic, code)) else {
+            return self.told.refuse(topic, code, receipt, settling);
         };
         let headers = report.headers();
         let record = report.record(&headers);
@@ -351,13 +370,15 @@ impl Singly {
         }
     }
 
-    fn connect(&self, topic: usize) -> Option<Polled> {
+    fn connect(&self, topic: usize, code: RDKafkaErrorCode) -> Option<Polled> {
         let topics: Vec<&str> = self.told.topics.iter().map(|(name, _)| *name).collect();
-        tracing::warn!(
-            topic = topics.get(topic),
-            "the topic refused a batch as too large; the records of such batches are sent one by one. To avoid that, name \
-             the topic's `max.message.bytes` in the manifest and generate the service again"
-        );
+        if code == RDKafkaErrorCode::MessageSizeTooLarge {
+            tracing::warn!(
+                topic = topics.get(topic),
+                "the topic refused a batch as too large; the records of such batches are sent one by one. To avoid that, name \
+                 the topic's `max.message.bytes` in the manifest and generate the service again"
+            );
+        }
         let mut config = self.config.clone();
         config.set("batch.num.messages", "1");
         let callbacks = Callbacks { told: Arc::clone(&self.told), singly: None };

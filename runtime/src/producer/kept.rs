@@ -210,11 +210,11 @@ impl Kept {
         })
     }
 
-    /// Forgets what the records at these places have led to, and keeps `instead`.
-    pub(crate) fn replace(&mut self, places: &[usize], instead: &Self) {
+    /// Forgets what the record at `replaced` has led to, and keeps `instead`.
+    pub(crate) fn replace(&mut self, replaced: usize, instead: &Self) {
         let mut kept = Self::default();
         let Ok(()) = self.each(|place, record| {
-            if !places.contains(&place) {
+            if place != replaced {
                 kept.push(place, record);
             }
             Ok::<(), Infallible>(())
@@ -319,7 +319,7 @@ mod tests {
             kept
         };
         let mut outputs = kept(&[(0, "a"), (1, "b"), (1, "c"), (2, "d")]);
-        outputs.replace(&[1], &kept(&[(1, "dead")]));
+        outputs.replace(1, &kept(&[(1, "dead")]));
         let mut left = Vec::new();
         let Ok(()) = outputs.each(|place, record| {
             left.push((place, record.value.map(<[u8]>::to_vec)));

@@ -7,6 +7,7 @@ use rdkafka::error::RDKafkaErrorCode;
 
 use super::client::Client;
 use super::delivery::{Delivery, Ticket, refusal};
+use super::limits::Limits;
 use super::lost::Lost;
 use super::tally::{Settling, Tallies};
 use super::transactions::Turn;
@@ -29,6 +30,7 @@ pub(super) struct Memory {
     written: Mutex<Vec<(usize, Given)>>,
     tallies: Arc<Tallies>,
     lost: Lost,
+    limits: Limits,
     /// Up to where the model of a test has written, by topic and partition.
     #[cfg(feature = "streams")]
     ends: Mutex<std::collections::BTreeMap<(usize, i32), i64>>,
@@ -98,6 +100,21 @@ impl Target {
         }
     }
 
+    #[inline]
+    pub(super) fn limits(&self) -> &Limits {
+        match self {
+            Self::Cluster(client) => &client.told().limits,
+            Self::Memory(memory) => &memory.limits,
+        }
+    }
+
+    /// Shows an error as `last_error` in `/ready`.
+    pub(super) fn note_error(&self, error: &str) {
+        if let Self::Cluster(client) = self {
+            client.told().readiness.note_error(error);
+        }
+    }
+
     /// Why a record was not even queued.
     pub(super) fn refused_at_once(&self, topic: usize, code: RDKafkaErrorCode) -> SendError {
         match self {
@@ -128,9 +145,9 @@ impl Target {
 
 impl Memory {
     pub(super) fn of(topics: &[TopicSchemas]) -> Self {
-        let topics = topics.iter().map(|schemas| schemas.topic).collect();
         Self {
-            topics,
+            topics: topics.iter().map(|schemas| schemas.topic).collect(),
+            limits: Limits::new(topics.len()),
             written: Mutex::default(),
             tallies: Arc::default(),
             lost: Lost::default(),

@@ -5,9 +5,11 @@
 //! transaction has to be aborted, its units are written again in the next one: no record is handled twice for that.
 //!
 //! * `writers`: the clients that write them.
-//! * `fenced`: what follows when brokers take no more transactions of this producer.
+//! * `refused`: finds the record that a broker refuses.
+//! * `fenced`: replaces clients that are fenced or have failed.
 
 mod fenced;
+mod refused;
 mod writers;
 
 use std::collections::BTreeMap;
@@ -20,16 +22,19 @@ use std::time::{Duration, Instant};
 use rdkafka::error::RDKafkaErrorCode;
 
 use super::kept::Kept;
+use super::limits::Refusal;
 use super::tally::{Settling, Tally};
 use super::transactor::Transactor;
 use super::{Broadcast, Producer};
 use crate::backoff::Backoff;
 use crate::error::SendError;
 use crate::group::lane::Lane;
-use crate::group::worker::Origins;
+use crate::group::worker::{Origins, Rollback, RollbackCause};
 use crate::native::{GroupMetadata, Outgoing, TransactionError};
 use crate::service::{Ending, ServiceError};
 
+pub(super) use refused::Prober;
+use refused::{Probe, RefusedOutput};
 pub(super) use writers::Turn;
 use writers::Writers;
 
@@ -49,6 +54,8 @@ const TICK: Duration = Duration::from_millis(10);
 const IDLE: Duration = Duration::from_hours(1);
 /// How long one step may take before it is looked whether it is still wanted.
 const STEP: Duration = Duration::from_secs(5);
+/// The longest pause before an aborted transaction is written again.
+const MAX_BACKOFF: Duration = Duration::from_secs(1);
 
 /// How far one partition is handled.
 #[derive(Debug)]
@@ -61,6 +68,21 @@ pub(crate) struct Handled {
     pub(crate) has_moved: bool,
 }
 
+/// What the committing thread is asked to do.
+#[derive(Debug)]
+enum Request {
+    Commit(Unit),
+    Probe(Probe),
+}
+
+impl Request {
+    fn abandon(self) {
+        if let Self::Commit(unit) = self {
+            unit.abandon();
+        }
+    }
+}
+
 /// Records that were handled one after the other, and what they have led to.
 #[derive(Debug)]
 struct Unit {
@@ -70,27 +92,36 @@ struct Unit {
     broadcasts: Vec<Broadcast>,
     /// The records, where one can be given up when a topic refuses what it has led to.
     origins: Option<Origins>,
+    /// Restarts its task from the last commit. A renewal has no task.
+    rollback: Option<Arc<Rollback>>,
     /// What is settled by the commit.
     receipt: usize,
     sent: Instant,
-    /// Whether it only commits once more what is committed.
-    renews: bool,
     /// Whether somebody waits for the commit.
     is_awaited: bool,
 }
 
 impl Unit {
+    /// Whether it must not be committed: its partition is another member's, or its task is rolled back.
     fn is_lost(&self) -> bool {
         self.ends.iter().any(|handled| handled.lane.is_lost())
+            || self.rollback.as_ref().is_some_and(|rollback| rollback.cause().is_some())
     }
 
-    /// Whether it would take back what was committed since it was sent.
+    /// Whether it is a renewal that would take back what was committed since it was sent.
     fn is_outdated(&self) -> bool {
         let is_behind = |handled: &Handled| {
             let lane = &handled.lane;
             !lane.is_idle() || lane.next().is_some_and(|next| next != handled.end)
         };
-        self.renews && self.ends.iter().any(is_behind)
+        self.rollback.is_none() && self.ends.iter().any(is_behind)
+    }
+
+    /// Tells its task during a shutdown not to wait for the commit.
+    fn abandon(self) {
+        if let Some(rollback) = self.rollback {
+            rollback.request(RollbackCause::InDoubt { committed: BTreeMap::new() });
+        }
     }
 
     fn is_halted(&self) -> bool {
@@ -110,7 +141,7 @@ pub(crate) trait Group: Send + Sync {
 /// Takes units. The thread ends when nobody holds this any more.
 pub(crate) struct Transactions {
     producer: Producer,
-    units: Sender<Unit>,
+    requests: Arc<Sender<Request>>,
     group: Arc<OnceLock<Box<dyn Group>>>,
     /// What stands beside every offset that is committed.
     note: Arc<str>,
@@ -135,20 +166,27 @@ impl Transactions {
 
     /// The same with what commits, for a thread of the caller's.
     pub(crate) fn open(producer: &Producer, ending: &Ending, note: &str) -> Result<(Self, Committing), ServiceError> {
-        let (units, taken) = channel();
+        let (requests, taken) = channel();
+        let requests = Arc::new(requests);
+        producer.shared.client.limits().prober.set(Prober(Arc::downgrade(&requests))).ok();
         let (group, note): (_, Arc<str>) = (Arc::default(), note.into());
         let mut committing = Committing {
             producer: producer.clone(),
             group: Arc::clone(&group),
             note: Arc::clone(&note),
-            units: taken,
+            requests: taken,
             ending: ending.clone(),
             open: Vec::new(),
             attempted: 0,
+            probes: Vec::new(),
             writers: Writers::of(producer)?,
         };
-        committing.init()?;
-        Ok((Self { producer: producer.clone(), units, group, note }, committing))
+        if let Err(error) = committing.init()
+            && !ending.is_set()
+        {
+            return Err(ServiceError::client(error));
+        }
+        Ok((Self { producer: producer.clone(), requests, group, note }, committing))
     }
 
     /// Whether offsets are committed with a note.
@@ -162,23 +200,38 @@ impl Transactions {
     }
 
     /// Commits how far partitions are handled with what that has led to; `tally` is settled then.
-    pub(crate) fn commit(&self, ends: Vec<Handled>, origins: Option<Origins>, tally: &mut Tally) {
-        self.send(ends, origins, tally, false);
+    pub(crate) fn commit(
+        &self,
+        ends: Vec<Handled>,
+        origins: Option<Origins>,
+        rollback: &Arc<Rollback>,
+        tally: &mut Tally,
+    ) {
+        self.send(ends, origins, Some(Arc::clone(rollback)), tally);
+    }
+
+    /// Checks every record for a topic from now on, while the input record behind it can still fail.
+    pub(crate) fn watch(&self, topic: &str) {
+        let number = self.producer.shared.topics.iter().position(|schemas| schemas.topic == topic);
+        number.into_iter().for_each(|number| self.producer.shared.client.limits().watch(number));
     }
 
     /// Commits once more what is committed, unless more is by then.
     pub(crate) fn renew(&self, end: Handled) {
-        self.send(vec![end], None, &mut Tally::new(&Arc::default()), true);
+        self.send(vec![end], None, None, &mut Tally::new(&Arc::default()));
     }
 
-    fn send(&self, ends: Vec<Handled>, origins: Option<Origins>, tally: &mut Tally, renews: bool) {
+    fn send(&self, ends: Vec<Handled>, origins: Option<Origins>, rollback: Option<Arc<Rollback>>, tally: &mut Tally) {
         let receipt = tally.count(self.producer.shared.client.tallies());
         let (written, is_awaited) = (tally.take_kept(), tally.is_awaited());
         let sent = self.producer.shared.client.transactional().map_or_else(Instant::now, Transactor::now);
         let broadcasts = std::mem::take(&mut tally.broadcasts);
         tally.close();
+        let unit = Unit { ends, written, broadcasts, origins, rollback, receipt, sent, is_awaited };
         // A thread that has ended has ended the service.
-        self.units.send(Unit { ends, written, broadcasts, origins, receipt, sent, renews, is_awaited }).ok();
+        if let Err(unsent) = self.requests.send(Request::Commit(unit)) {
+            unsent.0.abandon();
+        }
     }
 }
 
@@ -187,11 +240,13 @@ pub(crate) struct Committing {
     producer: Producer,
     group: Arc<OnceLock<Box<dyn Group>>>,
     note: Arc<str>,
-    units: Receiver<Unit>,
+    requests: Receiver<Request>,
     ending: Ending,
     open: Vec<Unit>,
     /// How many of them belong to a transaction whose commit was requested.
     attempted: usize,
+    /// They are answered when no transaction is open.
+    probes: Vec<Probe>,
     writers: Writers,
 }
 
@@ -200,19 +255,25 @@ pub(crate) struct Committing {
 enum Extent {
     /// Everything that is there, in batches as the client makes them.
     All,
-    /// The first unit, each record in a batch of its own: a broker compares a whole batch with what its topic allows.
-    First,
+    /// The first unit in small batches, and each record from this number on in a batch of its own.
+    First { singly_from: usize },
+}
+
+impl Extent {
+    const FIRST: Self = Self::First { singly_from: usize::MAX };
 }
 
 /// Why a transaction was not committed.
 enum Aborted {
     /// A broker does not take something in it.
-    Refused(SendError),
-    /// It never takes what the record at this place of the first unit has led to.
-    Hopeless(usize, SendError),
+    Refused(Refusal),
+    /// It does not take the batch of the first unit that begins with the record of this number.
+    Batch(usize, Refusal),
+    /// It never takes one record of the first unit.
+    Record(RefusedOutput),
     /// Its units are written again.
     Again(String),
-    /// Nothing can be committed any more.
+    /// This client can commit nothing any more.
     Fatal(ServiceError),
 }
 
@@ -232,34 +293,45 @@ impl Committing {
     }
 
     /// Ends what earlier clients have left open.
-    fn init(&mut self) -> Result<(), ServiceError> {
+    fn init(&mut self) -> Result<(), TransactionError> {
         for _ in 0..2 {
-            self.persist(|| self.writer().init(STEP)).map_err(ServiceError::client)?;
+            self.persist(|| self.writer().init(STEP))?;
             self.writers.next();
         }
         Ok(())
     }
 
     pub(crate) fn run(mut self) {
-        while let Some(first) = self.next() {
-            // What another member handles now is its business.
-            if first.is_lost() {
-                continue;
+        while let Some(request) = self.next() {
+            match request {
+                Request::Commit(unit) if unit.is_lost() => {}
+                Request::Commit(unit) => self.take(unit),
+                Request::Probe(probe) => self.probes.push(probe),
             }
-            self.take(first);
-            while let Err(error) = self.commit() {
-                if let Err(error) = self.succeed(error) {
-                    return self.ending.fail(error);
+            while let Err(error) = self.commit().and_then(|()| self.answer_probes()) {
+                if let Err(error) = self.recover(error) {
+                    return self.end(error);
                 }
             }
         }
     }
 
-    /// Waits for a unit. None when nobody can send one any more.
-    fn next(&self) -> Option<Unit> {
+    /// Ends the service. A client that fails during a shutdown loses nothing, and does not change the exit code.
+    fn end(mut self, error: ServiceError) {
+        if self.ending.is_set() && matches!(error, ServiceError::Fatal { .. }) {
+            tracing::warn!("the last transaction is abandoned; a restart continues from what is committed: {error}");
+        } else {
+            self.ending.fail(error);
+        }
+        self.open.drain(..).for_each(Unit::abandon);
+        self.requests.try_iter().for_each(Request::abandon);
+    }
+
+    /// Waits for a request. None when nobody can send one any more.
+    fn next(&self) -> Option<Request> {
         loop {
-            match self.units.recv_timeout(self.writer().wait(IDLE)) {
-                Ok(unit) => return Some(unit),
+            match self.requests.recv_timeout(self.writer().wait(IDLE)) {
+                Ok(request) => return Some(request),
                 Err(RecvTimeoutError::Timeout) => {}
                 Err(RecvTimeoutError::Disconnected) => return None,
             }
@@ -281,37 +353,62 @@ impl Committing {
 
     /// Commits the first unit and those that follow soon, however often it takes.
     fn commit(&mut self) -> Result<(), ServiceError> {
-        let mut backoff = Backoff::new(Duration::from_millis(50), Duration::from_secs(1));
+        let mut backoff = Backoff::new(Duration::from_millis(50), MAX_BACKOFF);
         let mut extent = Extent::All;
         while !self.open.is_empty() {
-            let reason = match self.try_commit(extent) {
+            let (reason, narrower) = match self.try_commit(extent) {
                 Ok(units) => {
                     let mut settling = Settling::new(self.producer.shared.client.tallies());
                     self.open.drain(..units).for_each(|unit| settling.settle(unit.receipt, Ok(())));
+                    extent = if extent == Extent::All { extent } else { Extent::FIRST };
                     continue;
                 }
                 Err(Aborted::Fatal(error)) => return Err(error),
-                Err(Aborted::Hopeless(place, error)) => {
-                    let reason = error.to_string();
-                    let unit = &mut self.open[0];
-                    let Some(origins) = &unit.origins else { return Err(ServiceError::Lost(error)) };
-                    origins.give_up(place, error, &mut unit.written)?;
-                    reason
+                Err(Aborted::Refused(refusal)) => {
+                    (self.producer.error_of(refusal).to_string(), (extent == Extent::All).then_some(Extent::FIRST))
                 }
-                Err(Aborted::Refused(error)) => {
-                    extent = Extent::First;
-                    error.to_string()
+                Err(Aborted::Batch(singly_from, refusal)) => {
+                    (self.producer.error_of(refusal).to_string(), Some(Extent::First { singly_from }))
                 }
-                Err(Aborted::Again(reason)) => reason,
+                Err(Aborted::Record(output)) => {
+                    let reason = output.error.to_string();
+                    // An open transaction would hold up the readers of its topics if the service ends here.
+                    self.abort()?;
+                    self.fail_origin(output)?;
+                    tracing::info!("a transaction was aborted because of one record: {reason}");
+                    self.open.retain(|unit| !unit.is_lost());
+                    extent = Extent::FIRST;
+                    continue;
+                }
+                Err(Aborted::Again(reason)) => (reason, None),
             };
             tracing::info!("a transaction was aborted and is written again: {reason}");
-            self.persist(|| self.writer().abort(STEP)).map_err(|error| fatal(&error))?;
-            self.producer.shared.client.lost().take();
-            self.pause(backoff.pause());
+            self.abort()?;
+            if let Some(narrower) = narrower {
+                extent = narrower;
+            } else {
+                let pause = backoff.pause();
+                if pause == MAX_BACKOFF {
+                    self.producer.shared.client.note_error(&format!("transactions are aborted repeatedly: {reason}"));
+                }
+                self.pause(pause);
+            }
             // What another member handles now is its business.
             self.open.retain(|unit| !unit.is_lost());
         }
         Ok(())
+    }
+
+    fn abort(&self) -> Result<(), ServiceError> {
+        self.persist(|| self.writer().abort(STEP)).map_err(|error| fatal(&error))?;
+        self.forget_failures();
+        Ok(())
+    }
+
+    /// Forgets the delivery reports of a transaction that is over.
+    fn forget_failures(&self) {
+        self.producer.shared.client.lost().take();
+        self.producer.shared.client.limits().take_refusal();
     }
 
     /// Says how many units were committed.
@@ -320,9 +417,9 @@ impl Committing {
         self.writer().begin()?;
         match extent {
             Extent::All => self.write_all()?,
-            Extent::First => self.write_singly(&self.open[0])?,
+            Extent::First { singly_from } => self.write_first(singly_from)?,
         }
-        let units = if extent == Extent::First { 1 } else { self.open.len() };
+        let units = if extent == Extent::All { self.open.len() } else { 1 };
         let written = &self.open[..units];
         self.write_broadcasts(written)?;
         self.flush()?;
@@ -352,23 +449,27 @@ impl Committing {
         for unit in &self.open {
             records += self.write(unit)?;
         }
-        if self.open.iter().any(|unit| unit.is_awaited) {
+        if self.open.iter().any(|unit| unit.is_awaited) || !self.probes.is_empty() {
             end = began;
         }
         while records < MOST_RECORDS && self.writer().now() - began < LONGEST {
-            let next = self.units.try_recv().or_else(|_| {
+            let next = self.requests.try_recv().or_else(|_| {
                 // Whoever gives up a partition waits for its last commit, so that waits for nothing more. Looking at all that is
                 // open before each unit would take longer than writing it.
                 let soon = if records < FEW_RECORDS { end.min(began + SHORT_INTERVAL) } else { end };
                 if self.writer().now() >= soon || self.open.iter().any(Unit::is_halted) {
                     return Err(RecvTimeoutError::Disconnected);
                 }
-                self.units.recv_timeout(self.writer().wait(TICK))
+                self.requests.recv_timeout(self.writer().wait(TICK))
             });
             match next {
                 // Written, it would cost everything else in the transaction.
-                Ok(unit) if unit.is_lost() => {}
-                Ok(unit) => {
+                Ok(Request::Commit(unit)) if unit.is_lost() => {}
+                Ok(Request::Probe(probe)) => {
+                    self.probes.push(probe);
+                    break;
+                }
+                Ok(Request::Commit(unit)) => {
                     if unit.is_awaited {
                         end = end.min(self.writer().now());
                     }
@@ -398,19 +499,13 @@ impl Committing {
         })
     }
 
-    fn write_singly(&self, unit: &Unit) -> Result<(), Aborted> {
-        unit.written.each(|place, record| {
-            self.write_one(record).and_then(|()| self.flush()).map_err(|aborted| match aborted {
-                Aborted::Refused(error) => Aborted::Hopeless(place, error),
-                other => other,
-            })
-        })
-    }
-
     /// Waits until everything that was written has its fate.
     fn flush(&self) -> Result<(), Aborted> {
         while self.writer().flush(STEP) > 0 {
             self.check_lost()?;
+            if self.writer().is_fenced() {
+                return Err(Aborted::Again("the producer is fenced".to_owned()));
+            }
         }
         self.check_lost()
     }
@@ -423,6 +518,7 @@ impl Committing {
 
     /// Writes a record, waiting while the client's queue is full.
     fn write_one(&self, record: &Outgoing<'_>) -> Result<(), Aborted> {
+        self.producer.note_size(record);
         loop {
             match self.writer().write(record) {
                 Ok(()) => return Ok(()),
@@ -430,24 +526,28 @@ impl Committing {
                     self.writer().flush(TICK);
                 }
                 Err(code) => {
+                    // The client takes no more records once an earlier one has failed, and that failure is the cause.
+                    if code == RDKafkaErrorCode::State {
+                        self.flush()?;
+                    }
                     let error = self.producer.shared.client.refused_at_once(record.topic, code);
-                    return Err(match error {
-                        SendError::Refused { .. } => Aborted::Refused(error),
-                        _ if code == RDKafkaErrorCode::UnknownPartition => Aborted::Fatal(ServiceError::Lost(error)),
-                        _ => Aborted::Again(error.to_string()),
+                    let is_refused =
+                        matches!(error, SendError::Refused { .. }) || code == RDKafkaErrorCode::UnknownPartition;
+                    return Err(if is_refused {
+                        Aborted::Refused(Refusal { topic: record.topic, code })
+                    } else {
+                        Aborted::Again(error.to_string())
                     });
                 }
             }
         }
     }
 
-    /// Whether something written was refused since the transaction began.
+    /// Whether something written has failed since the transaction began.
     fn check_lost(&self) -> Result<(), Aborted> {
-        match self.producer.shared.client.lost().take() {
-            None => Ok(()),
-            Some((_, error @ SendError::Refused { .. })) => Err(Aborted::Refused(error)),
-            Some((_, error)) => Err(Aborted::Again(error.to_string())),
-        }
+        let Some((_, error)) = self.producer.shared.client.lost().take() else { return Ok(()) };
+        let refusal = self.producer.shared.client.limits().take_refusal();
+        Err(refusal.map_or_else(|| Aborted::Again(error.to_string()), Aborted::Refused))
     }
 
     /// Does a step until it is done or cannot be.

@@ -36,6 +36,11 @@ pub(crate) trait Transactor: Send + Sync {
     /// Whether brokers take no more transactions of this client, because they have ended one or know a later client.
     fn is_fenced(&self) -> bool;
 
+    /// Whether it has failed in a way that another client with the same configuration would too.
+    fn is_rejected(&self) -> bool {
+        false
+    }
+
     fn now(&self) -> Instant {
         Instant::now()
     }
@@ -83,5 +88,20 @@ impl Transactor for Polled {
 
     fn is_fenced(&self) -> bool {
         matches!(self.writer.client().fatal_error(), Some((RDKafkaErrorCode::Fenced, _)))
+    }
+
+    fn is_rejected(&self) -> bool {
+        use RDKafkaErrorCode as Code;
+        const PERMANENT: [Code; 8] = [
+            Code::ClusterAuthorizationFailed,
+            Code::GroupAuthorizationFailed,
+            Code::TopicAuthorizationFailed,
+            Code::TransactionalIdAuthorizationFailed,
+            Code::InvalidTransactionTimeout,
+            Code::UnsupportedFeature,
+            Code::UnsupportedForMessageFormat,
+            Code::UnsupportedVersion,
+        ];
+        self.writer.client().fatal_error().is_some_and(|(code, _)| PERMANENT.contains(&code))
     }
 }

@@ -180,6 +180,10 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync, W: Place> Store for Held<
         self.series.changes(tell);
     }
 
+    fn uncommitted(&mut self, tell: Tell<'_>) {
+        self.series.uncommitted(tell);
+    }
+
     fn all(&mut self, tell: Tell<'_>) {
         self.series.tell_all(tell);
     }

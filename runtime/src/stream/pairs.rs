@@ -249,6 +249,11 @@ where
         self.right.changes(tell);
     }
 
+    fn uncommitted(&mut self, tell: Tell<'_>) {
+        self.left.uncommitted(tell);
+        self.right.uncommitted(tell);
+    }
+
     fn all(&mut self, tell: Tell<'_>) {
         self.left.tell_all(tell);
         self.right.tell_all(tell);

@@ -4,6 +4,8 @@
 //! not. It has a clock, which is the latest time of the records that it has seen. Like [`Slots`](super::slots::Slots), it follows the fate of the record in work, and tells the changelog of a change
 //! once for each commit.
 
+mod uncommitted;
+
 use std::collections::BTreeSet;
 use std::fmt;
 use std::ops::RangeInclusive;

@@ -208,6 +208,10 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Slidi
         self.series.changes(tell);
     }
 
+    fn uncommitted(&mut self, tell: Tell<'_>) {
+        self.series.uncommitted(tell);
+    }
+
     fn all(&mut self, tell: Tell<'_>) {
         self.series.tell_all(tell);
     }

@@ -25,6 +25,8 @@ pub(super) struct Slots<V> {
     tags: Tags,
     /// Those that changed since the changelog was told, each once.
     changed: Vec<Place>,
+    /// How many of them had changed before the record in flight.
+    changed_before: usize,
     /// What was there before the record in work, the last change last.
     before: Vec<(Place, Option<V>, i64)>,
     /// How many keys have a value.
@@ -52,6 +54,7 @@ impl<V> Default for Slots<V> {
             places: HashTable::new(),
             tags: Tags::default(),
             changed: Vec::new(),
+            changed_before: 0,
             before: Vec::new(),
             len: 0,
             next: 0,
@@ -137,6 +140,7 @@ impl<V: Clone> Slots<V> {
     /// The record in work has succeeded.
     pub(super) fn keep(&mut self) {
         self.before.clear();
+        self.changed_before = self.changed.len();
     }
 
     /// Takes back what has changed since the last record succeeded.
@@ -147,12 +151,26 @@ impl<V: Clone> Slots<V> {
             self.len -= usize::from(slot.value.is_some());
             (slot.value, slot.time) = (value, time);
         }
+        // The changelog has these values already, and may no longer accept them. An empty slot stays listed until it is freed.
+        for place in self.changed.split_off(self.changed_before) {
+            let slot = &mut self.slots[place as usize];
+            slot.is_changed = slot.value.is_none();
+            self.changed.extend(slot.is_changed.then_some(place));
+        }
+        self.changed_before = self.changed.len();
+    }
+
+    /// Hands on the values that the record in flight has set.
+    pub(super) fn uncommitted(&self, mut tell: impl FnMut(&[u8], Option<&V>, i64)) {
+        let values = self.before.iter().filter_map(|(place, ..)| self.at(*place as usize));
+        values.for_each(|(key, value, time)| tell(key, Some(value), time));
     }
 
     /// Hands on every key that has changed since this was last called, with what it has now. Keys without a value are
     /// forgotten.
     pub(super) fn changes(&mut self, mut tell: impl FnMut(&[u8], Option<&V>, i64)) {
         debug_assert!(self.before.is_empty(), "no record is in work");
+        self.changed_before = 0;
         for place in std::mem::take(&mut self.changed) {
             let slot = &mut self.slots[place as usize];
             slot.is_changed = false;
@@ -349,6 +367,9 @@ mod tests {
         slots.undo();
         assert_eq!((slots.len(), slots.get(b"a"), slots.get(b"b")), (1, Some((&1, 1)), None));
         assert_eq!(told(&mut slots), [("a".to_owned(), Some(1), 1)]);
+        add(&mut slots, "a", 9, 10);
+        slots.undo();
+        assert_eq!(told(&mut slots), [], "the value that the changelog has is not written again");
     }
 
     #[test]

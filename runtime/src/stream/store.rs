@@ -25,6 +25,10 @@ pub trait Store: Send + Sync + fmt::Debug {
     #[doc(hidden)]
     fn changes(&mut self, tell: Tell<'_>);
 
+    /// Hands on the values that the record in flight has set, as [`changes`](Self::changes) would. It changes nothing.
+    #[doc(hidden)]
+    fn uncommitted(&mut self, _tell: Tell<'_>) {}
+
     /// Hands on the bytes of every key that has a value, as [`changes`](Self::changes) does, and of one without if that is needed to
     /// say what time it is. No record is in work.
     #[doc(hidden)]

@@ -159,6 +159,10 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Table<K, V> {
         self.slots.cool(self.most);
     }
 
+    fn uncommitted(&mut self, tell: Tell<'_>) {
+        self.slots.uncommitted(self.form.told(&mut self.value, tell));
+    }
+
     fn all(&mut self, tell: Tell<'_>) {
         match &mut self.disk {
             None => self.slots.tell_all(self.form.told(&mut self.value, tell)),

@@ -115,6 +115,10 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Versions<K, V> 
         self.series.changes(tell);
     }
 
+    fn uncommitted(&mut self, tell: Tell<'_>) {
+        self.series.uncommitted(tell);
+    }
+
     fn all(&mut self, tell: Tell<'_>) {
         self.series.tell_all(tell);
     }

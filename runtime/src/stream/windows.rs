@@ -180,6 +180,15 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
         self.logged = self.clock.now();
     }
 
+    fn uncommitted(&mut self, tell: Tell<'_>) {
+        let (form, buffer, whole) = (self.form, &mut self.value, &mut self.key);
+        for (start, slots) in self.touched.iter().filter_map(|start| self.open.get_key_value(start)) {
+            slots.uncommitted(
+                form.told(buffer, &mut |key, value, time| tell(in_window(whole, key, *start), value, time)),
+            );
+        }
+    }
+
     fn all(&mut self, tell: Tell<'_>) {
         let (form, buffer, whole) = (self.form, &mut self.value, &mut self.key);
         for (start, slots) in &self.open {

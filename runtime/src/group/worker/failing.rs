@@ -109,6 +109,7 @@ impl<H: Handle> Worker<H> {
             return Err(Halted);
         }
         self.handle.given_up(raw, failure, tally);
+        self.has_given_up = true;
         Ok(())
     }
 

@@ -66,12 +66,51 @@ impl Tools {
         Ok(())
     }
 
+    /// Skips or dead-letters a due result that `topic` has refused. Returns the text for [`report_result`](Self::report_result).
+    #[cfg(feature = "streams")]
+    pub(crate) async fn give_up_result(
+        &self,
+        topic: &str,
+        mut result: crate::group::Given,
+        error: SendError,
+        tally: &mut Tally,
+    ) -> Result<String, SendError> {
+        let failure = Failure::from(error);
+        let Some(aside) = self.aside.as_ref().filter(|_| self.on_error.then == Then::DeadLetter) else {
+            return Ok(format!("a result was skipped: {failure}"));
+        };
+        if aside.put(Place::DeadLetters, &Raw::given(&result), (topic, 1, &failure), tally).await.is_ok() {
+            return Ok(format!("a result was dead-lettered: {failure}"));
+        }
+        result.value = None;
+        aside.put(Place::DeadLetters, &Raw::given(&result), (topic, 1, &failure), tally).await?;
+        Ok(format!("a result was dead-lettered without its value, which is too large: {failure}"))
+    }
+
+    /// Logs and counts a due result that was skipped or dead-lettered.
+    #[cfg(feature = "streams")]
+    pub(crate) fn report_result(&self, partition: i32, report: String) {
+        self.metrics.failed();
+        if self.aside.is_some() && self.on_error.then == Then::DeadLetter {
+            self.metrics.dead();
+        } else {
+            self.metrics.skipped();
+        }
+        tracing::warn!(partition, "{report}");
+        self.readiness.note_error(report);
+    }
+
     /// Why the service ends at a record, which comes again at its next start.
     fn refusal(&self, topic: &str, raw: &Raw<'_>, failure: &Failure) -> ServiceError {
         let Raw { partition, offset, .. } = raw;
         let help = match failure {
             Failure::Timer { .. } => {
                 "fix the function and start again: nothing was committed, and the timer fires again before any record"
+                    .to_owned()
+            }
+            Failure::Due { cause, .. } if matches!(**cause, Failure::Undelivered(_)) => {
+                "raise the limit of that topic or fix the stage, and start again: nothing was committed, and the result is due \
+                 again. With `on_error: { then: dead_letter }`, a result that a sink refuses is dead-lettered"
                     .to_owned()
             }
             Failure::Due { .. } => {
@@ -107,19 +146,12 @@ pub(crate) struct Origins {
     /// The topic of each input.
     topics: Vec<&'static str>,
     records: Arc<Records>,
-    /// The places of those that were handled by one call: nobody knows which of them has led to what.
-    together: Vec<usize>,
     tools: Arc<Tools>,
 }
 
 impl Origins {
-    pub(super) fn new(
-        topics: Vec<&'static str>,
-        records: Arc<Records>,
-        together: Vec<usize>,
-        tools: Arc<Tools>,
-    ) -> Self {
-        Self { topics, records, together, tools }
+    pub(super) fn new(topics: Vec<&'static str>, records: Arc<Records>, tools: Arc<Tools>) -> Self {
+        Self { topics, records, tools }
     }
 
     /// Gives up the record at `place`, because a topic never takes what it has led to. In `outputs` stands afterwards what
@@ -129,20 +161,20 @@ impl Origins {
     ///
     /// If the service has to end.
     pub(crate) fn give_up(&self, place: usize, refused: SendError, outputs: &mut Kept) -> Result<(), ServiceError> {
-        let places = if self.together.is_empty() { &[place][..] } else { &self.together };
+        let Some(Ok(raw)) = self.records.get(place) else { return Err(ServiceError::Lost(refused)) };
         let (failure, mut tally) = (Failure::from(refused), Tally::new(&Arc::new(Notify::new())));
-        for place in places {
-            let Some(Ok(raw)) = self.records.get(*place) else { continue };
-            self.tools.metrics.failed();
-            tally.at(*place);
-            let mut giving_up = pin!(self.tools.give_up(self.topics[raw.input], &raw, (1, &failure), &mut tally));
-            // What is written in a transaction is only kept until then, and that waits for nothing.
-            match giving_up.as_mut().poll(&mut task::Context::from_waker(Waker::noop())) {
-                Poll::Ready(outcome) => outcome?,
-                Poll::Pending => unreachable!("a record is kept at once"),
-            }
+        // This thread is the one that would answer a probe.
+        let tools = Tools { aside: self.tools.aside.clone().map(Aside::without_probes), ..Tools::clone(&self.tools) };
+        tally.at(place);
+        // What is written in a transaction is only kept until then, and that waits for nothing.
+        match pin!(tools.give_up(self.topics[raw.input], &raw, (1, &failure), &mut tally))
+            .poll(&mut task::Context::from_waker(Waker::noop()))
+        {
+            Poll::Ready(outcome) => outcome?,
+            Poll::Pending => unreachable!("a record is kept at once"),
         }
-        outputs.replace(places, &tally.take_kept());
+        tools.metrics.failed();
+        outputs.replace(place, &tally.take_kept());
         Ok(())
     }
 }

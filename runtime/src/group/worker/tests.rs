@@ -350,3 +350,22 @@ async fn waits_for_a_schema_that_the_registrys_follower_does_not_have_yet() {
     assert_eq!(fixture.finish().await, (Some(1), vec![(0, 1), (0, 1)]));
     assert!(schemas.read_frame(&[0, 0, 0, 0, 7], |_, _| Ok(())).is_ok(), "the id is known now");
 }
+
+#[tokio::test]
+async fn is_unready_while_it_waits_for_the_registry() {
+    const CONTRACTS: &[Contract] = &[Contract::avro("R", r#"{"type":"record","name":"R","fields":[]}"#)];
+    let schemas = Arc::new(SideSchemas::new("source-value".to_owned(), CONTRACTS, &[]));
+    let readiness = Arc::new(Readiness::new());
+    readiness.started();
+    let unknown = Answer::Fails(Failure::UnknownSchema { schemas, id: 7 });
+    let fixture = Fixture::with_tools(1, vec![unknown], |tools| tools.readiness = Arc::clone(&readiness));
+    fixture.send(0);
+    while readiness.report().last_error.is_none() {
+        tokio::task::yield_now().await;
+    }
+    let reasons = readiness.report().reasons;
+    assert!(reasons[0].starts_with("waiting for the registry to tell schema id 7: "), "{reasons:?}");
+    fixture.lane.halt();
+    assert_eq!(fixture.finish().await.0, None);
+    assert_eq!(readiness.report().reasons, [""; 0], "the partition is another instance's now");
+}

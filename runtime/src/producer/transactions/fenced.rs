@@ -1,79 +1,124 @@
-//! Goes on when brokers take no more transactions of this producer.
+//! Replaces transactional clients that are fenced or have failed, and finds out whether their last commit succeeded.
 //!
-//! They fence a producer when another process begins with its transactional id, and also when a transaction was open for too
-//! long, as after an outage of half a minute. Nobody says which of the two it was. So the first time other clients take
-//! its place: if there is a rival, that fences the rival, who does the same, and whoever is fenced again soon ends. That
-//! is the process that was there first.
+//! Brokers fence a producer when its transaction times out, as after a pause or an outage, and when another process starts with its
+//! transactional id. The error is the same. A timeout fences only the client whose transaction was open, whereas another process
+//! fences both clients. The first fencing is always recovered. Between two processes with one id, the earlier one is therefore the
+//! first to be fenced twice, and it exits.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::super::tally::Settling;
 use super::writers::Writers;
-use super::{Committing, TICK, Unit};
+use super::{Committing, Handled, STEP, TICK, Unit};
+use crate::backoff::Backoff;
+use crate::group::worker::RollbackCause;
 use crate::service::ServiceError;
 
-/// Who is fenced again within this time has a rival.
+/// A fencing within this time of the last recovery may be the work of another process.
 const RIVALRY: Duration = Duration::from_mins(10);
+/// How long another process is given to initialize its second client.
+const RIVAL_START: Duration = Duration::from_secs(3);
+/// The shortest time between two recoveries.
+const MIN_INTERVAL: Duration = Duration::from_secs(1);
+
+/// A topic and the number of one of its partitions.
+type Partition = (&'static str, i32);
 
 impl Committing {
-    /// Puts others in the place of clients one of which was fenced, and ends what they have left open. `error` is why the last
-    /// step was not done; it comes back if the service has to end.
-    pub(super) fn succeed(&mut self, error: ServiceError) -> Result<(), ServiceError> {
-        let (writer, now) = (self.writer(), self.writer().now());
-        let has_rival = self.writers.since.is_some_and(|since| now - since < RIVALRY);
-        if !writer.is_fenced() || has_rival {
+    /// Replaces both clients after `error`, which ends their open transaction. Returns an error if the service has to end.
+    pub(super) fn recover(&mut self, error: ServiceError) -> Result<(), ServiceError> {
+        let ServiceError::Fatal { reason } = &error else { return Err(error) };
+        // During a shutdown the id may belong to the process that succeeds this one.
+        if self.writer().is_rejected() || (self.writer().is_fenced() && self.ending.is_set()) {
             return Err(error);
         }
-        tracing::warn!("the brokers have ended a transaction and fenced its producer; another one takes its place");
-        self.writers = Writers::successors(&self.producer, now)?;
-        self.init()?;
-        self.producer.shared.client.lost().take();
-        self.settle_committed()
+        if self.has_rival() {
+            let help =
+                "another process uses the same transactional id. Give each process on a host its own TOPOLOGY_INSTANCE";
+            return Err(ServiceError::Fatal { reason: format!("{reason}\n  help: {help}") });
+        }
+        tracing::warn!("the transactional producer has failed and is replaced: {reason}");
+        self.producer.shared.client.note_error(reason);
+        if let Some(since) = self.writers.since {
+            self.pause(MIN_INTERVAL.saturating_sub(self.writer().now() - since));
+        }
+        let mut backoff = Backoff::startup();
+        loop {
+            self.writers = Writers::successors(&self.producer, self.writer().now())?;
+            match self.init() {
+                Ok(()) => break,
+                Err(cause) if self.writer().is_rejected() || self.ending.is_set() => return Err(super::fatal(&cause)),
+                Err(cause) => tracing::warn!("the new transactional producer cannot be initialized yet: {cause}"),
+            }
+            self.pause(backoff.pause());
+        }
+        self.forget_failures();
+        self.resolve_attempted();
+        Ok(())
     }
 
-    /// The last commit may have succeeded, with only its response lost. No transaction is open any more, so the group's offsets
-    /// tell, provided that the transaction moved one.
-    fn settle_committed(&mut self) -> Result<(), ServiceError> {
-        let attempted = &self.open[..self.attempted.min(self.open.len())];
-        let moves: Vec<Vec<End>> = attempted.iter().map(moves).collect();
-        if moves.iter().all(Vec::is_empty) && attempted.iter().any(|unit| unit.written.len() > 0) {
-            let reason = "the producer was fenced while it committed a transaction, and the group's offsets cannot tell whether \
-                          that succeeded. A restart continues from what is committed";
-            return Err(ServiceError::Fatal { reason: reason.to_owned() });
+    /// Whether this is a repeated fencing that has also hit the client without an open transaction.
+    fn has_rival(&mut self) -> bool {
+        let is_repeated = self.writers.since.is_some_and(|since| self.writer().now() - since < RIVALRY);
+        let Some(end) = self.open.iter().flat_map(|unit| &unit.ends).next() else { return false };
+        if !is_repeated || !self.writer().is_fenced() {
+            return false;
         }
-        let partitions: Vec<_> = moves.iter().flatten().map(|(partition, _)| *partition).collect();
-        let committed = loop {
-            match self.group.get().and_then(|group| group.committed(&partitions)) {
-                Some(committed) => break committed,
-                None if partitions.is_empty() => break Vec::new(),
-                None if self.ending.is_set() => {
-                    self.open.clear();
-                    return Ok(());
-                }
+        let offsets = [(end.topic, end.lane.partition(), end.end)];
+        self.pause(RIVAL_START);
+        let group = loop {
+            match self.group.get().and_then(|group| group.metadata()) {
+                Some(group) => break group,
+                None if self.ending.is_set() => return false,
                 None => self.pause(TICK),
             }
         };
-        // The last offset of each partition counts. It has to be the same: offsets go back when a topic is recreated.
-        let written: BTreeMap<_, i64> = moves.into_iter().flatten().collect();
-        let committed: BTreeMap<_, Option<i64>> = partitions.into_iter().zip(committed).collect();
-        let matches = written.iter().filter(|(partition, end)| committed[*partition] == Some(**end)).count();
-        if matches > 0 && matches < written.len() {
-            let reason = "the producer was fenced while it committed a transaction, and another instance has processed some of \
-                          its partitions since. A restart continues from what is committed";
-            return Err(ServiceError::Fatal { reason: reason.to_owned() });
+        // The coordinator checks the epoch of a client that adds offsets. They are never committed.
+        self.writers.next();
+        let writer = self.writer();
+        writer.begin().and_then(|()| self.persist(|| writer.send_offsets(&offsets, &self.note, &group, STEP))).ok();
+        self.persist(|| writer.abort(STEP)).ok();
+        writer.is_fenced()
+    }
+
+    /// The last commit may have succeeded, with only its response lost. No transaction is open any more, so the group's offsets
+    /// tell, provided that the transaction moved one. If they do not, its tasks restart from what is committed.
+    fn resolve_attempted(&mut self) {
+        let count = std::mem::take(&mut self.attempted).min(self.open.len());
+        let attempted = &self.open[..count];
+        let partitions: Vec<Partition> = ends(attempted, |_| true).into_keys().collect();
+        let committed: BTreeMap<Partition, Option<i64>> = loop {
+            if partitions.is_empty() {
+                return;
+            }
+            match self.group.get().and_then(|group| group.committed(&partitions)) {
+                Some(committed) => break partitions.into_iter().zip(committed).collect(),
+                None if self.ending.is_set() => return self.open.drain(..).for_each(Unit::abandon),
+                None => self.pause(TICK),
+            }
+        };
+        // The offsets have to be equal, not merely as high: they go back when a topic is recreated.
+        let moved = ends(attempted, |handled| handled.has_moved);
+        let matches = moved.iter().filter(|(partition, end)| committed[*partition] == Some(**end)).count();
+        let has_output = attempted.iter().any(|unit| unit.written.len() > 0);
+        if matches == 0 && !(moved.is_empty() && has_output) {
+            return;
         }
         let mut settling = Settling::new(self.producer.shared.client.tallies());
-        let done = if matches > 0 { self.attempted } else { 0 };
-        self.open.drain(..done).for_each(|unit| settling.settle(unit.receipt, Ok(())));
-        Ok(())
+        for unit in self.open.drain(..count) {
+            if matches > 0 && matches == moved.len() {
+                settling.settle(unit.receipt, Ok(()));
+            } else if let Some(rollback) = unit.rollback {
+                rollback.request(RollbackCause::InDoubt { committed: committed.clone() });
+            }
+        }
+        self.open.retain(|unit| !unit.is_lost());
     }
 }
 
-/// A partition of a topic, and the offset behind what is handled of it.
-type End = ((&'static str, i32), i64);
-
-fn moves(unit: &Unit) -> Vec<End> {
-    let moved = unit.ends.iter().filter(|handled| handled.has_moved);
-    moved.map(|handled| ((handled.topic, handled.lane.partition()), handled.end)).collect()
+/// The last offset of each partition, among the ends that `is_wanted` holds for.
+fn ends(units: &[Unit], is_wanted: fn(&Handled) -> bool) -> BTreeMap<Partition, i64> {
+    let all = units.iter().flat_map(|unit| &unit.ends).filter(|handled| is_wanted(handled));
+    all.map(|handled| ((handled.topic, handled.lane.partition()), handled.end)).collect()
 }

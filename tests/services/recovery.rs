@@ -1,0 +1,95 @@
+//! Brokers that fence a producer, time out or hang: services recover in process, say so in `/ready`, and end in time.
+
+use std::time::{Duration, Instant};
+
+use broker::{Action, Cluster, Fault, Mishap, RequestFault};
+use rustix::process::Signal;
+use topology_tests::poll;
+
+use crate::admin;
+use crate::fleet::SESSION;
+use crate::load::Load;
+use crate::once::each_is_there_once;
+use crate::process::Service;
+
+const REPLACED: &str = "the transactional producer has failed and is replaced";
+
+/// Runs a copier under load while `disturb` does its work, and claims that it copies each record once.
+fn copies_once_despite(disturb: impl FnOnce(&Cluster, &Service)) {
+    let cluster = admin::cluster();
+    admin::create(&cluster, "orders", 2, &[]);
+    admin::create(&cluster, "copies", 2, &[]);
+    let load = Load::begin(&cluster, "orders", |number| format!("order-{number}"));
+    let copier = Service::start("copier once", &cluster, &[SESSION[1]]);
+    commits_again(&cluster, &copier);
+    disturb(&cluster, &copier);
+    commits_again(&cluster, &copier);
+    let written = load.end();
+    admin::wait_done(&cluster, "copiers", "orders");
+    copier.end_well();
+    each_is_there_once(&cluster, "copies", &written);
+}
+
+/// Waits until the copier has committed the records that were written before this call.
+fn commits_again(cluster: &Cluster, copier: &Service) {
+    let standing = || admin::standing(cluster, "copiers", "orders");
+    let before = poll::until("the cluster answers", 60, standing);
+    poll::until("the copier commits", 60, || {
+        if standing()?.position > before.position + before.lag { Ok(()) } else { Err(copier.said()) }
+    });
+}
+
+pub(crate) fn a_copier_that_is_fenced_again_and_again_goes_on() {
+    copies_once_despite(|cluster, copier| {
+        poll::until("it was fenced three times", 120, || {
+            // As after a pause: the transaction that is open, if there is one, has timed out.
+            cluster.perform(Action::ShiftClock { millis: 60_000 }).expect("the clock can jump");
+            commits_again(cluster, copier);
+            if copier.said().matches(REPLACED).count() >= 3 { Ok(()) } else { Err(copier.said()) }
+        });
+    });
+}
+
+pub(crate) fn a_copier_whose_end_txn_times_out_goes_on() {
+    copies_once_despite(|cluster, copier| {
+        let timeout = RequestFault::api("EndTxn", Mishap::Fail { error: "REQUEST_TIMED_OUT".to_owned() });
+        cluster.inject(Fault::Requests(timeout.times(4))).expect("a fault can be injected");
+        copier.wait_for(REPLACED, 2);
+    });
+}
+
+pub(crate) fn services_say_that_their_broker_hangs_and_end_in_time() {
+    let cluster = admin::cluster();
+    admin::create(&cluster, "orders", 1, &[]);
+    admin::create(&cluster, "copies", 1, &[]);
+    let mut services = ["reader", "copier once"].map(|role| Service::start(role, &cluster, &[]));
+    services.iter().for_each(Service::wait_ready);
+    let refusal = RequestFault::api("EndTxn", Mishap::Fail { error: "COORDINATOR_LOAD_IN_PROGRESS".to_owned() });
+    cluster.inject(Fault::Requests(refusal)).expect("a fault can be injected");
+    admin::write(&cluster, "orders", 0, &["first"]);
+    admin::wait_done(&cluster, "readers", "orders");
+    services[1].ready_until("it says that nothing is committed", |ready| {
+        ready["reasons"].to_string().contains("the brokers have not accepted the output of orders[0]")
+    });
+    cluster.inject(Fault::BrokerFrozen { broker: 1 }).expect("a fault can be injected");
+    let began = Instant::now();
+    services.iter().for_each(|service| service.signal(Signal::TERM));
+    for service in &mut services {
+        assert_eq!(service.wait_end(), 0, "{}", service.said());
+    }
+    assert!(began.elapsed() < Duration::from_secs(20), "{:?}", began.elapsed());
+}
+
+pub(crate) fn a_producer_that_blocks_its_thread_ends_in_time_and_reports_its_lost_record() {
+    let cluster = admin::cluster();
+    admin::create(&cluster, "orders", 1, &[]);
+    let refusal = RequestFault::api("Produce", Mishap::Fail { error: "NOT_ENOUGH_REPLICAS".to_owned() });
+    cluster.inject(Fault::Requests(refusal)).expect("a fault can be injected");
+    let mut blocker = Service::start("blocker", &cluster, &[]);
+    blocker.wait_ready();
+    let began = Instant::now();
+    blocker.signal(Signal::TERM);
+    assert_eq!(blocker.wait_end(), 1);
+    assert!(began.elapsed() < Duration::from_secs(22), "{:?}", began.elapsed());
+    blocker.wait_for("error: 1 records were not acknowledged", 1);
+}
