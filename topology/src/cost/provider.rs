@@ -19,7 +19,7 @@ pub enum Provider {
     AwsMskServerless,
     /// Apache Kafka on machines of one's own at AWS.
     AwsSelfManaged,
-    /// Confluent Cloud: Basic or Standard, whichever is cheaper.
+    /// Confluent Cloud: Basic or Standard, whichever has the cheaper eCKUs.
     Confluent,
     /// Aiven for Apache Kafka.
     Aiven,
@@ -249,12 +249,12 @@ const CONFLUENT: [ClusterType; 2] = [
 
 const MB_IN_MIB: f64 = 1.048_576;
 
-/// The cheaper cluster type.
+/// The cluster type whose eCKUs cost less. Traffic does not decide: its price on Standard is a range that ends at that of Basic.
 fn confluent(load: &Load, bill: &mut Bill<'_>) -> Shape {
     let least = |kind: &ClusterType| {
         let mut trial = Bill::new(bill.prices, bill.region);
         kind.charge(load, &mut trial);
-        trial.lines.iter().map(|line| line.amount().least).sum::<f64>()
+        trial.lines.iter().filter(|line| line.part == Part::Compute).map(|line| line.amount().least).sum::<f64>()
     };
     let [basic, standard] = &CONFLUENT;
     let cheaper = if least(standard) < least(basic) { standard } else { basic };
