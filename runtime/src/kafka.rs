@@ -269,13 +269,15 @@ where
 /// Keeps the readiness honest about the connections to brokers. A client that has nothing to do does not connect again after an
 /// outage, so its word counts only while no other client of the service has a connection.
 pub(crate) fn note_brokers(statistics: &Statistics, readiness: &Readiness) {
+    /// After how many microseconds without a response a broker that owes one counts as unreachable.
+    const SILENCE: i64 = 15_000_000;
     let mut brokers = statistics.brokers.values().filter(|broker| broker.nodeid >= 0).peekable();
-    let knows_none = brokers.peek().is_none();
-    let is_connected = brokers.any(|broker| broker.state == "UP");
-    if is_connected {
-        readiness.note_connection();
+    // A client knows no broker at first, and again when it has bootstrapped after an outage.
+    if brokers.peek().is_none() {
+        return;
     }
-    if knows_none || is_connected {
+    if brokers.any(|broker| broker.state == "UP" && (broker.waitresp_cnt == 0 || broker.rxidle < SILENCE)) {
+        readiness.note_connection();
         if readiness.met(Need::Brokers) {
             tracing::info!("connected to the cluster again");
         }

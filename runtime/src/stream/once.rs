@@ -74,6 +74,10 @@ impl<K: Key> Store for Once<K> {
         self.series.tell_clock(tell);
     }
 
+    fn uncommitted(&mut self, tell: Tell<'_>) {
+        self.series.uncommitted(tell);
+    }
+
     fn all(&mut self, tell: Tell<'_>) {
         self.series.tell_all(tell);
     }

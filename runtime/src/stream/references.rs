@@ -236,6 +236,10 @@ impl<F: Key, K: Key> Store for References<F, K> {
         self.slots.changes(self.form.told(&mut self.value, tell));
     }
 
+    fn uncommitted(&mut self, tell: Tell<'_>) {
+        self.slots.uncommitted(self.form.told(&mut self.value, tell));
+    }
+
     fn all(&mut self, tell: Tell<'_>) {
         self.slots.tell_all(self.form.told(&mut self.value, tell));
     }

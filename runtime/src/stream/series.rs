@@ -80,6 +80,8 @@ pub(super) struct Series<P, V> {
     order: BTreeSet<(i64, Number, P)>,
     /// Those that changed since the changelog was told, each once.
     changed: Vec<(Number, P)>,
+    /// How many of them had changed before the record in flight.
+    changed_before: usize,
     /// What was there before the record in work, the last change last.
     before: Vec<Before<P, V>>,
     /// How many values there are.
@@ -160,6 +162,7 @@ impl<P: Place, V: Encode + Decode + Clone> Series<P, V> {
             due,
             order: BTreeSet::new(),
             changed: Vec::new(),
+            changed_before: 0,
             before: Vec::new(),
             len: 0,
             clock: Clock::default(),
@@ -301,6 +304,7 @@ impl<P: Place, V: Encode + Decode + Clone> Series<P, V> {
     /// The record in work has succeeded.
     pub(super) fn keep(&mut self) {
         self.before.clear();
+        self.changed_before = self.changed.len();
         self.clock.keep();
     }
 
@@ -309,12 +313,20 @@ impl<P: Place, V: Encode + Decode + Clone> Series<P, V> {
         while let Some(Before { place, value, time }) = self.before.pop() {
             self.put(place, time, value);
         }
+        // The changelog has these values already, and may no longer accept them. An empty entry stays listed until it is freed.
+        for place in self.changed.split_off(self.changed_before) {
+            let entry = self.entries.get_mut(place).expect("what changed is here until the changelog is told");
+            entry.is_changed = entry.value.is_none();
+            self.changed.extend(entry.is_changed.then_some(place));
+        }
+        self.changed_before = self.changed.len();
         self.clock.undo();
     }
 
     /// Hands on every place that has changed since this was last called, with what it has now.
     pub(super) fn changes(&mut self, tell: Tell<'_>) {
         debug_assert!(self.before.is_empty(), "no record is in work");
+        self.changed_before = 0;
         for place in std::mem::take(&mut self.changed) {
             let entry = self.entries.get_mut(place).expect("what changed is here until now");
             entry.is_changed = false;

@@ -299,6 +299,12 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Timers<K, V> {
         }
     }
 
+    fn uncommitted(&mut self, tell: Tell<'_>) {
+        let whole = &mut self.whole;
+        let mut tell_key = |key: &[u8], value: Option<&[u8]>, time| tell(logged(whole, key), value, time);
+        self.slots.uncommitted(self.form.told(&mut self.value, &mut tell_key));
+    }
+
     fn all(&mut self, tell: Tell<'_>) {
         let whole = &mut self.whole;
         let mut tell_key = |key: &[u8], value: Option<&[u8]>, time| tell(logged(whole, key), value, time);

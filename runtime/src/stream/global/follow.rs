@@ -15,7 +15,7 @@ use super::{GlobalTable, Globals};
 use crate::backoff::Backoff;
 use crate::group::{Failure, Raw};
 use crate::native::PartitionQueue;
-use crate::readiness::Need;
+use crate::readiness::{Need, Readiness};
 use crate::registry::{Registry, RegistryError};
 use crate::schemas::{Reading, SideSchemas};
 use crate::service::{Ending, Service};
@@ -41,6 +41,7 @@ struct Follower {
     config: ClientConfig,
     registry: Registry,
     ending: Ending,
+    readiness: Arc<Readiness>,
     /// Dropped by each partition once it is read to its end.
     reading: Option<mpsc::Sender<()>>,
 }
@@ -56,6 +57,7 @@ impl Globals {
                 config: config.clone(),
                 registry: service.registry().clone(),
                 ending: service.ending().clone(),
+                readiness: Arc::clone(service.readiness()),
                 reading: Some(reading.clone()),
             };
             let (topic, mut backoff) = (table.schemas.topic, Backoff::startup());
@@ -144,7 +146,13 @@ impl Follower {
         loop {
             match self.table().put(raw) {
                 Ok(()) => return,
-                Err(Failure::UnknownSchema { schemas, id }) => learn(&self.registry, &self.ending, &schemas, id).await,
+                Err(Failure::UnknownSchema { schemas, id }) => {
+                    let mut learning = std::pin::pin!(learn(&self.registry, &self.ending, &schemas, id));
+                    if timeout(IDLE, &mut learning).await.is_err() {
+                        let _stall = self.readiness.stall(format!("waiting for the registry to tell schema id {id}"));
+                        learning.await;
+                    }
+                }
                 Err(failure) => {
                     let (topic, partition, offset) = (self.table().schemas.topic, raw.partition, raw.offset);
                     tracing::error!(
