@@ -1,5 +1,8 @@
 //! `import --from`: what files of other tools become, and what is said of the rest.
 
+mod exact;
+mod terraform;
+
 use std::fs;
 use std::path::Path;
 
@@ -20,13 +23,13 @@ fn folder(files: &[&str]) -> (TempDir, std::path::PathBuf) {
     (folder, shop)
 }
 
-/// What is said, and the manifest, which lint takes.
+/// What is said, and the manifest. Lint agrees with the import on whether it has errors.
 fn imported(tool: &str, files: &[&str]) -> String {
     let (_kept, shop) = folder(files);
     let files = files.iter().filter(|file| !file.starts_with("schemas/"));
     let words: Vec<&str> = ["import", "--from", tool].into_iter().chain(files.copied()).collect();
     let told = transcript(&shop, &words);
-    binary::run(&shop, &["lint"]).expect_code(0);
+    binary::run(&shop, &["lint"]).expect_code(told.contains("fix the errors").into());
     let manifest = fs::read_to_string(shop.join("topology.yaml")).expect("a manifest was written");
     format!("{told}\n=== topology.yaml\n{manifest}")
 }
@@ -49,9 +52,9 @@ fn descriptors_of_julie_become_a_manifest_with_their_plans_and_schemas() {
 fn topics_of_julie_are_named_as_its_properties_say() {
     let (_kept, shop) = folder(&["julie.yaml", "julie-plans.yaml"]);
     write(&shop, "julie.properties", "# ours\r\ntopology.topic.prefix.format={{ context }}-{{project}}-{{topic}}\r\n");
-    binary::run(&shop, &["import", "--from", "julie", "julie.yaml", "julie.properties"]).expect_code(0);
+    binary::run(&shop, &["import", "--from", "julie", "julie.yaml", "julie.properties"]).expect_code(1);
     let manifest = fs::read_to_string(shop.join("topology.yaml")).expect("a manifest was written");
-    assert!(manifest.contains("\n  shop-checkout-orders: "), "{manifest}");
+    assert!(manifest.contains("\n  shop-checkout-orders:"), "{manifest}");
 }
 
 #[test]
@@ -88,16 +91,16 @@ fn files_that_cannot_be_read_are_refused_and_nothing_is_written() {
     write(&shop, "empty.yaml", "\u{feff}\r\n");
     write(&shop, "broken.yaml", "apiVersion: kafka.strimzi.io/v1\nkind: KafkaTopic\nmetadata: { name: orders\n");
     write(&shop, "broken.tf", "resource \"kafka_topic\" \"orders\" {\n  name = \n}\n");
-    let circle = ["local.all"; 100].join(", ");
-    let topic = "resource \"kafka_topic\" \"all\" {\n  name = local.all\n}\n";
-    write(&shop, "circle.tf", &format!("locals {{\n  all = [{circle}]\n}}\n{topic}"));
+    write(&shop, "nothing.tf", "locals {}\n");
+    write(&shop, "cut.json", "{\"format_version\": \"1.0\", \"password\": \"hunter2\"");
     write(&shop, "template.yaml", "apiVersion: kafka.jikkou.io/v1\nkind: KafkaTopic\nmetadata: { name: {{ name }} }\n");
     let runs = [
         ("strimzi", "empty.yaml"),
         ("strimzi", "broken.yaml"),
         ("strimzi", "kafka-gitops.yaml"),
         ("strimzi", "absent.yaml"),
-        ("terraform", "circle.tf"),
+        ("terraform", "nothing.tf"),
+        ("terraform", "cut.json"),
         ("terraform", "broken.tf"),
         ("jikkou", "template.yaml"),
         ("chef", "broken.yaml"),

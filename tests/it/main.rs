@@ -4,6 +4,7 @@
 
 mod folder;
 
+mod acls;
 mod cluster;
 mod commands;
 mod cost;

@@ -100,5 +100,6 @@ pub(crate) fn a_user_comes_and_goes_on_apache_kafka(_: &mut Story) {
     let kafka = Kafka::single(&[("allow.everyone.if.no.acl.found", "false")]);
     users::come_and_go(&kafka.addresses()[0], &kafka.sasl_addresses()[0]);
     owners::come_and_go(&kafka.addresses()[0]);
+    topology_tests::acls::every_kind_is_applied_and_imported(&kafka.addresses()[0]);
     renames::records_and_positions_follow(&kafka.addresses()[0]);
 }

@@ -9,10 +9,12 @@
 //! * [`users`]: what becomes of a user, on any cluster.
 //! * [`owners`]: what becomes of what manifests make, on any cluster.
 //! * [`permissions`]: what `plan`, `apply` and `drift` do with limited ACLs, on any cluster.
+//! * [`acls`]: every kind of ACL, on any cluster.
 //! * [`renames`]: what becomes of a topic that gets another name, on any cluster.
 //! * [`ports`]: ports that nothing listens on.
 //! * [`poll`]: waiting for a condition with a deadline; nothing here sleeps for a fixed time and hopes.
 
+pub mod acls;
 pub mod binary;
 pub mod browser;
 pub mod jars;

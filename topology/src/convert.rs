@@ -1,18 +1,21 @@
 //! Files of other tools, as a project of this one.
 //!
 //! Each tool has a file here that knows its format. All give a `draft` of the same kind, which [`import`] writes as
-//! it writes what a cluster has. What cannot be carried over is told of, with its place and the reason.
+//! it writes what a cluster has. What is skipped is reported with its place and the reason; a value that
+//! cannot be read is marked as unresolved in the manifest.
 //!
-//! * `node`: what a file says, read key by key, so that no key gets lost.
-//! * `hcl`: how Terraform writes that.
+//! * `node`: what a file says, read key by key, so that no key gets lost; `number`: numbers in it.
 //! * `draft`: what it comes to, and what of it no manifest can say.
-//! * `rights`: access control lists as grants; `quotas`: how much clients may use.
+//! * `acls`, `quotas`, `subjects`: the parts that several tools have.
+//! * `paths`: files that other files refer to.
 
 mod node;
-mod hcl;
+mod number;
 mod draft;
-mod rights;
+mod acls;
 mod quotas;
+mod subjects;
+mod paths;
 mod strimzi;
 mod julie;
 mod terraform;
@@ -20,15 +23,15 @@ mod kafka_gitops;
 mod jikkou;
 mod asyncapi;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
-use self::draft::{DeclaredSubject, Draft, Omission, Text};
-use self::node::{Key, Kind, Node};
+use self::draft::{Draft, Omission, Slot};
+use self::node::{Kind, Node};
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::encoding;
 use crate::findings::Findings;
-use crate::import::{self, FoundSubject, Place};
+use crate::import::{self, Gaps, Place};
 use crate::name::TopologyName;
 use crate::source::{FileId, Location, Sources};
 use crate::syntax;
@@ -57,8 +60,16 @@ pub struct Converted {
     pub files: BTreeMap<String, String>,
     /// How many topics there are.
     pub topics: usize,
+    /// How many ACLs there are.
+    pub acls: usize,
+    /// How many users there are.
+    pub users: usize,
+    /// How many quotas there are.
+    pub quotas: usize,
     /// What is not in it, in the order of the files and of the places in them.
     pub left_out: Vec<LeftOut>,
+    /// The values that could not be read, in the same order. Each is a lint error in the manifest.
+    pub unresolved: Vec<LeftOut>,
 }
 
 /// Something that could not be carried over.
@@ -98,24 +109,16 @@ pub fn convert(
     files: Vec<(String, Vec<u8>)>,
     read: &dyn Fn(&str) -> io::Result<Vec<u8>>,
 ) -> Result<Converted, Unreadable> {
-    let mut sources = Sources::default();
-    let (mut documents, mut diagnostics) = (Vec::new(), Vec::new());
-    for (name, bytes) in files {
-        match parse(tool, name, bytes, &mut sources) {
-            Ok(parsed) => documents.extend(parsed),
-            Err(findings) => diagnostics.extend(findings),
-        }
-    }
-    if !diagnostics.is_empty() {
-        return Err(Unreadable { sources, diagnostics });
-    }
-    let mut draft = Draft::default();
-    let beginning = documents.first().map(|document| document.place);
-    tool.read(documents, &mut draft);
-    rights::settle(&mut draft);
-    let places = subjects(&mut draft, &sources, read);
+    let (mut sources, mut draft) = (Sources::default(), Draft::default());
+    let beginning = match read_all(tool, files, (&mut sources, read), &mut draft) {
+        Ok(beginning) => beginning,
+        Err(diagnostics) => return Err(Unreadable { sources, diagnostics }),
+    };
+    acls::settle(&mut draft);
+    let places = subjects::settle(&mut draft, &sources, read);
     let most = draft.found.topics.values().map(|topic| topic.replication_factor).max();
-    let imported = import::import(name, &Place::Here { brokers: most.unwrap_or(0) }, &draft.found);
+    let (gaps, unresolved) = gaps(std::mem::take(&mut draft.unresolved), &sources);
+    let imported = import::import_with_gaps(name, &Place::Here { brokers: most.unwrap_or(0) }, &draft.found, &gaps);
     for (subject, why) in imported.left_out {
         if let Some(place) = places.get(&subject) {
             draft.leave(*place, &format!("subject `{subject}`"), "", &why);
@@ -125,84 +128,152 @@ pub fn convert(
         draft.leave(place, &who, "", &why);
     }
     draft.omissions.sort_by_key(|omission| omission.place);
-    let left_out = draft.omissions.into_iter().map(|omission| told(omission, &sources)).collect();
-    Ok(Converted { files: imported.files, topics: draft.found.topics.len(), left_out })
+    let access = &draft.found.access;
+    Ok(Converted {
+        files: imported.files,
+        topics: draft.found.topics.len(),
+        acls: access.acls.len(),
+        users: access.users.len(),
+        quotas: access.quotas.len(),
+        left_out: draft.omissions.into_iter().map(|omission| told(omission, &sources)).collect(),
+        unresolved,
+    })
+}
+
+/// Reads a file that another one refers to.
+type ReadFile<'a> = &'a dyn Fn(&str) -> io::Result<Vec<u8>>;
+
+/// Parses all files and reads them into the draft. Returns the start of the first file.
+fn read_all(
+    tool: Tool,
+    files: Vec<(String, Vec<u8>)>,
+    (sources, read): (&mut Sources, ReadFile<'_>),
+    draft: &mut Draft,
+) -> Result<Option<Location>, Vec<Diagnostic>> {
+    let mut names = BTreeSet::new();
+    let files = files.into_iter().filter(|(name, _)| names.insert(paths::normal(name)));
+    let texts = all(files.map(|(name, bytes)| decode(name, bytes, sources)))?;
+    let beginning = texts.first().map(|(file, _)| start(*file));
+    let documents = |sources: &Sources| {
+        all(texts.iter().map(|(file, text)| parse(tool, *file, &sources.get(*file).name, text))).map(|all| all.concat())
+    };
+    match tool {
+        Tool::Terraform => terraform::read(&texts, sources, read, draft)?,
+        Tool::Julie => julie::read(documents(sources)?, draft),
+        Tool::Jikkou => jikkou::read(documents(sources)?, draft),
+        Tool::Strimzi => strimzi::read(documents(sources)?, draft),
+        Tool::Asyncapi => asyncapi::read(documents(sources)?, draft),
+        Tool::KafkaGitops => {
+            let mut documents = documents(sources)?;
+            for (place, path) in kafka_gitops::included(&documents) {
+                let name = paths::beside(&sources.get(place.file).name, &path);
+                match names.insert(name.clone()).then(|| read(&name)) {
+                    Some(Ok(bytes)) => {
+                        let (file, text) = decode(name.clone(), bytes, sources)?;
+                        documents.extend(parse(tool, file, &name, &text)?);
+                    }
+                    Some(Err(error)) => draft.unresolved(place, &format!("the file `{name}`"), "", &error.to_string()),
+                    None => {}
+                }
+            }
+            kafka_gitops::read(documents, draft);
+        }
+    }
+    Ok(beginning)
+}
+
+/// All values, or all findings.
+fn all<T>(results: impl Iterator<Item = Result<T, Vec<Diagnostic>>>) -> Result<Vec<T>, Vec<Diagnostic>> {
+    let mut findings = Vec::new();
+    let values = results.filter_map(|result| result.map_err(|more| findings.extend(more)).ok()).collect();
+    if findings.is_empty() { Ok(values) } else { Err(findings) }
 }
 
 fn told(Omission { place, what, of, why }: Omission, sources: &Sources) -> LeftOut {
     LeftOut { file: sources.get(place.file).name.clone(), line: sources.line_column(place).line, what, of, why }
 }
 
-/// The documents of a file, or what is wrong with it.
-fn parse(tool: Tool, name: String, bytes: Vec<u8>, sources: &mut Sources) -> Result<Vec<Node>, Vec<Diagnostic>> {
+/// The unresolved values by their places in the manifest, and as a list.
+fn gaps(mut unresolved: Vec<(Slot, Omission)>, sources: &Sources) -> (Gaps, Vec<LeftOut>) {
+    unresolved.sort_by_key(|(_, omission)| omission.place);
+    let (mut gaps, mut list, mut seen) = (Gaps::default(), Vec::new(), BTreeSet::new());
+    for (slot, omission) in unresolved {
+        let one = told(omission, sources);
+        let of = if one.of.is_empty() { String::new() } else { format!(" of {}", one.of) };
+        let text = format!("{}:{}: {}{of}: {}", one.file, one.line, one.what, one.why);
+        let is_new = seen.insert(text.clone());
+        match slot {
+            Slot::Field(topic, key) => drop(gaps.topics.entry(topic).or_default().fields.insert(key, text)),
+            Slot::Setting(topic, key) => drop(gaps.topics.entry(topic).or_default().settings.insert(key, text)),
+            Slot::Cluster => gaps.cluster = Some(text),
+            Slot::Acl => gaps.acls.extend(is_new.then_some(text)),
+            Slot::Other => gaps.others.extend(is_new.then_some(text)),
+            Slot::Implicit => {}
+        }
+        list.extend(is_new.then_some(one));
+    }
+    (gaps, list)
+}
+
+/// Adds a file to the sources, and returns its text without a byte order mark.
+fn decode(name: String, bytes: Vec<u8>, sources: &mut Sources) -> Result<(FileId, String), Vec<Diagnostic>> {
     let (text, fault) = encoding::decode(bytes);
-    // Windows' editors begin files with a mark that no parser of HCL knows.
-    let text = match text.strip_prefix('\u{feff}') {
-        Some(rest) => rest.to_owned(),
-        None => text,
-    };
+    let text = without_mark(text);
     let file = sources.add(name, text.clone());
-    if let Some(fault) = fault {
-        return Err(vec![fault.finding(file)]);
-    }
-    if text.trim().is_empty() {
-        return Err(vec![empty(file)]);
-    }
-    let documents = match tool {
-        Tool::Terraform => vec![hcl::parse(file, &text).map_err(|finding| vec![*finding])?],
-        Tool::Julie if sources.get(file).name.ends_with(".properties") => vec![properties(file, &text)],
-        _ => yaml(file, &text)?,
-    };
-    if documents.is_empty() {
-        return Err(vec![empty(file)]);
-    }
-    if documents.iter().any(|document| tool.is_ours(document)) {
-        Ok(documents)
-    } else {
-        Err(vec![foreign(tool, &documents[0])])
+    match fault {
+        Some(fault) => Err(vec![fault.finding(file)]),
+        None => Ok((file, text)),
     }
 }
 
-/// Java's properties: a key and a value in each line.
-fn properties(file: FileId, text: &str) -> Node {
-    let mut start = 0;
-    let mut entries = Vec::new();
-    for line in text.split_inclusive('\n') {
-        let place = Location { file, span: schema::Span::from(start..start + line.trim_end().len()) };
-        start += line.len();
-        if let Some((key, value)) = line.split_once('=').filter(|_| !line.trim_start().starts_with(['#', '!'])) {
-            let key = Key { place, text: key.trim().to_owned() };
-            entries.push((key, Node::word(place, value.trim())));
-        }
+/// Editors on Windows begin files with a byte order mark, which the parsers of HCL and JSON reject.
+fn without_mark(text: String) -> String {
+    text.strip_prefix('\u{feff}').map(str::to_owned).unwrap_or(text)
+}
+
+/// The documents of a YAML, JSON or properties file, or what is wrong with it.
+fn parse(tool: Tool, file: FileId, name: &str, text: &str) -> Result<Vec<Node>, Vec<Diagnostic>> {
+    if tool == Tool::Julie && paths::ends_with(name, ".properties") {
+        return Ok(vec![julie::properties(file, text)]);
     }
-    Node { place: Location { file, span: schema::Span::new(0, 0) }, kind: Kind::Map(entries) }
+    // Jikkou renders a file before it parses it, so a statement takes effect even in a comment.
+    if let Some(offset) = text.find("{%").filter(|_| tool == Tool::Jikkou) {
+        return Err(vec![template(file, offset)]);
+    }
+    let documents = yaml(file, text)?;
+    match documents.first() {
+        None => Err(vec![empty(file)]),
+        Some(_) if documents.iter().any(|document| tool.is_ours(document)) => Ok(documents),
+        Some(first) => Err(vec![foreign(tool, first)]),
+    }
+}
+
+fn start(file: FileId) -> Location {
+    Location { file, span: schema::Span::new(0, 0) }
 }
 
 fn yaml(file: FileId, text: &str) -> Result<Vec<Node>, Vec<Diagnostic>> {
     let mut findings = Findings::new();
     let tree = syntax::parse_all(file, text, &mut findings);
     let documents = tree.documents().map(Node::of).filter(|document| !matches!(document.kind, Kind::Null)).collect();
-    let mut errors: Vec<Diagnostic> =
+    let errors: Vec<Diagnostic> =
         findings.finish().into_iter().filter(|finding| finding.severity == Severity::Error).collect();
     if errors.is_empty() {
         return Ok(documents);
     }
-    if let Some(start) = text.find("{{").or_else(|| text.find("{%")) {
-        let place = Location { file, span: schema::Span::from(start..start + 2) };
-        errors.insert(
-            0,
-            Diagnostic::error("import::template", "the file is a template")
-                .label(place, "this is worked out by another program")
-                .help("let the tool print what the template comes to, such as with `jikkou prepare` or `helm template`, and import that"),
-        );
-        errors.truncate(1);
-    }
-    Err(errors)
+    Err(text.find("{{").or_else(|| text.find("{%")).map_or(errors, |offset| vec![template(file, offset)]))
+}
+
+fn template(file: FileId, offset: usize) -> Diagnostic {
+    let place = Location { file, span: schema::Span::from(offset..offset + 2) };
+    Diagnostic::error("import::template", "the file is a template")
+        .label(place, "this is worked out by another program")
+        .help("let the tool print what the template comes to, such as with `jikkou prepare` or `helm template`, and import that")
 }
 
 fn empty(file: FileId) -> Diagnostic {
     Diagnostic::error("import::empty", "the file is empty")
-        .label(Location { file, span: schema::Span::new(0, 0) }, "nothing is declared")
+        .label(start(file), "nothing is declared")
         .help("leave it out")
 }
 
@@ -211,7 +282,7 @@ fn foreign(tool: Tool, document: &Node) -> Diagnostic {
         Location { span: schema::Span::new(document.place.span.start, document.place.span.start), ..document.place },
         "begins here",
     );
-    let likely = Tool::ALL.into_iter().find(|other| *other != Tool::Terraform && other.is_ours(document));
+    let likely = Tool::ALL.into_iter().find(|other| other.is_ours(document));
     match likely {
         Some(other) => {
             finding.help(format!("it looks like a file of {}: write `--from {}`", other.name(), other.as_str()))
@@ -219,56 +290,6 @@ fn foreign(tool: Tool, document: &Node) -> Diagnostic {
         None if document.get("topology").is_some() => finding.help("it is a manifest of this program already"),
         None => finding.help("choose the tool that it is for with `--from`"),
     }
-}
-
-/// What schemas of a manifest can say of their subjects.
-const WORDS: [(&str, &[&str]); 2] = [
-    (
-        "compatibility",
-        &["backward", "backward_transitive", "forward", "forward_transitive", "full", "full_transitive", "none"],
-    ),
-    ("mode", &["readwrite", "readonly", "import"]),
-];
-
-/// Reads the schemas, and gives the place of each subject.
-fn subjects(
-    draft: &mut Draft,
-    sources: &Sources,
-    read: &dyn Fn(&str) -> io::Result<Vec<u8>>,
-) -> BTreeMap<String, Location> {
-    let mut places = BTreeMap::new();
-    for DeclaredSubject { place, name, format, text, references, settings } in std::mem::take(&mut draft.schemas) {
-        let what = format!("subject `{name}`");
-        if places.contains_key(&name) {
-            draft.leave(place, &what, "", "it is declared before");
-            continue;
-        }
-        let text = match text {
-            Text::Written(text) => Ok(text),
-            Text::File(path) => {
-                let folder = sources.get(place.file).name.rsplit_once('/').map_or("", |(folder, _)| folder);
-                let path = if folder.is_empty() || path.starts_with('/') { path } else { format!("{folder}/{path}") };
-                read(&path)
-                    .map(|bytes| encoding::decode(bytes).0)
-                    .map_err(|error| format!("`{path}` cannot be read: {error}"))
-            }
-        };
-        let is_known = |(key, word): &(String, String)| {
-            WORDS.iter().any(|(known, words)| known == key && words.contains(&word.as_str()))
-        };
-        let (settings, others): (Vec<_>, Vec<_>) = settings.into_iter().partition(is_known);
-        for (key, word) in others {
-            draft.leave(place, &format!("the {key} `{word}`"), &what, "the manifest has no such word");
-        }
-        match text {
-            Ok(schema) => {
-                draft.found.subjects.insert(name.clone(), FoundSubject { format, schema, references, settings });
-                places.insert(name, place);
-            }
-            Err(why) => draft.leave(place, &what, "", &why),
-        }
-    }
-    places
 }
 
 impl Tool {
@@ -307,17 +328,6 @@ impl Tool {
             Self::Terraform => terraform::is_ours(document),
             Self::Strimzi => strimzi::is_ours(document),
             Self::Asyncapi => asyncapi::is_ours(document),
-        }
-    }
-
-    fn read(self, documents: Vec<Node>, draft: &mut Draft) {
-        match self {
-            Self::Julie => julie::read(documents, draft),
-            Self::KafkaGitops => kafka_gitops::read(documents, draft),
-            Self::Jikkou => jikkou::read(documents, draft),
-            Self::Terraform => terraform::read(documents, draft),
-            Self::Strimzi => strimzi::read(documents, draft),
-            Self::Asyncapi => asyncapi::read(documents, draft),
         }
     }
 }

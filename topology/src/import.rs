@@ -1,15 +1,18 @@
 //! A manifest for a system that runs already, as a person would write it.
 //!
-//! [`import`] is pure: it sees what a cluster and its registry have. A manifest is silent about what it does not name, so what it cannot
-//! say is left out, with the reason: that changes nothing on the cluster.
+//! [`import`] is pure: it sees what a cluster and its registry have. What a manifest cannot express is skipped, with the reason,
+//! if that changes nothing on the cluster. Anything else is marked as unresolved.
 //!
 //! * `schemas`: subjects as schemas with their files.
 //! * `settings`: settings of topics in the manifest's words.
 //! * `services`: who reads and writes them, as far as that is known.
-//! * `clients`: rights, users and quotas.
+//! * `clients`: users and quotas; `acls`: grants and ACLs.
+//! * `unresolved`: values that could not be read.
 //! * `yaml`: how that is written.
 
 mod clients;
+mod acls;
+mod unresolved;
 mod schemas;
 mod settings;
 mod services;
@@ -23,6 +26,7 @@ use std::fmt::Write as _;
 use ::schema::Format;
 
 pub use self::clients::FoundAccess;
+pub(crate) use self::unresolved::{Gaps, UNRESOLVED_TAG, unresolved};
 
 use self::schemas::Schemas;
 use self::yaml::Yaml;
@@ -124,9 +128,14 @@ pub struct Imported {
 
 /// Writes a project for what was found at a place.
 pub fn import(name: &TopologyName, place: &Place, found: &Found) -> Imported {
+    import_with_gaps(name, place, found, &Gaps::default())
+}
+
+/// Writes a project in which some values are unresolved.
+pub(crate) fn import_with_gaps(name: &TopologyName, place: &Place, found: &Found, gaps: &Gaps) -> Imported {
     let mut schemas = Schemas::new(&found.subjects);
     let mut left_out = Vec::new();
-    let defaults = Defaults::of(found);
+    let defaults = Defaults::of(found, gaps);
     let topics: Vec<(String, Yaml)> = found
         .topics
         .iter()
@@ -134,6 +143,9 @@ pub fn import(name: &TopologyName, place: &Place, found: &Found) -> Imported {
             let mut fields = about(topic);
             fields.extend(payloads(name, topic, &mut schemas, &mut left_out));
             fields.extend(defaults.others(topic));
+            if let Some(gaps) = gaps.topics.get(name) {
+                gaps.mark(&mut fields);
+            }
             (name.clone(), Yaml::Map(fields))
         })
         .collect();
@@ -141,17 +153,14 @@ pub fn import(name: &TopologyName, place: &Place, found: &Found) -> Imported {
     left_out.extend(unused);
     let names: BTreeSet<&str> = found.topics.keys().map(String::as_str).collect();
     let mut unnamed = Vec::new();
-    let access = clients::section(&found.access, &names, &mut unnamed);
+    let access = clients::section(&found.access, &names, &gaps.acls, &mut unnamed);
     let mut text = format!("topology: {name}\nversion: 1\n");
-    let mut allowances = services::allowances(found);
-    if clients::has_unmatched(&found.access, &names) {
-        allowances.push(("access::unmatched-pattern", "the topics are not in this manifest yet"));
-    }
+    let allowances = services::allowances(found);
     if !allowances.is_empty() {
         text += "\n# Until the services are here too.\nallow:\n";
         text.extend(allowances.iter().map(|(code, why)| format!("  {code}: {why}\n")));
     }
-    let environments = place.text();
+    let environments = gaps.cluster.as_deref().map_or_else(|| place.text(), unknown_cluster);
     if !environments.is_empty() {
         text += "\n";
         text += &environments;
@@ -168,9 +177,20 @@ pub fn import(name: &TopologyName, place: &Place, found: &Found) -> Imported {
     for (key, section) in sections.iter().filter(|(_, section)| !section.is_empty()) {
         write!(text, "\n{key}:\n{}", Yaml::section(section)).expect("a String takes everything");
     }
+    if !gaps.others.is_empty() {
+        text += "\n# Declare each of these above, or delete its line if it is not needed.\n";
+        text.extend(gaps.others.iter().map(|why| format!("{}:\n", Yaml::unresolved(why).flow())));
+    }
     let mut files = schemas.files;
     files.insert("topology.yaml".to_owned(), text);
     Imported { files, left_out, unnamed }
+}
+
+/// An environment whose address must be filled in. The tag is a key of its own, because an environment with an unresolved
+/// address would be dropped, and lint would then check the topics against the embedded cluster.
+fn unknown_cluster(why: &str) -> String {
+    let cluster = "provider: external\n      bootstrap_servers: [\"broker.invalid:9092\"]";
+    format!("environments:\n  live:\n    cluster:\n      {cluster}\n      {}:\n", Yaml::unresolved(why).flow())
 }
 
 /// What a topic is for, where that is known.
@@ -216,7 +236,7 @@ fn payloads(
     ]
 }
 
-/// What most topics have in common.
+/// What most topics have in common. A count is 0 if some topic leaves it to the brokers.
 struct Defaults {
     partitions: u32,
     replication_factor: u32,
@@ -225,16 +245,21 @@ struct Defaults {
 }
 
 impl Defaults {
-    fn of(found: &Found) -> Self {
+    fn of(found: &Found, gaps: &Gaps) -> Self {
         let topics = || found.topics.values();
         let mut config = BTreeMap::new();
         if let Some(first) = topics().next().filter(|_| found.topics.len() > 1) {
             config.clone_from(&first.config);
             config.retain(|key, value| topics().all(|topic| topic.config.get(key) == Some(value)));
         }
+        let common = |key: &str, count: fn(&FoundTopic) -> u32| {
+            let is_read = |name: &String| gaps.topics.get(name).is_none_or(|gaps| !gaps.fields.contains_key(key));
+            let counts = || found.topics.iter().filter(|(name, _)| is_read(name)).map(|(_, topic)| count(topic));
+            counts().find(|count| *count == 0).or_else(|| most_frequent(counts()))
+        };
         Self {
-            partitions: most_frequent(topics().map(|topic| topic.partitions)).unwrap_or(1),
-            replication_factor: most_frequent(topics().map(|topic| topic.replication_factor)).unwrap_or(3),
+            partitions: common("partitions", |topic| topic.partitions).unwrap_or(1),
+            replication_factor: common("replication_factor", |topic| topic.replication_factor).unwrap_or(3),
             config,
         }
     }
@@ -258,7 +283,11 @@ impl Defaults {
 }
 
 fn number(key: &str, value: u32, default: u32) -> Option<(String, Yaml)> {
-    (value != default).then(|| (key.to_owned(), Yaml::Text(value.to_string())))
+    let written = match value {
+        0 => Yaml::unresolved(&format!("some topics leave `{key}` to the brokers; write the brokers' default here")),
+        _ => Yaml::Text(value.to_string()),
+    };
+    (value != default).then(|| (key.to_owned(), written))
 }
 
 fn settings<'a>(config: impl Iterator<Item = (&'a String, &'a String)>) -> Vec<(String, Yaml)> {

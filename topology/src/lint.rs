@@ -38,7 +38,7 @@ use crate::diagnostic::Diagnostic;
 use crate::explain::Rule;
 use crate::ir::{Topic, Topology};
 
-pub(crate) use config::refusal;
+pub(crate) use config::{needs_external_cluster, refusal};
 pub(crate) use topics::is_internal;
 
 /// Every finding about a topology, in the order of the places that they are about.

@@ -7,9 +7,9 @@ use provision::desired::DesiredAccess;
 use provision::observed::{Decision, ObservedAccess, ObservedRight, decision};
 use provision::status::LAG_TIMEOUTS;
 use schema::near::nearest;
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 use topology::Topology;
-use topology::access::{Need, Operation, Right, needs};
+use topology::access::{Acl, DeclaredAcl, Operation, Right, declared};
 
 use crate::args::{AccessCommand, Deed, Endpoints, Format, WhoCanArgs, WhyArgs};
 use crate::command::Scope;
@@ -45,6 +45,8 @@ struct Answer {
 struct Row {
     what: String,
     document: Value,
+    /// Further fields of the row in the document.
+    details: Map<String, Value>,
     /// What the manifest needs it for, each with its line.
     reasons: Vec<(String, usize)>,
     /// What the cluster says, if it was asked.
@@ -52,28 +54,40 @@ struct Row {
 }
 
 fn who_can(args: &WhoCanArgs, project: &Project, topology: &Topology, scope: &Scope) -> Result<Answer, Failure> {
-    let needs = needs(topology);
+    let declared = declared(topology);
     let is_known = topology.topics.iter().any(|topic| topic.name.as_str() == args.topic);
     let operation = match args.deed {
         Deed::Read => Operation::Read,
         Deed::Write => Operation::Write,
     };
     let right = Right::topic(operation, &args.topic);
-    if !is_known && !needs.iter().any(|need| need.right.name == args.topic) {
+    if !is_known && !declared.iter().any(|known| known.acl.right.name == args.topic) {
         let failure = Failure::usage(format!("the manifest has no topic `{}`", args.topic));
         let near = nearest(&args.topic, topology.topics.iter().map(|topic| topic.name.as_str()));
         return Err(near.map(|near| format!("did you mean `{near}`?")).into_iter().fold(failure, Failure::help));
     }
     let rights = rights(&args.endpoints, project, topology, scope);
-    let by_manifest = needs.iter().filter(|need| need.right.allows(&right));
-    let on_cluster = rights.iter().flatten().filter(|row| !row.is_denial && row.right.allows(&right));
-    let mut principals: BTreeMap<&str, Vec<&Need>> =
+    let allows = |acl: &Acl| !acl.is_denial && acl.right.allows(&right);
+    let on_cluster = rights.iter().flatten().filter(|row| allows(row));
+    let mut principals: BTreeMap<&str, Vec<&DeclaredAcl>> =
         on_cluster.map(|row| (row.principal.as_str(), Vec::new())).collect();
-    by_manifest.for_each(|need| principals.entry(need.principal.as_str()).or_default().push(need));
-    let rows = principals.into_iter().map(|(principal, needs)| Row {
+    for known in declared.iter().filter(|known| allows(&known.acl)) {
+        principals.entry(&known.acl.principal).or_default().push(known);
+    }
+    for denial in declared.iter().filter(|known| known.acl.is_denial && known.acl.right.denies(&right)) {
+        // A denial can be an exception to an ACL of `User:*`, so its principal gets a row too.
+        if principals.contains_key(Acl::ANY_PRINCIPAL) {
+            principals.entry(&denial.acl.principal).or_default();
+        }
+        let affected = principals.iter_mut().filter(|(principal, _)| denial.acl.is_about(principal));
+        affected.for_each(|(_, acls)| acls.push(denial));
+    }
+    let by_manifest: Vec<Acl> = declared.iter().map(|known| known.acl.clone()).collect();
+    let rows = principals.into_iter().map(|(principal, acls)| Row {
         what: principal.to_owned(),
         document: principal.into(),
-        reasons: reasons(&needs, project),
+        details: denied(decision(&by_manifest, principal, &right) == Decision::Denied).collect(),
+        reasons: reasons(&acls, project),
         decision: rights.as_ref().map(|rights| decision(rights, principal, &right)),
     });
     let question = json!({ "operation": right.operation, "topic": args.topic });
@@ -87,20 +101,29 @@ fn why(args: &WhyArgs, project: &Project, topology: &Topology, scope: &Scope) ->
         return Err(Failure::usage(format!("the manifest has no service `{principal}`"))
             .help(format!("for a principal write `User:{principal}`")));
     }
-    let needs = needs(topology);
+    let declared = declared(topology);
     let rights = rights(&args.endpoints, project, topology, scope);
-    let mut known: BTreeMap<&Right, Vec<&Need>> = BTreeMap::new();
-    for row in rights.iter().flatten().filter(|row| !row.is_denial && row.is_about(&principal)) {
-        known.entry(&row.right).or_default();
+    let own = |acl: &Acl| Acl { principal: principal.clone(), ..acl.clone() };
+    let on_cluster: BTreeSet<Acl> = rights.iter().flatten().filter(|row| row.is_about(&principal)).map(own).collect();
+    let allowed = on_cluster.iter().filter(|acl| !acl.is_denial);
+    let mut known: BTreeMap<Acl, Vec<&DeclaredAcl>> = allowed.map(|acl| (acl.clone(), Vec::new())).collect();
+    for one in declared.iter().filter(|one| one.acl.is_about(&principal)) {
+        known.entry(own(&one.acl)).or_default().push(one);
     }
-    for need in needs.iter().filter(|need| need.principal.as_str() == principal) {
-        known.entry(&need.right).or_default().push(need);
-    }
-    let rows = known.into_iter().map(|(right, needs)| Row {
-        what: right.to_string(),
-        document: json!(right),
-        reasons: reasons(&needs, project),
-        decision: rights.as_ref().map(|rights| decision(rights, &principal, right)),
+    let rows = known.iter().map(|(acl, acls)| {
+        let host = (acl.host != Acl::ANY_HOST).then_some(acl.host.as_str());
+        let from = host.map(|host| format!(" from {host}")).unwrap_or_default();
+        Row {
+            what: format!("{}{}{from}", if acl.is_denial { "not " } else { "" }, acl.right),
+            document: json!(acl.right),
+            details: denied(acl.is_denial).chain(host.map(|host| ("host".to_owned(), host.into()))).collect(),
+            reasons: reasons(acls, project),
+            decision: rights.as_ref().map(|rights| match (acl.is_denial, on_cluster.contains(acl)) {
+                (true, true) => Decision::Denied,
+                (true, false) => Decision::NotAllowed,
+                (false, _) => decision(rights, &principal, &acl.right),
+            }),
+        }
     });
     Ok(Answer { rows: rows.collect(), question: json!({ "principal": principal }), titles: ["MAY", "right"] })
 }
@@ -126,9 +149,17 @@ fn rights(endpoints: &Endpoints, project: &Project, topology: &Topology, scope: 
     None
 }
 
-fn reasons(needs: &[&Need], project: &Project) -> Vec<(String, usize)> {
-    let reason = |need: &&Need| (need.reason.clone(), project.sources.line_column(need.place).line);
-    let each: BTreeSet<_> = needs.iter().map(reason).collect();
+/// The field that marks a row which the manifest denies.
+fn denied(is_denied: bool) -> impl Iterator<Item = (String, Value)> {
+    is_denied.then(|| ("denied".to_owned(), true.into())).into_iter()
+}
+
+fn reasons(acls: &[&DeclaredAcl], project: &Project) -> Vec<(String, usize)> {
+    let reason = |DeclaredAcl { acl, reason, place }: &DeclaredAcl| {
+        let from = if acl.host == Acl::ANY_HOST { String::new() } else { format!(" from {}", acl.host) };
+        (format!("{reason}{from}"), project.sources.line_column(*place).line)
+    };
+    let each: BTreeSet<_> = acls.iter().copied().map(reason).collect();
     each.into_iter().collect()
 }
 
@@ -159,7 +190,10 @@ impl Answer {
         let [_, title] = self.titles;
         let rows = self.rows.iter().map(|row| {
             let reasons = row.reasons.iter().map(|(reason, line)| json!({ "reason": reason, "line": line }));
-            json!({ title: row.document, "reasons": reasons.collect::<Vec<_>>(), "cluster": row.decision })
+            let mut fields =
+                json!({ title: row.document, "reasons": reasons.collect::<Vec<_>>(), "cluster": row.decision });
+            row.details.iter().for_each(|(key, value)| fields[key] = value.clone());
+            fields
         });
         json!({ "format_version": 1, "question": self.question, "answers": rows.collect::<Vec<_>>() })
     }

@@ -2,8 +2,10 @@
 //!
 //! In version 2 an application writes what others may `subscribe` to, and reads what they `publish`.
 //!
+//! * `address`: which topic a channel is, if any.
 //! * `payload`: what messages are made of.
 
+mod address;
 mod payload;
 
 use heck::ToKebabCase as _;
@@ -22,6 +24,7 @@ pub(super) fn is_ours(document: &Node) -> bool {
 
 /// Reads each document, which is one application or, as `topology export asyncapi` writes them, a whole system.
 pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
+    let mut places = Vec::new();
     for root in documents {
         let mut document = Section::of("the document", root.clone(), draft);
         let version = document.text("asyncapi", draft).unwrap_or_default();
@@ -31,8 +34,24 @@ pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
             Application { service: title.to_kebab_case(), has_registry: has_registry(&root), root: &root };
         let mut topics = Vec::new();
         for (key, node) in document.inner("channels", draft).into_entries() {
-            let channel = Section::of(format!("channel `{}`", key.text), application.follow(node), draft);
-            let topic = application.channel(&key.text, key.place, channel, draft);
+            let (of, node) = (format!("channel `{}`", key.text), application.with_bindings(node));
+            let topic = match application.address(&key.text, &node) {
+                _ if node.get("$ref").or(node.at(&["bindings", "$ref"])).is_some() => {
+                    draft.unresolved(
+                        key.place,
+                        &of,
+                        "",
+                        "its `$ref` leads outside this document; bundle the files first",
+                    );
+                    None
+                }
+                Ok(name) => application.channel(name, key.place, Section::of(of, node, draft), draft),
+                Err(why) => {
+                    draft.leave(key.place, &of, "", &why);
+                    None
+                }
+            };
+            places.extend(topic.clone().map(|topic| (topic, key.place)));
             topics.push((key.text, topic));
         }
         for (key, node) in document.inner("operations", draft).into_entries() {
@@ -49,6 +68,24 @@ pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
         // What is used of it has been found through references.
         drop((document.take("components"), document.take("defaultContentType")));
         document.end(NO_PLACE, draft);
+    }
+    for (topic, place) in places {
+        choose_counts(&topic, place, draft);
+    }
+}
+
+/// A document describes topics and provisions none, so it need not size them. The manifest's defaults apply, with a note.
+fn choose_counts(topic: &str, place: Location, draft: &mut Draft) {
+    let Some(found) = draft.found.topics.get_mut(topic) else { return };
+    let counts = [("partitions", &mut found.partitions, 1), ("replicas", &mut found.replication_factor, 3)];
+    let mut chosen = Vec::new();
+    for (noun, count, default) in counts.into_iter().filter(|(_, count, _)| **count == 0) {
+        *count = default;
+        chosen.push((noun, default));
+    }
+    for (noun, default) in chosen {
+        let why = format!("the document does not give it; the manifest says {default}");
+        draft.leave(place, &format!("the number of {noun}"), &kafka_of(topic), &why);
     }
 }
 
@@ -76,24 +113,34 @@ impl Application<'_> {
         node
     }
 
+    /// A channel, with its own `$ref` and that of its bindings followed.
+    fn with_bindings(&self, channel: Node) -> Node {
+        let mut channel = self.follow(channel);
+        if let Kind::Map(entries) = &mut channel.kind {
+            for (_, bindings) in entries.iter_mut().filter(|(key, _)| key.text == "bindings") {
+                *bindings = self.follow(bindings.clone());
+            }
+        }
+        channel
+    }
+
     fn find(&self, reference: &str) -> Option<&Node> {
         let parts = reference.strip_prefix("#/")?.split('/');
         parts.map(|part| part.replace("~1", "/").replace("~0", "~")).try_fold(self.root, |node, part| node.get(&part))
     }
 
     /// Takes a channel as a topic, and gives its name if a manifest can have it.
-    fn channel(&self, key: &str, place: Location, mut channel: Section, draft: &mut Draft) -> Option<String> {
+    fn channel(&self, name: String, place: Location, mut channel: Section, draft: &mut Draft) -> Option<String> {
         let mut bindings = channel.inner("bindings", draft);
         let mut kafka = bindings.inner("kafka", draft);
-        let address = channel.text("address", draft).unwrap_or_else(|| key.to_owned());
-        let name = kafka.text("topic", draft).unwrap_or(address);
+        drop((channel.take("address"), kafka.take("topic")));
         let declared = Declared {
             of: channel.of.clone(),
             place,
             name: name.clone(),
             partitions: kafka.take("partitions"),
             replication_factor: kafka.take("replicas"),
-            config: kafka.inner("topicConfiguration", draft).into_settings(),
+            config: kafka.settings("topicConfiguration"),
         };
         drop(kafka.take("bindingVersion"));
         kafka.end("the bindings for Kafka have no such key", draft);
@@ -109,8 +156,8 @@ impl Application<'_> {
             channel.leave(key, DESCRIBES, draft);
         }
         channel.end(NO_PLACE, draft);
-        let topic = draft.topic(declared)?;
-        topic.doc = doc.map(|doc| line(&doc));
+        let topic = draft.described_topic(&declared)?;
+        topic.doc = topic.doc.take().or(doc.map(|doc| line(&doc)));
         for (node, action) in operations {
             let Some(node) = node else { continue };
             let mut operation = Section::of(format!("the operation of {}", kafka_of(&name)), self.follow(node), draft);
@@ -139,6 +186,9 @@ impl Application<'_> {
         let service = begins.map_or_else(|| self.service.clone(), |(service, _)| service.to_owned());
         drop(operation.take("messages"));
         match topic {
+            Some(_) if !["send", "receive"].contains(&action.as_str()) => {
+                draft.unresolved(operation.place, "`action`", &operation.of, "it is neither `send` nor `receive`");
+            }
             Some(topic) => Self::action(&action, topic, operation, service, draft),
             None => draft.leave(operation.place, &operation.of.clone(), "", "its channel is no topic of the manifest"),
         }

@@ -2,20 +2,17 @@
 //!
 //! Each tool's file knows its format and nothing of manifests; what a manifest takes is decided here, once for all of them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use schema::Format;
 
-use super::node::{Kind, Node, unknown};
-use super::rights::Acl;
+use super::acls::Rule;
+use super::node::{Kind, Node, Settings};
+use super::number::whole;
 use crate::import::{Found, FoundService, FoundTopic};
 use crate::lint;
 use crate::name::{GroupId, ServiceName, TopicName};
 use crate::source::Location;
-
-/// What a tool leaves to its cluster, a manifest says.
-const PARTITIONS: u32 = 1;
-const REPLICATION_FACTOR: u32 = 3;
 
 /// Something that is not carried over.
 #[derive(Clone, Debug)]
@@ -26,15 +23,35 @@ pub(super) struct Omission {
     pub(super) why: String,
 }
 
+/// Where the manifest marks an unresolved value.
+#[derive(Clone, Debug)]
+pub(super) enum Slot {
+    /// A key of a topic.
+    Field(String, &'static str),
+    /// A Kafka setting of a topic.
+    Setting(String, String),
+    /// No tag of its own: lint rejects a topic name with a placeholder, and `defaults` marks counts that are left to the brokers.
+    Implicit,
+    /// An entry of `access.acls`.
+    Acl,
+    /// The address of the cluster.
+    Cluster,
+    /// A line at the end of the manifest.
+    Other,
+}
+
 /// What has been read so far.
 #[derive(Debug, Default)]
 pub(super) struct Draft {
     pub(super) found: Found,
-    pub(super) acls: Vec<Acl>,
+    pub(super) acls: Vec<Rule>,
     pub(super) omissions: Vec<Omission>,
+    pub(super) unresolved: Vec<(Slot, Omission)>,
     pub(super) schemas: Vec<DeclaredSubject>,
     /// The topics by their names as metrics have them, where `.` is `_`.
     topics: BTreeMap<String, String>,
+    /// The clusters that resources are assigned to, by the key that assigns them.
+    clusters: BTreeMap<&'static str, BTreeSet<String>>,
 }
 
 /// A topic as a file declares it.
@@ -46,7 +63,7 @@ pub(super) struct Declared {
     pub(super) name: String,
     pub(super) partitions: Option<Node>,
     pub(super) replication_factor: Option<Node>,
-    pub(super) config: Vec<(Location, String, Node)>,
+    pub(super) config: Settings,
 }
 
 /// A schema as a file declares it.
@@ -54,7 +71,7 @@ pub(super) struct Declared {
 pub(super) struct DeclaredSubject {
     pub(super) place: Location,
     pub(super) name: String,
-    pub(super) format: Format,
+    pub(super) format: Result<Format, String>,
     pub(super) text: Text,
     /// The names in the text that mean something else, each with the subject that has it.
     pub(super) references: Vec<(String, String)>,
@@ -67,51 +84,92 @@ pub(super) enum Text {
     Written(String),
     /// A path from the folder of the file that names it.
     File(String),
+    /// Not known, for this reason.
+    Unknown(String),
 }
 
 impl Draft {
-    /// Notes what is not carried over: `what` it is, of which thing, and why.
+    /// Notes what is skipped without any effect on the cluster: `what` it is, of which thing, and why.
     pub(super) fn leave(&mut self, place: Location, what: &str, of: &str, why: &str) {
         let [what, of, why] = [what, of, why].map(str::to_owned);
         self.omissions.push(Omission { place, what, of, why });
     }
 
-    /// Takes a topic, unless no manifest can have it.
-    pub(super) fn topic(&mut self, topic: Declared) -> Option<&mut FoundTopic> {
-        if let Some(why) = self.refusal(&topic.name) {
-            self.leave(topic.place, &topic.of, "", &why);
-            return None;
+    /// Notes a value that cannot be read and has no place of its own in the manifest.
+    pub(super) fn unresolved(&mut self, place: Location, what: &str, of: &str, why: &str) {
+        self.mark(Slot::Other, place, (what, of), why);
+    }
+
+    /// Notes a value that cannot be read, and where the manifest marks it.
+    pub(super) fn mark(&mut self, slot: Slot, place: Location, (what, of): (&str, &str), why: &str) {
+        let [what, of, why] = [what, of, why].map(str::to_owned);
+        self.unresolved.push((slot, Omission { place, what, of, why }));
+    }
+
+    /// Notes the cluster that `key` assigns a resource to. Merging two clusters would give each the ACLs of the other.
+    pub(super) fn cluster(&mut self, place: Location, key: &'static str, name: &str) {
+        let known = self.clusters.entry(key).or_default();
+        let other = known.first().cloned();
+        if let Some(other) = other.filter(|_| !known.contains(name)) {
+            let why = format!("these files describe several clusters ({other}; {name}); import each separately");
+            self.unresolved(place, &format!("`{key}`"), "", &why);
         }
-        self.topics.insert(topic.name.replace('.', "_"), topic.name.clone());
-        let partitions =
-            self.number(&topic, "partitions", topic.partitions.as_ref(), i32::MAX.unsigned_abs(), PARTITIONS);
-        let replicas = topic.replication_factor.as_ref();
-        let replication_factor =
-            self.number(&topic, "replicas", replicas, i16::MAX.unsigned_abs().into(), REPLICATION_FACTOR);
-        let mut config = BTreeMap::new();
-        for (place, key, value) in topic.config {
-            let value = match setting(value) {
-                Ok(Some(value)) => value,
-                Ok(None) => continue,
-                Err(why) => {
-                    self.leave(place, &format!("`{key}`"), &topic.of, &why);
-                    continue;
-                }
-            };
-            let above =
-                key == "min.insync.replicas" && value.parse().is_ok_and(|wanted: u32| wanted > replication_factor);
-            let why = if above {
-                Some(format!("a write would wait for {value} replicas, and there are {replication_factor}"))
-            } else {
-                lint::refusal(&key, &value)
-            };
-            match why {
-                Some(why) => self.leave(place, &format!("`{key}`"), &topic.of, &why),
-                None => drop(config.insert(key, value)),
+        self.clusters.entry(key).or_default().insert(name.to_owned());
+    }
+
+    /// Takes a topic that a file provisions. A second declaration must equal the first.
+    pub(super) fn topic(&mut self, topic: &Declared) -> Option<&mut FoundTopic> {
+        for (key, count) in [("partitions", &topic.partitions), ("replication_factor", &topic.replication_factor)] {
+            let is_default = count.as_ref().is_none_or(|count| count.as_text().and_then(whole) == Some(-1));
+            if is_default && !lint::is_internal(&topic.name) && topic.name.parse::<TopicName>().is_ok() {
+                self.mark(Slot::Implicit, topic.place, (&format!("`{key}`"), &topic.of), "it is left to the brokers");
             }
         }
-        let found = FoundTopic { partitions, replication_factor, config, ..FoundTopic::default() };
-        Some(self.found.topics.entry(topic.name).or_insert(found))
+        self.add(topic, |known, new| {
+            (known.partitions, known.replication_factor, &known.config)
+                == (new.partitions, new.replication_factor, &new.config)
+        })
+    }
+
+    /// Takes a topic that a file describes in part. Descriptions complement each other, but must not contradict.
+    pub(super) fn described_topic(&mut self, topic: &Declared) -> Option<&mut FoundTopic> {
+        self.add(topic, |known, new| {
+            let merge = |known: &mut u32, new: u32| {
+                *known = if *known == 0 { new } else { *known };
+                new == 0 || new == *known
+            };
+            merge(&mut known.partitions, new.partitions)
+                && merge(&mut known.replication_factor, new.replication_factor)
+                && new.config.into_iter().all(|(key, value)| *known.config.entry(key).or_insert(value.clone()) == value)
+        })
+    }
+
+    /// `merge` combines a second declaration with the first, and returns whether they agree.
+    fn add(&mut self, topic: &Declared, merge: fn(&mut FoundTopic, FoundTopic) -> bool) -> Option<&mut FoundTopic> {
+        if !self.admits(topic) {
+            return None;
+        }
+        let found = FoundTopic {
+            partitions: self.count(topic, "partitions", topic.partitions.as_ref(), i32::MAX.into()),
+            replication_factor: self.count(
+                topic,
+                "replication_factor",
+                topic.replication_factor.as_ref(),
+                i16::MAX.into(),
+            ),
+            config: self.config(topic),
+            ..FoundTopic::default()
+        };
+        match self.found.topics.get_mut(&topic.name) {
+            None => drop(self.found.topics.insert(topic.name.clone(), found)),
+            Some(known) => {
+                if !merge(known, found) {
+                    let why = format!("topic `{}` is already declared with other values", topic.name);
+                    self.unresolved(topic.place, &topic.of, "", &why);
+                }
+            }
+        }
+        self.found.topics.get_mut(&topic.name)
     }
 
     /// Takes a service, with what another file says of it too.
@@ -134,61 +192,73 @@ impl Draft {
         }
     }
 
-    /// Why a manifest cannot have a topic of this name.
-    fn refusal(&self, name: &str) -> Option<String> {
-        if let Err(error) = name.parse::<TopicName>() {
-            return Some(format!("its name {error}"));
-        }
+    /// Whether the manifest gets a topic of this name; if not, the reason is noted.
+    fn admits(&mut self, Declared { of, place, name, .. }: &Declared) -> bool {
         if lint::is_internal(name) {
-            return Some("Kafka or a registry keeps it for itself".to_owned());
+            self.leave(*place, of, "", "it is an internal topic of Kafka or of a schema registry");
+            return false;
         }
-        match self.topics.get(&name.replace('.', "_")) {
-            Some(known) if known == name => Some("it is declared before".to_owned()),
-            Some(known) => Some(format!(
-                "Kafka takes it for `{known}`: names that differ in `.` and `_` only are one to its metrics"
-            )),
-            None => None,
+        if let Err(error) = name.parse::<TopicName>() {
+            let has_placeholder = name.contains('{') && name.replace(['$', '{', '}'], "").parse::<TopicName>().is_ok();
+            if has_placeholder {
+                self.mark(Slot::Implicit, *place, ("the name", of), &format!("`{name}` contains a placeholder"));
+            } else {
+                self.unresolved(*place, of, "", &format!("its name {error}"));
+            }
+            return has_placeholder;
         }
+        let known = self.topics.entry(name.replace('.', "_")).or_insert_with(|| name.clone()).clone();
+        if known != *name {
+            let why = format!("its name collides with `{known}`, because Kafka's metrics treat `.` and `_` alike");
+            self.unresolved(*place, of, "", &why);
+        }
+        known == *name
     }
 
-    fn number(&mut self, topic: &Declared, key: &str, node: Option<&Node>, most: u32, default: u32) -> u32 {
-        let what = format!("the number of {key}");
-        let Some(node) = node else {
-            self.leave(
-                topic.place,
-                &what,
-                &topic.of,
-                &format!("it is left to the cluster; the manifest says {default}"),
-            );
-            return default;
-        };
-        let why = match &node.kind {
-            Kind::Word { text, .. } => match text.trim().parse::<i64>() {
-                Ok(-1) => "it is left to the cluster".to_owned(),
-                Ok(number) => match u32::try_from(number).ok().filter(|number| (1..=most).contains(number)) {
-                    Some(number) => return number,
-                    None => format!("no topic can have {number}"),
-                },
-                Err(_) => format!("`{text}` is no number"),
-            },
-            Kind::Open(text) => unknown(text),
-            _ => format!("it is {}", node.noun()),
-        };
-        self.leave(node.place, &what, &topic.of, &format!("{why}; the manifest says {default}"));
-        default
+    /// A number of partitions or replicas; 0 if it is left to the brokers or unresolved.
+    fn count(&mut self, topic: &Declared, key: &'static str, node: Option<&Node>, most: i64) -> u32 {
+        let Some(node) = node else { return 0 };
+        let count = node.part().and_then(|text| match whole(&text) {
+            Some(-1) => Ok(0),
+            count => count
+                .filter(|count| (1..=most).contains(count))
+                .and_then(|count| count.try_into().ok())
+                .ok_or_else(|| format!("`{text}` is not a whole number from 1 to {most}")),
+        });
+        count.unwrap_or_else(|why| {
+            self.mark(Slot::Field(topic.name.clone(), key), node.place, (&format!("`{key}`"), &topic.of), &why);
+            0
+        })
+    }
+
+    /// The settings that can be read. Those that Kafka does not know are kept, and lint reports them.
+    fn config(&mut self, topic: &Declared) -> BTreeMap<String, String> {
+        let mut config = BTreeMap::new();
+        for (place, key, node) in topic.config.iter().filter(|(.., node)| !matches!(node.kind, Kind::Null)) {
+            let what = (&*format!("`{key}`"), &*topic.of);
+            match setting(key, node) {
+                Ok(value) => {
+                    let is_first = || !self.unresolved.iter().any(|(slot, _)| matches!(slot, Slot::Cluster));
+                    if lint::needs_external_cluster(key, &value) && is_first() {
+                        let why = "it needs an external cluster; set `bootstrap_servers` and delete this line";
+                        self.mark(Slot::Cluster, *place, what, why);
+                    }
+                    config.insert(key.clone(), value);
+                }
+                Err(why) => self.mark(Slot::Setting(topic.name.clone(), key.clone()), *place, what, &why),
+            }
+        }
+        config
     }
 }
 
-/// The value of a setting as Kafka writes it; none where there is none.
-fn setting(node: Node) -> Result<Option<String>, String> {
-    match node.kind {
-        Kind::Null => Ok(None),
-        Kind::Word { text, .. } => Ok(Some(text)),
-        Kind::List(items) => {
-            let words: Result<Vec<_>, _> = items.into_iter().map(setting).collect();
-            Ok(Some(words?.into_iter().flatten().collect::<Vec<_>>().join(",")))
-        }
-        Kind::Open(text) => Err(unknown(&text)),
-        Kind::Map(_) => Err("it is a mapping".to_owned()),
-    }
+/// The value of a setting as Kafka writes it.
+fn setting(key: &str, node: &Node) -> Result<String, String> {
+    let value = match &node.kind {
+        Kind::List(items) => items.iter().map(Node::part).collect::<Result<Vec<_>, _>>()?.join(","),
+        _ => node.part()?,
+    };
+    let value = value.trim();
+    let Some(why) = lint::refusal(key, value) else { return Ok(value.to_owned()) };
+    whole(value).map(|number| number.to_string()).filter(|number| lint::refusal(key, number).is_none()).ok_or(why)
 }

@@ -2,20 +2,19 @@
 //!
 //! Jikkou's files can be templates. Their expressions are not worked out here: `jikkou prepare` prints what they come to.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use schema::Format;
-
-use super::draft::{Declared, DeclaredSubject, Draft, Text};
-use super::node::{Kind, Node, Section};
-use super::quotas;
-use super::rights::Acl;
+use super::acls::{self, Rule};
+use super::draft::{Declared, DeclaredSubject, Draft, Slot, Text};
+use super::node::{Kind, Node, Section, Settings, unknown_settings};
+use super::number::whole;
+use super::{quotas, subjects};
 use crate::ir::{Credentials, ScramMechanism, Trait};
-use crate::source::Location;
 
 const UNKNOWN: &str = "Jikkou has no such key";
 /// How often it hashes a password.
-const ITERATIONS: u32 = 8192;
+const ITERATIONS: &str = "8192";
+const AUTHORIZATION: &str = "KafkaPrincipalAuthorization";
 const NO_PLACE: &str = "the manifest has no place for it";
 
 pub(super) fn is_ours(document: &Node) -> bool {
@@ -25,7 +24,7 @@ pub(super) fn is_ours(document: &Node) -> bool {
 /// What other resources refer to by name.
 #[derive(Default)]
 struct Shared {
-    settings: BTreeMap<String, Vec<(Location, String, Node)>>,
+    settings: BTreeMap<String, Settings>,
     roles: BTreeMap<String, Vec<Node>>,
 }
 
@@ -36,28 +35,70 @@ pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
     let all: Vec<Resource> = documents.into_iter().flat_map(|document| single(document, draft)).collect();
     for resource in all {
         match resource.kind.as_str() {
+            _ if resource.fate == Fate::Ignored => {
+                draft.leave(
+                    resource.section.place,
+                    &resource.section.of,
+                    "",
+                    "it is annotated with `jikkou.io/ignore`",
+                );
+            }
             "ConfigMap" => {
                 let mut section = resource.section;
-                let settings = section.inner("data", draft).into_settings();
+                let settings = section.settings("data");
                 shared.settings.insert(resource.name, settings);
                 section.end(UNKNOWN, draft);
             }
             "KafkaPrincipalRole" => {
                 let (name, mut spec) = resource.spec(draft);
-                shared.roles.insert(name, spec.take("acls").map(Node::into_items).unwrap_or_default());
+                shared.roles.insert(name, spec.items("acls"));
                 spec.end(UNKNOWN, draft);
             }
             _ => resources.push(resource),
         }
     }
+    let (deleted, mut resources): (Vec<_>, Vec<_>) = resources.into_iter().partition(|one| one.fate == Fate::Deleted);
+    for resource in &deleted {
+        draft.leave(resource.section.place, &resource.section.of, "", "it is annotated with `jikkou.io/delete`");
+    }
+    // Another file may still declare what one file deletes. An authorization deletes only the ACLs that it lists.
+    let (revoked, deleted): (Vec<_>, Vec<_>) = deleted.into_iter().partition(|one| one.kind == AUTHORIZATION);
+    resources.retain(|one| !deleted.iter().any(|gone| gone.kind == one.kind && gone.identity == one.identity));
+    // Regular expressions in ACLs are matched against all topics, so these come first.
+    resources.sort_by_key(|resource| resource.kind != "KafkaTopic");
     for resource in resources {
         match resource.kind.as_str() {
             "KafkaTopic" => topic(resource, &shared, draft),
-            "KafkaPrincipalAuthorization" => authorization(resource, &shared, draft),
+            AUTHORIZATION => {
+                let rules = authorization(resource, &shared, draft);
+                draft.acls.extend(rules);
+            }
             "SchemaRegistrySubject" => subject(resource, draft),
             "KafkaUser" | "User" => user(resource, draft),
             "KafkaClientQuota" => quota(resource, draft),
             _ => draft.leave(resource.section.place, &resource.section.of, "", NO_PLACE),
+        }
+    }
+    let revoked: Vec<Rule> = revoked.into_iter().flat_map(|one| authorization(one, &shared, draft)).collect();
+    let revoked: BTreeSet<_> = revoked.iter().filter_map(|rule| rule.binding().ok()).collect();
+    draft.acls.retain(|rule| !rule.binding().is_ok_and(|acl| revoked.contains(&acl)));
+}
+
+/// What the annotations of a resource, or of its list, tell Jikkou to do with it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Fate {
+    Applied,
+    Deleted,
+    Ignored,
+}
+
+impl Fate {
+    fn of(document: &Node) -> Self {
+        let has = |annotation| document.at(&["metadata", "annotations", annotation]).is_some_and(Node::is_true);
+        match (has("jikkou.io/ignore"), has("jikkou.io/delete")) {
+            (true, _) => Self::Ignored,
+            (_, true) => Self::Deleted,
+            _ => Self::Applied,
         }
     }
 }
@@ -65,6 +106,9 @@ pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
 struct Resource {
     kind: String,
     name: String,
+    /// What identifies it on the cluster: the entity of a quota, and otherwise the name.
+    identity: Vec<Option<String>>,
+    fate: Fate,
     section: Section,
 }
 
@@ -82,12 +126,18 @@ impl Resource {
 fn single(document: Node, draft: &mut Draft) -> Vec<Resource> {
     let kind = document.get("kind").and_then(Node::as_text).unwrap_or_default().to_owned();
     let Some(one) = kind.strip_suffix("List") else { return vec![resource(kind, document, draft)] };
+    let fate = Fate::of(&document);
     let mut list = Section::of(kind.clone(), document, draft);
-    let items = list.take("items").map(Node::into_items).unwrap_or_default();
+    let items = list.items("items");
     drop((list.take("apiVersion"), list.take("kind")));
     list.leave("metadata", NO_PLACE, draft);
     list.end(UNKNOWN, draft);
-    items.into_iter().map(|item| resource(one.to_owned(), item, draft)).collect()
+    let item = |item: Node| {
+        let kind = item.get("kind").and_then(Node::as_text).unwrap_or(one).to_owned();
+        let resource = resource(kind, item, draft);
+        Resource { fate: resource.fate.max(fate), ..resource }
+    };
+    items.into_iter().map(item).collect()
 }
 
 fn resource(kind: String, document: Node, draft: &mut Draft) -> Resource {
@@ -95,6 +145,19 @@ fn resource(kind: String, document: Node, draft: &mut Draft) -> Resource {
     let name =
         metadata.and_then(|metadata| metadata.get("name")).and_then(Node::as_text).unwrap_or_default().to_owned();
     let of = if name.is_empty() { kind.clone() } else { format!("{kind} `{name}`") };
+    let fate = Fate::of(&document);
+    let text = |path: &[&str]| document.at(path).and_then(Node::as_text).map(str::to_owned);
+    let identity = match kind.as_str() {
+        "KafkaClientQuota" => {
+            vec![text(&["spec", "type"]), text(&["spec", "entity", "user"]), text(&["spec", "entity", "clientId"])]
+        }
+        _ => vec![Some(name.clone())],
+    };
+    if let Some(provider) =
+        text(&["metadata", "annotations", "jikkou.io/provider"]).filter(|_| kind.starts_with("Kafka"))
+    {
+        draft.cluster(document.place, "jikkou.io/provider", &provider);
+    }
     let mut section = Section::of(of, document, draft);
     drop((section.take("apiVersion"), section.take("kind")));
     let mut metadata = section.inner("metadata", draft);
@@ -104,72 +167,103 @@ fn resource(kind: String, document: Node, draft: &mut Draft) -> Resource {
             draft.leave(key.place, &format!("`{}`", key.text), &section.of, NO_PLACE);
         }
     }
-    Resource { kind, name, section }
+    Resource { kind, name, identity, fate, section }
 }
 
 fn topic(resource: Resource, shared: &Shared, draft: &mut Draft) {
     let place = resource.section.place;
     let (name, mut spec) = resource.spec(draft);
-    let mut config = spec.inner("configs", draft).into_settings();
-    for (place, reference) in spec.texts("configMapRefs", draft) {
-        let Some(settings) = shared.settings.get(&reference) else {
-            draft.leave(place, &format!("ConfigMap `{reference}`"), &spec.of, "it is not in these files");
-            continue;
-        };
-        let others = settings.iter().filter(|(_, key, _)| !config.iter().any(|(_, known, _)| known == key));
-        let others: Vec<_> = others.cloned().collect();
-        config.extend(others);
+    let mut config = spec.settings("configs");
+    // A ConfigMap overrides the topic's own settings, and those of the ConfigMaps before it.
+    for reference in spec.parts("configMapRefs") {
+        let missing = |name: &str| format!("ConfigMap `{name}` is not in these files");
+        match reference.and_then(|name| shared.settings.get(&name).ok_or_else(|| missing(&name))) {
+            Ok(settings) => {
+                config.retain(|(_, known, _)| !settings.iter().any(|(_, key, _)| key == known));
+                config.extend(settings.iter().cloned());
+            }
+            Err(why) => config.push(unknown_settings(spec.place, why)),
+        }
     }
     let (partitions, replication_factor) = (spec.take("partitions"), spec.take("replicas"));
     let of = spec.of.clone();
     spec.end(UNKNOWN, draft);
-    draft.topic(Declared { of, place, name, partitions, replication_factor, config });
+    draft.topic(&Declared { of, place, name, partitions, replication_factor, config });
 }
 
-fn authorization(resource: Resource, shared: &Shared, draft: &mut Draft) {
+fn authorization(resource: Resource, shared: &Shared, draft: &mut Draft) -> Vec<Rule> {
     let (principal, mut spec) = resource.spec(draft);
-    let mut rules = spec.take("acls").map(Node::into_items).unwrap_or_default();
-    for (place, role) in spec.texts("roles", draft) {
-        match shared.roles.get(&role) {
-            Some(more) => rules.extend(more.iter().cloned()),
-            None => draft.leave(place, &format!("role `{role}`"), &spec.of, "it is not in these files"),
+    let mut nodes = spec.items("acls");
+    for role in spec.parts("roles") {
+        let missing = |name: &str| format!("role `{name}` is not in these files");
+        match role.and_then(|name| shared.roles.get(&name).ok_or_else(|| missing(&name))) {
+            Ok(more) => nodes.extend(more.iter().cloned()),
+            Err(why) => draft.mark(Slot::Acl, spec.place, ("the ACLs", &spec.of), &why),
         }
     }
-    for rule in rules {
-        acl(Section::of(spec.of.clone(), rule, draft), &principal, draft);
+    let mut rules = Vec::new();
+    for node in nodes {
+        for rule in acl(Section::of(spec.of.clone(), node, draft), &principal, draft) {
+            rules.extend(if acls::is(&rule.pattern, "match") { matching(&rule, draft) } else { vec![rule] });
+        }
     }
     spec.end(UNKNOWN, draft);
+    rules
 }
 
-fn acl(mut rule: Section, principal: &str, draft: &mut Draft) {
+fn acl(mut rule: Section, principal: &str, draft: &mut Draft) -> Vec<Rule> {
     let mut resource = rule.inner("resource", draft);
-    let kind = resource.text("type", draft).unwrap_or_default();
-    let name = resource.text("pattern", draft).unwrap_or_default();
-    let one = Acl::new(rule.place, &rule.of, principal, (&kind, &name), "");
-    let one = Acl {
-        pattern: resource.text("patternType", draft).unwrap_or(one.pattern),
-        permission: rule.text("type", draft).unwrap_or(one.permission),
-        host: rule.text("host", draft).unwrap_or(one.host),
-        ..one
+    let one = Rule {
+        place: rule.place,
+        of: rule.of.clone(),
+        principal: Ok(principal.to_owned()),
+        permission: rule.or("type", "allow"),
+        host: rule.or("host", "*"),
+        resource: resource.required("type"),
+        name: resource.required("pattern"),
+        pattern: resource.or("patternType", "literal"),
+        operation: Ok(String::new()),
     };
-    let operations = rule.texts("operations", draft);
-    draft.acls.extend(operations.into_iter().map(|(_, operation)| Acl { operation, ..one.clone() }));
-    resource.end(UNKNOWN, draft);
-    rule.end(UNKNOWN, draft);
+    let operations = if rule.has("operations") { rule.parts("operations") } else { vec![rule.required("operations")] };
+    let one = Rule { host: resource.end_strictly().and(rule.end_strictly()).and(one.host), ..one };
+    operations.into_iter().map(|operation| Rule { operation, ..one.clone() }).collect()
+}
+
+/// Jikkou expands a regular expression to a literal ACL for each topic of the cluster that matches it. Only the topics of
+/// these files are known here, which may allow less than Jikkou does, but must not deny less.
+fn matching(rule: &Rule, draft: &mut Draft) -> Vec<Rule> {
+    if rule.resource.is_ok() && !acls::is(&rule.resource, "topic") {
+        draft.leave(rule.place, &rule.phrase(), &rule.of, "Jikkou applies `MATCH` only to topics");
+        return Vec::new();
+    }
+    let regex = rule.name.as_ref().ok().and_then(|name| regex_lite::Regex::new(&format!("^(?:{name})$")).ok());
+    let topics = draft.found.topics.keys().filter(|topic| regex.as_ref().is_some_and(|regex| regex.is_match(topic)));
+    let literal = |topic: &String| Rule { name: Ok(topic.clone()), pattern: Ok("literal".to_owned()), ..rule.clone() };
+    let rules: Vec<Rule> = topics.map(literal).collect();
+    let why = "Kafka has no regular expressions, and only the topics of these files were matched";
+    if rules.is_empty() || !acls::is(&rule.permission, "allow") {
+        draft.mark(Slot::Acl, rule.place, (&rule.phrase(), &rule.of), why);
+    } else {
+        draft.leave(rule.place, &format!("other topics of {}", rule.phrase()), &rule.of, why);
+    }
+    rules
 }
 
 /// A user, whose passwords stay where they are: a manifest names the variable that has one.
 fn user(resource: Resource, draft: &mut Draft) {
     let (name, mut spec) = resource.spec(draft);
     let mut credentials = Credentials::new();
-    for node in spec.take("authentications").map(Node::into_items).unwrap_or_default() {
+    for node in spec.items("authentications") {
         let mut way = Section::of(spec.of.clone(), node, draft);
         let word = way.text("type", draft).unwrap_or_default().to_lowercase();
         let known = [ScramMechanism::Sha256, ScramMechanism::Sha512].into_iter();
         match known.into_iter().find(|mechanism| mechanism.as_str() == word.replace('_', "-")) {
             Some(mechanism) => {
-                let iterations = way.text("iterations", draft).and_then(|count| count.parse().ok());
-                credentials.insert(mechanism, iterations.unwrap_or(ITERATIONS));
+                let iterations = way.or("iterations", ITERATIONS).ok();
+                match iterations.and_then(|count| whole(&count)?.try_into().ok()) {
+                    Some(iterations) => drop(credentials.insert(mechanism, iterations)),
+                    None => draft.unresolved(way.place, "`iterations`", &way.of, "it is not a whole number"),
+                }
             }
             None => draft.leave(way.place, "how it logs in", &way.of, "a manifest has users with passwords only"),
         }
@@ -198,7 +292,7 @@ fn quota(resource: Resource, draft: &mut Draft) {
         "CLIENTS_DEFAULT" => vec![(Trait::ClientId, None)],
         _ => {
             let why = format!("its type `{kind}` does not fit whom it names");
-            return draft.leave(spec.place, &spec.of, "", &why);
+            return draft.unresolved(spec.place, &spec.of, "", &why);
         }
     };
     let mut limits = spec.inner("configs", draft);
@@ -210,18 +304,18 @@ fn quota(resource: Resource, draft: &mut Draft) {
 fn subject(resource: Resource, draft: &mut Draft) {
     let place = resource.section.place;
     let (name, mut spec) = resource.spec(draft);
-    let format = spec.text("schemaType", draft).and_then(|word| Format::from_registry(&word)).unwrap_or(Format::Avro);
+    let format = subjects::format(spec.optional("schemaType"));
     let text = match spec.take("schema") {
         Some(node) => match node.get("$ref").and_then(Node::as_text) {
-            Some(path) => Text::File(path.to_owned()),
+            Some(path) => Text::File(path.trim_start_matches("{{ resource.directory.path }}/").to_owned()),
             None => {
                 Text::Written(node.as_text().map_or_else(|| serde_json::Value::from(&node).to_string(), str::to_owned))
             }
         },
-        None => return draft.leave(place, &spec.of, "", "it has no schema"),
+        None => Text::Unknown("`schema` is missing".to_owned()),
     };
     let mut references = Vec::new();
-    for node in spec.take("references").map(Node::into_items).unwrap_or_default() {
+    for node in spec.items("references") {
         let mut reference = Section::of(spec.of.clone(), node, draft);
         let (name, subject) = (reference.text("name", draft), reference.text("subject", draft));
         references.extend(name.zip(subject));

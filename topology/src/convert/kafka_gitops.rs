@@ -1,10 +1,14 @@
 //! State files of kafka-gitops: topics, and services and users from which it derives rights.
 //!
-//! `settings.files` names further files; they are read where they are given too.
+//! The ACLs of a service or role are those that kafka-gitops 0.2 creates for it.
 
-use super::draft::{Declared, Draft};
-use super::node::{Kind, Node, Section};
-use super::rights::Acl;
+use std::collections::BTreeMap;
+
+use super::acls::{Grantee, Rule, Target};
+use super::draft::{Declared, Draft, Slot};
+use super::node::{Kind, Node, Part, Section};
+use crate::access::Operation::{Alter, AlterConfigs, Create, Delete, Describe, DescribeConfigs, Read, Write};
+use crate::access::Resource::{Group, Topic};
 use crate::source::Location;
 
 const KEYS: [&str; 6] = ["settings", "topics", "services", "users", "customServiceAcls", "customUserAcls"];
@@ -16,11 +20,38 @@ pub(super) fn is_ours(document: &Node) -> bool {
     has(&KEYS) && !has(&["topology", "context", "apiVersion", "asyncapi"])
 }
 
-/// Reads all files, of which one may have the defaults of another.
-pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
-    let replication = documents
+/// The further files that `settings.files` names, relative to the file that names them.
+pub(super) fn included(documents: &[Node]) -> Vec<(Location, String)> {
+    let of = |document: &Node, key| {
+        let path = document.at(&["settings", "files", key])?;
+        Some((path.place, path.as_text()?.to_owned()))
+    };
+    documents
         .iter()
-        .find_map(|document| document.get("settings")?.get("topics")?.get("defaults")?.get("replication").cloned());
+        .flat_map(|document| ["topics", "services", "users"].map(|key| of(document, key)))
+        .flatten()
+        .collect()
+}
+
+/// The settings that change which ACLs are derived.
+#[derive(Clone, Copy)]
+struct Options {
+    /// Whether `Describe` is allowed beside `Read` and `Write`.
+    describes: bool,
+    /// Whether principals are service accounts of Confluent Cloud.
+    is_cloud: bool,
+}
+
+/// Reads all files, of which one may have the settings of another.
+pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
+    let setting = |path: &[&str]| documents.iter().find_map(|document| document.get("settings")?.at(path).cloned());
+    let replication = setting(&["topics", "defaults", "replication"]);
+    let options = Options {
+        describes: setting(&["services", "acls", "describeTopicEnabled"]).is_some_and(|node| node.is_true()),
+        is_cloud: setting(&["ccloud", "enabled"]).is_some_and(|node| node.is_true()),
+    };
+    // A later file replaces the entries of the same name.
+    let mut sections: [BTreeMap<String, Node>; 4] = Default::default();
     for document in documents {
         let mut file = Section::of("the state", document, draft);
         settings(file.inner("settings", draft), draft);
@@ -32,23 +63,47 @@ pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
                 name: key.text,
                 partitions: topic.take("partitions"),
                 replication_factor: topic.take("replication").or_else(|| replication.clone()),
-                config: topic.inner("configs", draft).into_settings(),
+                config: topic.settings("configs"),
             };
             topic.end(UNKNOWN, draft);
-            draft.topic(declared);
+            draft.topic(&declared);
         }
-        for (key, node) in file.inner("services", draft).into_entries() {
-            service(&key.text, Section::of(format!("service `{}`", key.text), node, draft), draft);
-        }
-        for (key, node) in file.inner("users", draft).into_entries() {
-            user(Section::of(format!("user `{}`", key.text), node, draft), draft);
-        }
-        for (list, noun) in [("customServiceAcls", "service"), ("customUserAcls", "user")] {
-            for (key, node) in file.inner(list, draft).into_entries() {
-                custom(Section::of(format!("{noun} `{}`", key.text), node, draft), draft);
-            }
+        for (section, key) in sections.iter_mut().zip(["services", "customServiceAcls", "users", "customUserAcls"]) {
+            section.extend(file.inner(key, draft).into_entries().into_iter().map(|(key, node)| (key.text, node)));
         }
         file.end(UNKNOWN, draft);
+    }
+    let [services, service_acls, users, user_acls] = sections;
+    for (noun, holders, mut custom_acls) in [("service", services, service_acls), ("user", users, user_acls)] {
+        for (name, node) in holders {
+            let mut section = Section::of(format!("{noun} `{name}`"), node, draft);
+            let grantee =
+                Grantee { place: section.place, of: section.of.clone(), principal: options.principal(&mut section) };
+            if noun == "service" {
+                service(&name, &mut section, (&grantee, options), draft);
+            } else {
+                roles(&mut section, &grantee, draft);
+            }
+            section.end(UNKNOWN, draft);
+            if let Some(node) = custom_acls.remove(&name) {
+                custom(node, (&grantee, options), draft);
+            }
+        }
+        for (name, node) in custom_acls {
+            let why = format!("kafka-gitops ignores them, because these files have no such {noun}");
+            draft.leave(node.place, "the custom ACLs", &format!("{noun} `{name}`"), &why);
+        }
+    }
+}
+
+impl Options {
+    fn principal(self, section: &mut Section) -> Part {
+        let principal = section.required("principal");
+        if self.is_cloud {
+            Err("the principal is the id of a Confluent Cloud service account".to_owned())
+        } else {
+            principal
+        }
     }
 }
 
@@ -59,139 +114,102 @@ fn settings(mut settings: Section, draft: &mut Draft) {
     defaults.end(UNKNOWN, draft);
     topics.leave("blacklist", "a manifest leaves alone what it does not declare", draft);
     topics.end(UNKNOWN, draft);
-    settings.leave("files", "name these files on the command line too", draft);
+    drop((settings.take("files"), settings.take("services")));
     settings.end("it is for kafka-gitops itself", draft);
 }
 
-/// The rights that kafka-gitops derives for a service.
-fn service(name: &str, mut service: Section, draft: &mut Draft) {
-    let kind = service.text("type", draft).unwrap_or_default();
-    let mut holder = Holder::of(&mut service, draft);
-    let consumed = service.texts("consumes", draft);
-    let reads = !consumed.is_empty();
-    holder.all("write", service.texts("produces", draft), draft);
-    holder.all("read", consumed, draft);
-    let group = service.text("group-id", draft);
-    match kind.as_str() {
-        "application" if reads => holder.group(&group.unwrap_or_else(|| name.to_owned()), draft),
-        "kafka-streams" => {
-            let application = service.text("application-id", draft).unwrap_or_else(|| name.to_owned());
-            holder.group(&application, draft);
-            holder.internal_topics(&application, draft);
-        }
-        "kafka-connect" => {
-            holder.group(&group.unwrap_or_else(|| name.to_owned()), draft);
-            let mut storage = service.inner("storage-topics", draft);
-            for (key, plural) in [("config", "configs"), ("offset", "offsets"), ("status", "status")] {
-                let topic = storage.text(key, draft).unwrap_or_else(|| format!("connect-{plural}-{name}"));
-                holder.one("read", &topic, draft);
-                holder.one("write", &topic, draft);
-            }
-            storage.end(UNKNOWN, draft);
-            for (key, node) in service.inner("connectors", draft).into_entries() {
-                let mut connector = Section::of(format!("connector `{}`", key.text), node, draft);
-                let consumed = connector.texts("consumes", draft);
-                if !consumed.is_empty() {
-                    holder.group(&format!("connect-{}", key.text), draft);
-                }
-                holder.all("read", consumed, draft);
-                holder.all("write", connector.texts("produces", draft), draft);
-                connector.end(UNKNOWN, draft);
+fn service(name: &str, service: &mut Section, holder: (&Grantee, Options), draft: &mut Draft) {
+    let (grantee, _) = holder;
+    let kind = service.required("type");
+    match kind.as_deref() {
+        Ok("application") => {
+            let group = Target::literal(Group, service.or("group-id", name));
+            if topics(service, holder, draft) {
+                grantee.allow(&[Read], &group, draft);
             }
         }
-        "application" => {}
-        _ => draft.leave(service.place, &format!("the type `{kind}`"), &service.of, "kafka-gitops has no such type"),
-    }
-    service.end(UNKNOWN, draft);
-}
-
-/// A user with roles, which are rights to everything.
-fn user(mut user: Section, draft: &mut Draft) {
-    let mut holder = Holder::of(&mut user, draft);
-    for (place, role) in user.texts("roles", draft) {
-        holder.place = place;
-        match role.as_str() {
-            "reader" => {
-                holder.one("read", "*", draft);
-                holder.group("*", draft);
-            }
-            "writer" => holder.one("write", "*", draft),
-            "operator" => {
-                holder.one("describe", "*", draft);
-                holder.group("*", draft);
-            }
-            _ => draft.leave(place, &format!("the role `{role}`"), &user.of, "kafka-gitops has no such role"),
+        Ok("kafka-streams") => {
+            topics(service, holder, draft);
+            let id = service.or("application-id", name);
+            let operations = [Read, Write, Describe, Delete, Create, Alter, AlterConfigs, DescribeConfigs];
+            grantee.allow(&operations, &Target::prefixed(Topic, id.clone()), draft);
+            grantee.allow(&[Read, Describe, Delete], &Target::literal(Group, id), draft);
+            grantee.allow(&[DescribeConfigs], &Target::cluster(), draft);
+        }
+        Ok("kafka-connect") => connect(name, service, holder, draft),
+        _ => {
+            let why = kind.map_or_else(|why| why, |kind| format!("kafka-gitops has no service type `{kind}`"));
+            draft.mark(Slot::Acl, service.place, ("the ACLs", &service.of), &why);
         }
     }
-    user.end(UNKNOWN, draft);
 }
 
-/// Access control lists, each under a name of its own.
-fn custom(lists: Section, draft: &mut Draft) {
-    let of = lists.of.clone();
-    for (key, node) in lists.into_entries() {
-        let mut rule = Section::of(of.clone(), node, draft);
-        let mut word = |key: &str, default: &str| rule.text(key, draft).unwrap_or_else(|| default.to_owned());
-        let acl = Acl {
+fn connect(name: &str, service: &mut Section, holder: (&Grantee, Options), draft: &mut Draft) {
+    let (grantee, _) = holder;
+    service.leave("consumes", "kafka-gitops has this key only for the connectors of a service", draft);
+    topics(service, holder, draft);
+    grantee.allow(&[Read], &Target::literal(Group, service.or("group-id", name)), draft);
+    let mut storage = service.inner("storage-topics", draft);
+    for (key, plural) in [("config", "configs"), ("offset", "offsets"), ("status", "status")] {
+        let topic = storage.or(key, &format!("connect-{plural}-{name}"));
+        grantee.allow(&[Read, Write], &Target::literal(Topic, topic), draft);
+    }
+    storage.end(UNKNOWN, draft);
+    for (key, node) in service.inner("connectors", draft).into_entries() {
+        let mut connector = Section::of(format!("connector `{}`", key.text), node, draft);
+        if topics(&mut connector, holder, draft) {
+            grantee.allow(&[Read], &Target::literal(Group, Ok(format!("connect-{}", key.text))), draft);
+        }
+        connector.end(UNKNOWN, draft);
+    }
+}
+
+/// Allows what `produces` and `consumes` list, and returns whether anything is consumed.
+fn topics(section: &mut Section, (grantee, options): (&Grantee, Options), draft: &mut Draft) -> bool {
+    let (produced, consumed) = (section.parts("produces"), section.parts("consumes"));
+    let consumes = !consumed.is_empty();
+    for (operation, topics) in [(Write, produced), (Read, consumed)] {
+        let operations = if options.describes { vec![operation, Describe] } else { vec![operation] };
+        for topic in topics {
+            grantee.allow(&operations, &Target::literal(Topic, topic), draft);
+        }
+    }
+    consumes
+}
+
+fn roles(user: &mut Section, grantee: &Grantee, draft: &mut Draft) {
+    for role in user.parts("roles") {
+        match role.map(|role| role.to_lowercase()).as_deref() {
+            Ok("reader") => {
+                grantee.allow(&[Read], &Target::all(Topic), draft);
+                grantee.allow(&[Read], &Target::all(Group), draft);
+            }
+            Ok("writer") => grantee.allow(&[Write], &Target::all(Topic), draft),
+            Ok("operator") => {
+                grantee.allow(&[Describe], &Target::cluster(), draft);
+                grantee.allow(&[Describe, DescribeConfigs], &Target::all(Topic), draft);
+                grantee.allow(&[Read, Describe], &Target::all(Group), draft);
+            }
+            _ => draft.mark(Slot::Acl, user.place, ("a role", &user.of), "it is not `reader`, `writer` or `operator`"),
+        }
+    }
+}
+
+/// ACLs that are written out, each under a name. Without `principal` they are those of their service or user.
+fn custom(node: Node, (grantee, options): (&Grantee, Options), draft: &mut Draft) {
+    for (key, node) in Section::of(grantee.of.clone(), node, draft).into_entries() {
+        let mut rule = Section::of(grantee.of.clone(), node, draft);
+        let one = Rule {
             place: key.place,
-            of: of.clone(),
-            principal: word("principal", ""),
-            permission: word("permission", "allow"),
-            host: word("host", "*"),
-            resource: word("type", ""),
-            name: word("name", ""),
-            pattern: word("pattern", "literal"),
-            operation: word("operation", ""),
+            of: grantee.of.clone(),
+            principal: if rule.has("principal") { options.principal(&mut rule) } else { grantee.principal.clone() },
+            permission: rule.or("permission", "allow"),
+            host: rule.or("host", "*"),
+            resource: rule.required("type"),
+            name: rule.required("name"),
+            pattern: rule.required("pattern"),
+            operation: rule.required("operation"),
         };
-        rule.end(UNKNOWN, draft);
-        draft.acls.push(acl);
-    }
-}
-
-/// Somebody who gets rights.
-struct Holder {
-    of: String,
-    place: Location,
-    /// Nobody is known by name on Confluent Cloud, which numbers its accounts.
-    principal: Option<String>,
-}
-
-impl Holder {
-    fn of(section: &mut Section, draft: &mut Draft) -> Self {
-        let principal = section.text("principal", draft);
-        if principal.is_none() {
-            let why = "it has no `principal`, and Confluent Cloud alone knows the number of its account";
-            draft.leave(section.place, "the rights", &section.of, why);
-        }
-        Self { of: section.of.clone(), place: section.place, principal }
-    }
-
-    fn one(&self, operation: &str, topic: &str, draft: &mut Draft) {
-        self.right(operation, ("topic", topic), draft);
-    }
-
-    fn all(&mut self, operation: &str, topics: Vec<(Location, String)>, draft: &mut Draft) {
-        for (place, topic) in topics {
-            self.place = place;
-            self.one(operation, &topic, draft);
-        }
-    }
-
-    fn group(&self, group: &str, draft: &mut Draft) {
-        self.right("read", ("group", group), draft);
-    }
-
-    /// The topics that Kafka Streams makes for an application.
-    fn internal_topics(&self, application: &str, draft: &mut Draft) {
-        if let Some(principal) = &self.principal {
-            let acl = Acl::new(self.place, &self.of, principal, ("topic", application), "all");
-            draft.acls.push(Acl { pattern: "prefixed".to_owned(), ..acl });
-        }
-    }
-
-    fn right(&self, operation: &str, resource: (&str, &str), draft: &mut Draft) {
-        if let Some(principal) = &self.principal {
-            draft.acls.push(Acl::new(self.place, &self.of, principal, resource, operation));
-        }
+        draft.acls.push(Rule { host: rule.end_strictly().and(one.host), ..one });
     }
 }

@@ -1,7 +1,7 @@
-//! What a file of another tool says, as one tree for YAML, JSON and HCL.
+//! What a file of another tool says, as one tree for YAML, JSON and evaluated HCL.
 //!
-//! A [`Section`] is how the tools' files read it: a mapping whose every key is either taken, or told of as left out. So nothing
-//! that a file says can get lost without a word.
+//! A [`Section`] is how the tools' files read it: a mapping whose every key is either taken, or reported as skipped. A value of
+//! the wrong type is marked as unresolved.
 
 use serde_json::Value;
 
@@ -26,8 +26,19 @@ pub(super) enum Kind {
     },
     List(Vec<Node>),
     Map(Vec<(Key, Node)>),
-    /// What only the tool itself can work out, as it is written: a variable, a function.
-    Open(String),
+    /// A value that is not known, with the reason.
+    Unknown(String),
+}
+
+/// A string that a file gives, or why it cannot be read.
+pub(super) type Part = Result<String, String>;
+
+/// The settings of a topic: the place, name and value of each.
+pub(super) type Settings = Vec<(Location, String, Node)>;
+
+/// The entry of [`Settings`] that stands for settings whose names are not known.
+pub(super) fn unknown_settings(place: Location, why: String) -> (Location, String, Node) {
+    (place, "other-settings".to_owned(), Node { place, kind: Kind::Unknown(why) })
 }
 
 #[derive(Clone, Debug)]
@@ -66,6 +77,21 @@ impl Node {
         }
     }
 
+    /// The string, or why it is none.
+    pub(super) fn part(&self) -> Part {
+        self.as_text().map(str::to_owned).ok_or_else(|| self.mismatch("a string"))
+    }
+
+    /// Whether it is `true`, in any case.
+    pub(super) fn is_true(&self) -> bool {
+        self.as_text().is_some_and(|text| text.eq_ignore_ascii_case("true"))
+    }
+
+    /// The node at a path of keys.
+    pub(super) fn at(&self, path: &[&str]) -> Option<&Self> {
+        path.iter().try_fold(self, |node, key| node.get(key))
+    }
+
     /// The value of a key, if it is a mapping that has it.
     pub(super) fn get(&self, key: &str) -> Option<&Self> {
         match &self.kind {
@@ -83,15 +109,16 @@ impl Node {
         }
     }
 
-    /// What it is, for a message.
-    pub(super) fn noun(&self) -> &'static str {
-        match self.kind {
-            Kind::Null => "nothing",
-            Kind::Word { .. } => "a text",
+    /// Why it is not what was expected.
+    pub(super) fn mismatch(&self, expected: &str) -> String {
+        let found = match &self.kind {
+            Kind::Null => "null",
+            Kind::Word { .. } => "a string",
             Kind::List(_) => "a list",
             Kind::Map(_) => "a mapping",
-            Kind::Open(_) => "an expression",
-        }
+            Kind::Unknown(why) => return why.clone(),
+        };
+        format!("it is {found}, not {expected}")
     }
 }
 
@@ -105,14 +132,14 @@ pub(super) struct Section {
 }
 
 impl Section {
-    /// The keys of a node; none, and a word about it, where it has no keys.
+    /// The keys of a node; a node that is no mapping is unresolved.
     pub(super) fn of(of: impl Into<String>, node: Node, draft: &mut Draft) -> Self {
         let (of, place) = (of.into(), node.place);
         let entries = match node.kind {
             Kind::Map(entries) => entries,
             Kind::Null => Vec::new(),
             _ => {
-                draft.leave(place, node.noun(), &of, "a mapping belongs here");
+                draft.unresolved(place, "a part", &of, &node.mismatch("a mapping"));
                 Vec::new()
             }
         };
@@ -130,42 +157,62 @@ impl Section {
         Some(self.entries.remove(position).1).filter(|node| !matches!(node.kind, Kind::Null))
     }
 
-    /// The text of a key; anything else is told of.
-    pub(super) fn text(&mut self, key: &str, draft: &mut Draft) -> Option<String> {
-        let node = self.take(key)?;
-        match node.kind {
-            Kind::Word { text, .. } => Some(text),
-            Kind::Open(text) => {
-                draft.leave(node.place, &format!("`{key}`"), &self.of, &unknown(&text));
-                None
-            }
-            _ => {
-                draft.leave(
-                    node.place,
-                    &format!("`{key}`"),
-                    &self.of,
-                    &format!("it is {}, and not a text", node.noun()),
-                );
-                None
-            }
-        }
+    /// Gives a key the tool's default if it is absent.
+    pub(super) fn fill(&mut self, key: &str, value: &str) {
+        let node = self.take(key).unwrap_or_else(|| Node::word(self.place, value));
+        self.entries.push((Key { place: node.place, text: key.to_owned() }, node));
     }
 
-    /// The texts of a key that has a list, or one text.
-    pub(super) fn texts(&mut self, key: &str, draft: &mut Draft) -> Vec<(Location, String)> {
-        let items = self.take(key).map(Node::into_items).unwrap_or_default();
-        let text = |node: Node| match node.kind {
-            Kind::Word { text, .. } => Some((node.place, text)),
-            Kind::Open(text) => {
-                draft.leave(node.place, &format!("an item of `{key}`"), &self.of, &unknown(&text));
-                None
+    /// The string of a key; any other value is unresolved.
+    pub(super) fn text(&mut self, key: &str, draft: &mut Draft) -> Option<String> {
+        let node = self.take(key)?;
+        node.part().map_err(|why| draft.unresolved(node.place, &format!("`{key}`"), &self.of, &why)).ok()
+    }
+
+    /// The string of a key, if the key is there.
+    pub(super) fn optional(&mut self, key: &str) -> Option<Part> {
+        Some(self.take(key)?.part().map_err(|why| format!("`{key}`: {why}")))
+    }
+
+    /// The string of a key that the tool requires.
+    pub(super) fn required(&mut self, key: &str) -> Part {
+        self.optional(key).unwrap_or_else(|| Err(format!("`{key}` is missing")))
+    }
+
+    /// The string of a key, or the tool's default if the key is absent.
+    pub(super) fn or(&mut self, key: &str, default: &str) -> Part {
+        self.optional(key).unwrap_or_else(|| Ok(default.to_owned()))
+    }
+
+    /// The strings of a key that has a list, or one string.
+    pub(super) fn parts(&mut self, key: &str) -> Vec<Part> {
+        self.items(key).iter().map(|node| node.part().map_err(|why| format!("an item of `{key}`: {why}"))).collect()
+    }
+
+    /// The items of a key; a single value is a list of one.
+    pub(super) fn items(&mut self, key: &str) -> Vec<Node> {
+        self.take(key).map(Node::into_items).unwrap_or_default()
+    }
+
+    /// The value of a key that is `true` or `false`, in any case; absent is `false`.
+    pub(super) fn flag(&mut self, key: &str, draft: &mut Draft) -> bool {
+        let Some(node) = self.take(key) else { return false };
+        let word = node.as_text().unwrap_or_default().to_ascii_lowercase();
+        if !["true", "false", "yes", "no", "on", "off"].contains(&word.as_str()) {
+            draft.unresolved(node.place, &format!("`{key}`"), &self.of, &node.mismatch("`true` or `false`"));
+        }
+        ["true", "yes", "on"].contains(&word.as_str())
+    }
+
+    /// The settings of a topic under a key.
+    pub(super) fn settings(&mut self, key: &str) -> Settings {
+        match self.take(key) {
+            None => Vec::new(),
+            Some(Node { kind: Kind::Map(entries), .. }) => {
+                entries.into_iter().map(|(key, value)| (key.place, key.text, value)).collect()
             }
-            _ => {
-                draft.leave(node.place, &format!("an item of `{key}`"), &self.of, "it is not a text");
-                None
-            }
-        };
-        items.into_iter().filter_map(text).collect()
+            Some(node) => vec![unknown_settings(node.place, format!("`{key}`: {}", node.mismatch("a mapping")))],
+        }
     }
 
     /// A mapping inside of this one, about the same thing.
@@ -184,16 +231,16 @@ impl Section {
         }
     }
 
+    /// Ends an ACL. A key that nobody has taken may be a misspelled restriction, so it is an error.
+    pub(super) fn end_strictly(self) -> Result<(), String> {
+        self.entries.first().map_or(Ok(()), |(key, _)| Err(format!("it has the unknown key `{}`", key.text)))
+    }
+
     /// Ends with the keys that nobody has taken.
     pub(super) fn end(self, why: &str, draft: &mut Draft) {
         for (key, _) in self.entries {
             draft.leave(key.place, &format!("`{}`", key.text), &self.of, why);
         }
-    }
-
-    /// Every key with its place and value, for the settings of a topic.
-    pub(super) fn into_settings(self) -> Vec<(Location, String, Node)> {
-        self.entries.into_iter().map(|(key, value)| (key.place, key.text, value)).collect()
     }
 
     /// Every key with its value, for mappings whose keys are names.
@@ -211,14 +258,9 @@ impl From<&Node> for Value {
                 Ok(value @ (Self::Bool(_) | Self::Number(_))) => value,
                 _ => text.as_str().into(),
             },
-            Kind::Open(text) | Kind::Word { text, .. } => text.as_str().into(),
+            Kind::Unknown(text) | Kind::Word { text, .. } => text.as_str().into(),
             Kind::List(items) => items.iter().map(Self::from).collect(),
             Kind::Map(entries) => entries.iter().map(|(key, value)| (key.text.clone(), Self::from(value))).collect(),
         }
     }
-}
-
-/// Why something that is worked out elsewhere is not here.
-pub(super) fn unknown(expression: &str) -> String {
-    format!("only the tool itself knows what `{expression}` is")
 }

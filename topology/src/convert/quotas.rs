@@ -1,7 +1,7 @@
-//! How much clients may use, in the words of other tools.
+//! Client quotas in the words of other tools.
 
 use super::draft::Draft;
-use super::node::{Node, Section};
+use super::node::Section;
 use crate::ir::{Clients, Limits, Quota, Trait, Usage};
 
 /// What clients use, as some tools write it; others write it as Kafka does.
@@ -18,18 +18,18 @@ pub(super) fn take(clients: &[(Trait, Option<String>)], section: &mut Section, d
     for (word, usage) in USAGES {
         for key in [word, usage.as_str()] {
             let Some(number) = section.take(key) else { continue };
-            let limit = number.as_text().and_then(|text| text.parse::<f64>().ok());
-            match limit.and_then(|limit| limit.try_into().ok()) {
-                Some(limit) => drop(limits.insert(usage, limit)),
-                None => refuse(&number, key, section, draft),
+            let limit = number.part().and_then(|text| {
+                let limit = text.parse::<f64>().ok().and_then(|limit| limit.try_into().ok());
+                limit.ok_or_else(|| format!("`{text}` is not a positive number"))
+            });
+            match limit {
+                Ok(limit) => drop(limits.insert(usage, limit)),
+                Err(why) => draft.unresolved(number.place, &format!("`{key}`"), &section.of, &why),
             }
         }
     }
-    if !limits.is_empty() {
-        draft.found.access.quotas.push(Quota { clients: Clients(clients.iter().cloned().collect()), limits });
+    let quota = Quota { clients: Clients(clients.iter().cloned().collect()), limits };
+    if !quota.limits.is_empty() && !draft.found.access.quotas.contains(&quota) {
+        draft.found.access.quotas.push(quota);
     }
-}
-
-fn refuse(number: &Node, key: &str, section: &Section, draft: &mut Draft) {
-    draft.leave(number.place, &format!("`{key}`"), &section.of, "it is no number above 0");
 }

@@ -1,9 +1,10 @@
 //! Resources of Strimzi: `KafkaTopic` and `KafkaUser`, as written by hand or as `kubectl get -o yaml` prints them.
 
+use super::acls::{self, Rule};
 use super::draft::{Declared, Draft};
-use super::node::{Kind, Node, Section};
+use super::node::{Kind, Node, Part, Section};
 use super::quotas;
-use super::rights::Acl;
+use crate::access;
 use crate::ir::{ScramMechanism, Trait};
 
 const OF_KUBERNETES: &str = "it is for Kubernetes";
@@ -28,7 +29,7 @@ pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
         let (kind, place) = (word("kind"), document.place);
         if kind.ends_with("List") {
             let mut list = Section::of(&kind, document, draft);
-            read(list.take("items").map(Node::into_items).unwrap_or_default(), draft);
+            read(list.items("items"), draft);
             drop((list.take("apiVersion"), list.take("kind"), list.take("metadata")));
             list.end(UNKNOWN, draft);
             continue;
@@ -36,8 +37,15 @@ pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
         let name = document.get("metadata").and_then(|metadata| metadata.get("name")).and_then(Node::as_text);
         let name = name.unwrap_or_default().to_owned();
         let of = if kind.is_empty() { "a document".to_owned() } else { format!("{kind} `{name}`") };
+        let managed = document.at(&["metadata", "annotations", "strimzi.io/managed"]).and_then(Node::as_text);
         match kind.as_str() {
             _ if !is_ours(&document) => draft.leave(place, &of, "", "it is no resource of Strimzi's"),
+            _ if document.at(&["metadata", "deletionTimestamp"]).is_some_and(|time| time.as_text().is_some()) => {
+                draft.leave(place, &of, "", "it is being deleted");
+            }
+            "KafkaTopic" if managed.is_some_and(|managed| managed.eq_ignore_ascii_case("false")) => {
+                draft.leave(place, &of, "", "Strimzi does not manage it (`strimzi.io/managed`)");
+            }
             "KafkaTopic" => topic(Resource::of(of, name, document, draft), draft),
             "KafkaUser" => user(Resource::of(of, name, document, draft), draft),
             _ => draft.leave(place, &of, "", "only topics and users are read; clusters belong into `environments`"),
@@ -53,6 +61,9 @@ struct Resource {
 
 impl Resource {
     fn of(of: String, name: String, document: Node, draft: &mut Draft) -> Self {
+        if let Some(label) = document.at(&["metadata", "labels", "strimzi.io/cluster"]) {
+            draft.cluster(label.place, "strimzi.io/cluster", label.as_text().unwrap_or_default());
+        }
         let mut resource = Section::of(of, document, draft);
         let mut metadata = resource.inner("metadata", draft);
         let spec = resource.inner("spec", draft);
@@ -65,16 +76,20 @@ impl Resource {
 }
 
 fn topic(Resource { name, mut spec }: Resource, draft: &mut Draft) {
+    let name = match spec.or("topicName", &name) {
+        Ok(name) => name,
+        Err(why) => return draft.unresolved(spec.place, &spec.of, "", &why),
+    };
     let topic = Declared {
         of: spec.of.clone(),
         place: spec.place,
-        name: spec.text("topicName", draft).unwrap_or(name),
+        name,
         partitions: spec.take("partitions"),
         replication_factor: spec.take("replicas"),
-        config: spec.inner("config", draft).into_settings(),
+        config: spec.settings("config"),
     };
     spec.end(UNKNOWN, draft);
-    draft.topic(topic);
+    draft.topic(&topic);
 }
 
 fn user(Resource { name, mut spec }: Resource, draft: &mut Draft) {
@@ -83,7 +98,10 @@ fn user(Resource { name, mut spec }: Resource, draft: &mut Draft) {
     let way = login.as_ref().and_then(|login| login.get("type")).and_then(Node::as_text);
     // Strimzi grants to the subject of the certificates that it makes.
     let name = if matches!(way, Some("tls" | "tls-external")) { format!("CN={user}") } else { user.clone() };
-    let principal = format!("User:{name}");
+    let principal = match (way, &login) {
+        (Some("tls" | "tls-external" | "scram-sha-512"), _) | (_, None) => Ok(format!("User:{name}")),
+        _ => Err("the principal depends on `authentication.type`, which is not one of Strimzi's".to_owned()),
+    };
     if way == Some("scram-sha-512") {
         draft.found.access.users.insert(user, [(ScramMechanism::Sha512, ITERATIONS)].into());
     } else if let Some(login) = login {
@@ -95,28 +113,30 @@ fn user(Resource { name, mut spec }: Resource, draft: &mut Draft) {
     spec.leave("template", OF_KUBERNETES, draft);
     let mut authorization = spec.inner("authorization", draft);
     drop(authorization.take("type"));
-    for rule in authorization.take("acls").map(Node::into_items).unwrap_or_default() {
+    for rule in authorization.items("acls") {
         acl(Section::of(spec.of.clone(), rule, draft), &principal, draft);
     }
     authorization.end(UNKNOWN, draft);
     spec.end(UNKNOWN, draft);
 }
 
-fn acl(mut rule: Section, principal: &str, draft: &mut Draft) {
-    let mut resource = rule.inner("resource", draft);
-    let kind = resource.text("type", draft).unwrap_or_default();
-    // There is one cluster, which Kafka calls so.
-    let name = resource.text("name", draft).unwrap_or_else(|| "kafka-cluster".to_owned());
-    let one = Acl::new(rule.place, &rule.of, principal, (&kind, &name), "");
-    let one = Acl {
-        pattern: resource.text("patternType", draft).unwrap_or(one.pattern),
-        permission: rule.text("type", draft).unwrap_or(one.permission),
-        host: rule.text("host", draft).unwrap_or(one.host),
-        ..one
-    };
-    // Older versions have one operation for each rule.
-    let operations = [rule.texts("operations", draft), rule.texts("operation", draft)].concat();
-    draft.acls.extend(operations.into_iter().map(|(_, operation)| Acl { operation, ..one.clone() }));
-    resource.end(UNKNOWN, draft);
-    rule.end(UNKNOWN, draft);
+fn acl(mut rule: Section, principal: &Part, draft: &mut Draft) {
+    let mut target = rule.inner("resource", draft);
+    let resource = target.required("type");
+    let (mut name, mut pattern) = (target.required("name"), target.or("patternType", "literal"));
+    if acls::is(&resource, "cluster") {
+        // Strimzi ignores both for the cluster.
+        (name, pattern) = (Ok(access::Resource::CLUSTER_NAME.to_owned()), Ok("literal".to_owned()));
+    }
+    // Older versions have one operation for each rule; `operations` takes precedence.
+    let mut operations = rule.parts("operations");
+    if operations.is_empty() {
+        operations.push(rule.required("operation"));
+    }
+    rule.leave("operation", "`operations` takes precedence", draft);
+    let (permission, host) = (rule.or("type", "allow"), rule.or("host", "*"));
+    let (place, of, principal, operation) = (rule.place, rule.of.clone(), principal.clone(), Ok(String::new()));
+    let host = target.end_strictly().and(rule.end_strictly()).and(host);
+    let one = Rule { place, of, principal, permission, host, resource, name, pattern, operation };
+    draft.acls.extend(operations.into_iter().map(|operation| Rule { operation, ..one.clone() }));
 }

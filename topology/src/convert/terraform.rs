@@ -1,280 +1,155 @@
-//! Terraform's resources for topics, rights and schemas: those of the provider `Mongey/kafka`, and of `confluentinc/confluent`.
+//! Terraform configurations, plans and states with resources of the providers `Mongey/kafka` and `confluentinc/confluent`.
 //!
-//! A reference to a local value or to another resource of these files means what stands there, and so do `each.key` and
-//! `each.value` where `for_each` is written out. Variables, data sources and all else only Terraform knows.
+//! A configuration is evaluated as far as its files determine it. What needs a provider, a data source or an unsupported
+//! function is unresolved; the output of `terraform show -json` has those values too.
+//!
+//! * `module`: the blocks of a directory, with override files merged.
+//! * `instance`: a module with its inputs, and the resources that it expands to.
+//! * `value`, `expression`, `functions`, `types`: the expression language.
+//! * `show`: plans and states.
+//! * `resources`: what each resource type declares.
 
-use std::cell::Cell;
-use std::collections::BTreeMap;
-use std::rc::Rc;
+mod module;
+mod instance;
+mod value;
+mod expression;
+mod functions;
+mod types;
+mod show;
+mod resources;
 
-use schema::Format;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::draft::{Declared, DeclaredSubject, Draft, Text};
-use super::node::{Key, Kind, Node, Section, unknown};
-use super::rights::Acl;
+use hcl_edit::structure::Body;
+use schema::Span;
 
-const TERRAFORMS_OWN: &str = "it is for Terraform itself";
-const UNKNOWN: &str = "the provider has no such argument";
-/// References that lead to references are followed so far.
-const DEPTH: u32 = 8;
-/// How many values references may lead to, all in all: lists of lists of references multiply.
-const FOLLOWED: usize = 100_000;
-/// No reference is longer.
-const LONGEST: usize = 256;
+use self::instance::{Configuration, Instance};
+use self::module::{Block, Module};
+use self::value::Value;
+use super::draft::Draft;
+use super::node::{Kind, Node};
+use super::{ReadFile, Tool, all, foreign, paths, start};
+use crate::diagnostic::Diagnostic;
+use crate::source::{FileId, Location, Sources};
 
+/// Whether a JSON document is a plan or a state.
 pub(super) fn is_ours(document: &Node) -> bool {
-    let blocks = ["resource", "terraform", "provider", "variable", "locals", "module", "data", "output"];
-    blocks.iter().any(|block| document.get(block).is_some())
+    document.get("terraform_version").is_some()
 }
 
-/// Reads all files of a configuration, which are one to Terraform.
-pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
-    let facts = Facts::of(&documents);
-    for document in documents {
-        for (key, node) in Section::of("the configuration", document, draft).into_entries() {
-            match key.text.as_str() {
-                "resource" => {
-                    for (kind, named) in Section::of("a resource", node, draft).into_entries() {
-                        for (name, body) in Section::of("a resource", named, draft).into_entries() {
-                            resource(&kind.text, &name, body, &facts, draft);
-                        }
-                    }
-                }
-                "provider" => {
-                    draft.leave(key.place, "`provider`", "", "where a cluster is belongs into `environments`");
-                }
-                "module" => draft.leave(key.place, "`module`", "", "name its files on the command line too"),
-                _ => draft.leave(key.place, &format!("`{}`", key.text), "", TERRAFORMS_OWN),
+/// What a file holds.
+enum Input {
+    Configuration(Body),
+    Variables(Body),
+    JsonVariables(serde_json::Value),
+    Shown(serde_json::Value),
+}
+
+/// The values of a variable file.
+struct Variables {
+    /// Terraform reads `terraform.tfvars`, then `*.auto.tfvars` by name, then the files that it is given, in order.
+    precedence: (u8, String),
+    /// The root module that loads it by itself; a file that must be named applies to every root module.
+    directory: Option<String>,
+    values: BTreeMap<String, Value>,
+}
+
+/// Reads all files. Each directory is a module, and one that no other module calls is a root module.
+pub(super) fn read(
+    texts: &[(FileId, String)],
+    sources: &Sources,
+    read: ReadFile<'_>,
+    draft: &mut Draft,
+) -> Result<(), Vec<Diagnostic>> {
+    let named = |(file, text): &(FileId, String)| {
+        let name = sources.get(*file).name.as_str();
+        parse(*file, name, text).map(|input| (*file, name, input)).map_err(|finding| vec![*finding])
+    };
+    let mut inputs = all(texts.iter().map(named))?;
+    // Terraform merges override files last, in the order of their names.
+    inputs.sort_by_key(|(_, name, _)| is_override(name).then_some(*name));
+    let mut configuration = Configuration::new(read);
+    let mut variables = Vec::new();
+    for (file, name, input) in inputs {
+        match input {
+            Input::Shown(document) => show::read(&document, start(file), draft),
+            Input::JsonVariables(document) => {
+                let values = document.as_object().into_iter().flatten();
+                variables.push(Variables::new(name, values.map(|(key, value)| (key.clone(), value.into())).collect()));
+            }
+            Input::Variables(body) => {
+                let values = Instance::constants(&configuration, &Block::of(start(file), &body));
+                variables.push(Variables::new(name, values));
+            }
+            Input::Configuration(body) => {
+                let module: &mut Module = configuration.modules.entry(paths::directory(name)).or_default();
+                if is_override(name) { module.merge(file, &body, draft) } else { module.add(file, &body, draft) }
             }
         }
     }
+    variables.sort_by(|left, right| left.precedence.cmp(&right.precedence));
+    let modules = &configuration.modules;
+    let called: BTreeSet<String> = modules.iter().flat_map(|(directory, module)| module.callees(directory)).collect();
+    for (directory, module) in modules.iter().filter(|(directory, _)| !called.contains(*directory)) {
+        let files = variables.iter().filter(|file| file.directory.as_ref().is_none_or(|own| own == directory));
+        let inputs = files.flat_map(|file| file.values.clone()).collect();
+        Instance::root(&configuration, directory, module, inputs).expand(draft);
+    }
+    for (name, place) in configuration.defaults_used.take() {
+        let why = "no variable file sets it, so its default was used; name the `.tfvars` file if you use one";
+        draft.leave(place, "any other value", &format!("variable `{name}`"), why);
+    }
+    Ok(())
 }
 
-/// What references can be followed to, by how they begin: `local.names`, `kafka_topic.orders`.
-#[derive(Clone)]
-struct Facts {
-    known: Rc<BTreeMap<String, Node>>,
-    /// What `each` is, in a copy of a resource.
-    each: BTreeMap<&'static str, Node>,
-    /// How many values may still be followed.
-    left: Rc<Cell<usize>>,
-}
-
-impl Facts {
-    fn of(documents: &[Node]) -> Self {
-        let mut facts = BTreeMap::new();
-        let entries = |node: &Node| match &node.kind {
-            Kind::Map(entries) => entries.clone(),
-            _ => Vec::new(),
+impl Variables {
+    fn new(name: &str, values: BTreeMap<String, Value>) -> Self {
+        let file = name.rsplit('/').next().unwrap_or(name).to_ascii_lowercase();
+        let precedence = match file.trim_end_matches(".json") {
+            "terraform.tfvars" => (0, file),
+            stem if stem.ends_with(".auto.tfvars") => (1, file),
+            _ => (2, String::new()),
         };
-        for (key, node) in documents.iter().flat_map(entries) {
-            match key.text.as_str() {
-                "locals" => {
-                    facts.extend(entries(&node).into_iter().map(|(key, value)| (format!("local.{}", key.text), value)));
-                }
-                "resource" => {
-                    for (kind, named) in entries(&node) {
-                        let named = entries(&named).into_iter();
-                        facts.extend(named.map(|(name, body)| (format!("{}.{}", kind.text, name.text), body)));
-                    }
-                }
-                _ => {}
-            }
-        }
-        Self { known: Rc::new(facts), each: BTreeMap::new(), left: Rc::new(Cell::new(FOLLOWED)) }
-    }
-
-    /// What a reference means, if it is in these files.
-    fn find(&self, reference: &str) -> Option<&Node> {
-        if let Some(node) = self.each.get(reference).or_else(|| self.known.get(reference)) {
-            return Some(node);
-        }
-        let (rest, last) = reference.rsplit_once('.').filter(|_| reference.len() <= LONGEST)?;
-        let owner = self.find(rest)?;
-        // Copies of a resource have names of their own.
-        let is_one = owner.get("for_each").or(owner.get("count")).is_none();
-        owner.get(last).filter(|_| is_one)
-    }
-
-    /// Whether a value may still be followed.
-    fn allows(&self, node: &Node) -> bool {
-        let size = match &node.kind {
-            Kind::List(items) => items.len(),
-            Kind::Map(entries) => entries.len(),
-            _ => 0,
-        };
-        let left = self.left.get().saturating_sub(size + 1);
-        self.left.set(left);
-        left > 0
-    }
-
-    /// A node with everything in it that can be known.
-    fn resolve(&self, node: Node, depth: u32) -> Node {
-        let place = node.place;
-        let kind = match node.kind {
-            Kind::Open(text) => match self.find(&text) {
-                Some(found) if depth < DEPTH && self.allows(found) => self.resolve(found.clone(), depth + 1).kind,
-                _ => self.template(&text, depth).map_or(Kind::Open(text), |text| Kind::Word { text, is_plain: false }),
-            },
-            Kind::List(items) => Kind::List(items.into_iter().map(|item| self.resolve(item, depth)).collect()),
-            Kind::Map(entries) => {
-                Kind::Map(entries.into_iter().map(|(key, value)| (key, self.resolve(value, depth))).collect())
-            }
-            other => other,
-        };
-        Node { place, kind }
-    }
-
-    /// A text in quotes with references in it, if all of them are known.
-    fn template(&self, written: &str, depth: u32) -> Option<String> {
-        let mut rest = written.strip_prefix('"')?.strip_suffix('"')?;
-        if rest.contains(['\\', '"']) || rest.contains("%{") || rest.contains("$${") || depth >= DEPTH {
-            return None;
-        }
-        let mut text = String::new();
-        while let Some((before, after)) = rest.split_once("${") {
-            let (reference, after) = after.split_once('}')?;
-            let found = self.find(reference.trim()).filter(|found| self.allows(found))?;
-            let found = self.resolve(found.clone(), depth + 1);
-            text += before;
-            text += found.as_text()?;
-            rest = after;
-        }
-        Some(text + rest)
+        Self { directory: (precedence.0 < 2).then(|| paths::directory(name)), precedence, values }
     }
 }
 
-/// Reads a resource, or each of those that `for_each` makes of it.
-fn resource(kind: &str, name: &Key, body: Node, facts: &Facts, draft: &mut Draft) {
-    let of = format!("{kind} `{}`", name.text);
-    let reader = match kind {
-        "kafka_topic" | "confluent_kafka_topic" => topic,
-        "kafka_acl" | "confluent_kafka_acl" => acl,
-        "confluent_schema" => schema,
-        _ => return draft.leave(name.place, &of, "", "only topics, rights and schemas are read"),
-    };
-    if let Some(count) = body.get("count") {
-        return draft.leave(count.place, &of, "", "only Terraform knows how many `count` makes of it");
-    }
-    let Some(each) = body.get("for_each").cloned() else {
-        return read_one(reader, of, name, facts.resolve(body, 0), draft);
-    };
-    let each = facts.resolve(each, 0);
-    let copies: Vec<(String, Node)> = match each.kind {
-        Kind::Map(entries) => entries.into_iter().map(|(key, value)| (key.text, value)).collect(),
-        Kind::List(items) if items.iter().all(|item| item.as_text().is_some()) => {
-            items.into_iter().map(|item| (item.as_text().unwrap_or_default().to_owned(), item)).collect()
-        }
-        _ => return draft.leave(each.place, &of, "", "only Terraform knows what `for_each` makes of it"),
-    };
-    for (key, value) in copies {
-        let mut facts = facts.clone();
-        facts.each.insert("each.key", Node::word(value.place, &*key));
-        facts.each.insert("each.value", value);
-        read_one(reader, format!("{of} for `{key}`"), name, facts.resolve(body.clone(), 0), draft);
-    }
+fn is_override(name: &str) -> bool {
+    ["/override.tf", "_override.tf"].iter().any(|ending| paths::ends_with(&format!("/{name}"), ending))
 }
 
-type Reader = fn(Section, &mut Draft);
-
-fn read_one(reader: Reader, of: String, name: &Key, body: Node, draft: &mut Draft) {
-    let mut section = Section::of(of, Node { place: name.place, ..body }, draft);
-    drop(section.take("for_each"));
-    for key in ["depends_on", "provider", "provisioner", "connection", "timeouts"] {
-        section.leave(key, TERRAFORMS_OWN, draft);
+fn parse(file: FileId, name: &str, text: &str) -> Result<Input, Box<Diagnostic>> {
+    if text.trim_start().starts_with('{') {
+        return parse_json(name, text);
     }
-    for key in ["kafka_cluster", "schema_registry_cluster", "rest_endpoint", "credentials"] {
-        section.leave(key, "where a cluster is belongs into `environments`", draft);
-    }
-    reader(section, draft);
-}
-
-fn topic(mut topic: Section, draft: &mut Draft) {
-    let is_confluent = topic.has("topic_name");
-    let default = |number: &str| is_confluent.then(|| Node::word(topic.place, number));
-    // What Confluent Cloud does where nobody says anything.
-    let (partitions, replicas) = (default("6"), default("3"));
-    let name = topic.text(if is_confluent { "topic_name" } else { "name" }, draft);
-    let mut lifecycle = topic.inner("lifecycle", draft);
-    let protected = lifecycle.text("prevent_destroy", draft).is_some_and(|word| word == "true");
-    lifecycle.end(TERRAFORMS_OWN, draft);
-    let declared = Declared {
-        of: topic.of.clone(),
-        place: topic.place,
-        name: name.clone().unwrap_or_default(),
-        partitions: topic.take(if is_confluent { "partitions_count" } else { "partitions" }).or(partitions),
-        replication_factor: topic.take("replication_factor").or(replicas),
-        config: topic.inner("config", draft).into_settings(),
-    };
-    topic.end(UNKNOWN, draft);
-    // Why there is no name has been said.
-    if name.is_some()
-        && let Some(found) = draft.topic(declared)
-    {
-        found.protected = protected;
-    }
-}
-
-fn acl(mut rule: Section, draft: &mut Draft) {
-    let (of, place) = (rule.of.clone(), rule.place);
-    // The arguments of both providers, and what they mean where they are absent.
-    let mut word = |keys: [&str; 2], default: Option<&str>| {
-        let key = keys.into_iter().find(|key| rule.has(key));
-        key.map_or_else(|| default.map(str::to_owned), |key| rule.text(key, draft))
-    };
-    let parts = [
-        word(["acl_principal", "principal"], None),
-        word(["resource_type", "resource_type"], None),
-        word(["resource_name", "resource_name"], None),
-        word(["acl_operation", "operation"], None),
-        word(["acl_permission_type", "permission"], None),
-        word(["resource_pattern_type_filter", "pattern_type"], Some("literal")),
-        word(["acl_host", "host"], Some("*")),
-    ];
-    rule.leave("lifecycle", TERRAFORMS_OWN, draft);
-    rule.end(UNKNOWN, draft);
-    if let [Some(principal), Some(resource), Some(name), Some(operation), Some(permission), Some(pattern), Some(host)] =
-        parts
-    {
-        draft.acls.push(Acl { place, of, principal, permission, host, resource, name, pattern, operation });
+    let body = hcl_edit::parser::parse_body(text).map_err(|error| {
+        let start = error.location().offset().min(text.len());
+        let width = text.get(start..).and_then(|rest| rest.chars().next()).map_or(0, char::len_utf8);
+        Diagnostic::error("import::syntax", format!("the HCL breaks off: {}", error.message()))
+            .label(Location { file, span: Span::from(start..start + width) }, "here")
+            .help("correct the file until `terraform validate` takes it")
+    })?;
+    if paths::ends_with(name, ".tfvars") {
+        Ok(Input::Variables(body))
+    } else if body.attributes().next().is_some() {
+        Err(Box::new(foreign(Tool::Terraform, &Node { place: start(file), kind: Kind::Null })))
     } else {
-        draft.leave(place, &of, "", "not all of its arguments are known");
+        Ok(Input::Configuration(body))
     }
 }
 
-fn schema(mut subject: Section, draft: &mut Draft) {
-    let (place, name) = (subject.place, subject.text("subject_name", draft));
-    let format = subject.text("format", draft).and_then(|word| Format::from_registry(&word)).unwrap_or(Format::Avro);
-    let text = subject.take("schema").and_then(|node| match node.kind {
-        Kind::Open(written) => {
-            let path = file(&written);
-            if path.is_none() {
-                draft.leave(node.place, "`schema`", &subject.of, &unknown(&written));
-            }
-            path.map(Text::File)
-        }
-        Kind::Word { text, .. } => Some(Text::Written(text)),
-        _ => None,
-    });
-    let mut references = Vec::new();
-    while let Some(node) = subject.take("schema_reference") {
-        let mut reference = Section::of(subject.of.clone(), node, draft);
-        references.extend(reference.text("name", draft).zip(reference.text("subject_name", draft)));
-        reference.leave("version", "a manifest refers to the latest", draft);
-        reference.end(UNKNOWN, draft);
+fn parse_json(name: &str, text: &str) -> Result<Input, Box<Diagnostic>> {
+    // These findings have no label: a state is one line that holds passwords, which must not be printed.
+    let help = "import what `terraform show -json` prints for the state or for a saved plan";
+    let document: serde_json::Value = serde_json::from_str(text).map_err(|error| {
+        Diagnostic::error("import::syntax", format!("`{name}` is not valid JSON: {error}")).help(help)
+    })?;
+    if paths::ends_with(name, ".tfvars.json") {
+        Ok(Input::JsonVariables(document))
+    } else if ["format_version", "terraform_version"].iter().any(|key| document.get(key).is_some()) {
+        Ok(Input::Shown(document))
+    } else {
+        let message = format!("`{name}` is neither a Terraform plan nor a Terraform state");
+        Err(Box::new(Diagnostic::error("import::other-tool", message).help(help)))
     }
-    for key in ["lifecycle", "hard_delete", "recreate_on_update", "skip_validation_during_plan"] {
-        subject.leave(key, TERRAFORMS_OWN, draft);
-    }
-    subject.end("the manifest has no place for it", draft);
-    if let Some((name, text)) = name.zip(text) {
-        draft.schemas.push(DeclaredSubject { place, name, format, text, references, settings: Vec::new() });
-    }
-}
-
-/// The path in `file("...")`, from the folder of the file that says so.
-fn file(written: &str) -> Option<String> {
-    let path = written.strip_prefix("file(")?.strip_suffix(')')?.trim().strip_prefix('"')?.strip_suffix('"')?;
-    let path = path.strip_prefix("${path.module}/").unwrap_or(path);
-    (!path.contains("${")).then(|| path.to_owned())
 }

@@ -15,6 +15,14 @@ pub(super) const RULES: &[Rule] = &[
         "A file to import that another program has to work out first.",
         "What it says depends on values that are elsewhere: its topics would have other names.",
     ),
+    Rule {
+        code: "import::unresolved",
+        severity: Severity::Error,
+        summary: "A value that `import` could not read, marked with the tag `!unresolved`.",
+        why: "`apply` resets what a manifest omits, so a default in its place could shorten a retention or drop a denial.",
+        example: "topics: { ledger: { value: string, retention: !unresolved \"main.tf:8: `var.retention` has no value\" } }\n",
+        fix: "topics: { ledger: { value: string, retention: 365d } }\n",
+    },
     rule(
         "import::other-tool",
         "A file to import that has nothing of the tool that was named.",

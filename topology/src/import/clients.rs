@@ -1,40 +1,44 @@
-//! Who may do what, who can log in and how much clients may use, as `access` of a manifest.
-//!
-//! A manifest decides about everybody whom it names. So a principal with a right that it cannot say is left out as a whole:
-//! nobody loses anything by an import.
+//! Writes ACLs, users and quotas as `access` of a manifest.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::acls;
 use super::settings::size;
 use super::yaml::Yaml;
-use crate::access::{Operation, Pattern, Resource, Right};
+use crate::access::{Acl, Right};
 use crate::ir::{Credentials, Quota, ScramMechanism, Trait, Usage};
-use crate::name::{GroupId, PrincipalName, TopicName, UserName};
+use crate::name::UserName;
 
 /// What a cluster says of its clients.
 #[derive(Clone, Debug, Default)]
 pub struct FoundAccess {
-    /// What each principal may do. One with a right that is denied, or holds for some addresses only, is not here.
+    /// What each principal is allowed from every host; a shorter way to list such ACLs.
     pub rights: BTreeMap<String, Vec<Right>>,
+    /// ACLs of any kind.
+    pub acls: Vec<Acl>,
     /// Who can log in with a password, and how.
     pub users: BTreeMap<String, Credentials>,
     /// How much clients may use.
     pub quotas: Vec<Quota>,
 }
 
-/// The keys of `access`; none where nobody is to be named.
+impl FoundAccess {
+    /// Every ACL, once.
+    pub(crate) fn bindings(&self) -> BTreeSet<Acl> {
+        let rights = self.rights.iter().flat_map(|(principal, rights)| rights.iter().map(move |one| (principal, one)));
+        rights.map(|(principal, right)| Acl::granted(principal, right.clone())).chain(self.acls.clone()).collect()
+    }
+}
+
+/// The keys of `access`; none where nobody is to be named. `unresolved` are the ACLs that could not be read.
 pub(super) fn section(
     found: &FoundAccess,
     topics: &BTreeSet<&str>,
+    unresolved: &[String],
     left_out: &mut Vec<(String, String)>,
 ) -> Vec<(String, Yaml)> {
-    let mut grants = Vec::new();
-    for (principal, rights) in &found.rights {
-        match granted(principal, rights, topics) {
-            Ok(entries) => grants.extend(entries),
-            Err(why) => left_out.push((principal.clone(), why)),
-        }
-    }
+    let [grants, mut acls] = acls::entries(&found.bindings(), topics);
+    acls.extend(unresolved.iter().map(|why| Yaml::unresolved(why)));
     let (mut users, mut variables) = (Vec::new(), BTreeSet::new());
     for (name, credentials) in &found.users {
         if name.parse::<UserName>().is_ok() && !credentials.is_empty() {
@@ -53,47 +57,10 @@ pub(super) fn section(
     let quotas: Vec<Yaml> = quotas.collect();
     let mut section = Vec::new();
     section.extend((!grants.is_empty()).then(|| ("grants".to_owned(), Yaml::List(grants))));
+    section.extend((!acls.is_empty()).then(|| ("acls".to_owned(), Yaml::List(acls))));
     section.extend((!users.is_empty()).then(|| ("users".to_owned(), Yaml::Map(users))));
     section.extend((!quotas.is_empty()).then(|| ("quotas".to_owned(), Yaml::List(quotas))));
     section
-}
-
-/// Whether somebody has a right to topics whose names begin in some way, and none is called so.
-pub(super) fn has_unmatched(found: &FoundAccess, topics: &BTreeSet<&str>) -> bool {
-    let beginnings = found.rights.values().flatten().filter(|right| right.pattern == Pattern::Prefixed);
-    beginnings
-        .filter(|right| right.resource == Resource::Topic)
-        .any(|right| !topics.iter().any(|topic| topic.starts_with(&right.name)))
-}
-
-/// The grants that come to exactly these rights.
-fn granted(principal: &str, rights: &[Right], topics: &BTreeSet<&str>) -> Result<Vec<Yaml>, String> {
-    principal.parse::<PrincipalName>().map_err(|error| format!("it {error}"))?;
-    let (mut read, mut write, mut groups) = (Vec::new(), Vec::new(), Vec::new());
-    for right in rights {
-        let name = match right.pattern {
-            Pattern::Literal => right.name.clone(),
-            Pattern::Prefixed => format!("{}*", right.name),
-        };
-        let is_topic = match right.pattern {
-            Pattern::Literal => topics.contains(right.name.as_str()),
-            Pattern::Prefixed => right.name.parse::<TopicName>().is_ok(),
-        };
-        match (right.resource, right.operation) {
-            (Resource::Topic, Operation::Read) if is_topic => read.push(Yaml::Text(name)),
-            (Resource::Topic, Operation::Write) if is_topic => write.push(Yaml::Text(name)),
-            (Resource::Group, Operation::Read) if right.name.parse::<GroupId>().is_ok() => groups.push(name),
-            _ => return Err(format!("no grant says that it may {right}")),
-        }
-    }
-    let who = || vec![("principal".to_owned(), Yaml::text(principal))];
-    let mut groups = groups.into_iter().map(|group| ("group".to_owned(), Yaml::Text(group)));
-    let mut first = who();
-    first.extend((!read.is_empty()).then(|| ("read".to_owned(), Yaml::List(read))));
-    first.extend((!write.is_empty()).then(|| ("write".to_owned(), Yaml::List(write))));
-    first.extend(groups.next());
-    let others = groups.map(|group| Yaml::Map(who().into_iter().chain([group]).collect()));
-    Ok([Yaml::Map(first)].into_iter().chain(others).collect())
 }
 
 fn user(variable: String, credentials: &Credentials) -> Yaml {

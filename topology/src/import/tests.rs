@@ -1,11 +1,11 @@
 //! A system as it is found, and the project that is written for it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 use schema::Format;
 
-use crate::access::{Operation, Pattern, Resource, Right};
+use crate::access::{Acl, Operation, Pattern, Resource, Right, declared};
 use crate::ir::{Clients, Limit, Quota, ScramMechanism, Trait, Usage};
 
 use super::{Found, FoundAccess, FoundSubject, FoundTopic, Place, import};
@@ -40,6 +40,7 @@ fn access() -> FoundAccess {
             ("User:admin".to_owned(), vec![right(Resource::Cluster, "kafka-cluster", describe)]),
         ]
         .into(),
+        acls: Vec::new(),
         users: users.map(|(name, mechanism, iterations)| (name.to_owned(), [(mechanism, iterations)].into())).into(),
         quotas: vec![Quota { clients, limits: limits.into() }],
     }
@@ -93,4 +94,32 @@ fn a_system_becomes_a_manifest_as_people_write_it() {
         |path: &str| files.get(path).map(|text| text.clone().into_bytes()).ok_or(std::io::ErrorKind::NotFound.into());
     let loaded = crate::load("topology.yaml", files["topology.yaml"].clone().into_bytes(), &read);
     assert_eq!(crate::check(&loaded), [], "nothing is found in it");
+}
+
+#[test]
+fn the_manifest_declares_exactly_the_acls_that_were_found() {
+    let names = ["orders", "ord", "absent", "*", "a*", "a*b", "a?", "${a}", "NULL", "007", "a: \"b\" #\n"];
+    let mut rights = Vec::new();
+    for ((_, resource), pattern) in
+        Resource::KEYS.iter().flat_map(|key| [(key, Pattern::Literal), (key, Pattern::Prefixed)])
+    {
+        let names = if *resource == Resource::Cluster { &[Resource::CLUSTER_NAME][..] } else { &names };
+        for (_, operation) in Operation::KEYS {
+            rights.extend(names.iter().map(|name| Right { pattern, ..Right::of(*resource, name, *operation) }));
+        }
+    }
+    let holders =
+        [("User:a", "*", false), ("User:a", "::1", false), ("User:*", "*", true), ("Group:CN=a, O=b", "*", false)];
+    let mut acls = Vec::new();
+    for (step, (principal, host, is_denial)) in (1..).zip(holders) {
+        let acl = |right: &Right| Acl { host: host.to_owned(), is_denial, ..Acl::granted(principal, right.clone()) };
+        acls.extend(rights.iter().step_by(step).map(acl));
+    }
+    let access = FoundAccess { acls: acls.clone(), ..FoundAccess::default() };
+    let found = Found { topics: [("orders".to_owned(), topic(1, &[]))].into(), access, ..Found::default() };
+    let imported = import(&"shop".parse().expect("it is a name"), &Place::Here { brokers: 3 }, &found);
+    let loaded = crate::testing::load_manifest(imported.files["topology.yaml"].as_str());
+    assert_eq!(loaded.diagnostics, []);
+    let declared = declared(loaded.topology.as_ref().expect("it is a manifest"));
+    assert_eq!(declared.into_iter().map(|one| one.acl).collect::<BTreeSet<_>>(), BTreeSet::from_iter(acls));
 }

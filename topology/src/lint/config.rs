@@ -88,20 +88,27 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     }
 }
 
-/// Why Kafka refuses a setting of a topic, if it does.
+/// Why no version of Kafka accepts this value for a setting that topics have.
 pub(crate) fn refusal(key: &str, value: &str) -> Option<String> {
-    match settings::find(key) {
-        Some(setting) if setting.kind.allows(value) => None,
-        Some(setting) => Some(format!("`{value}` is not {}", setting.kind)),
-        None if REMOVED.contains(&key) => Some("Kafka 4.0 removed it".to_owned()),
-        None => Some("topics of Kafka have no such setting".to_owned()),
-    }
+    let setting = settings::find(key).filter(|setting| !setting.kind.allows(value) && !is_of_kafka_3(key, value))?;
+    Some(format!("`{value}` is not {}", setting.kind))
+}
+
+/// Whether only an external cluster can have this setting: it is a vendor's, or Kafka 4 no longer accepts it.
+pub(crate) fn needs_external_cluster(key: &str, value: &str) -> bool {
+    REMOVED.contains(&key) || is_of_kafka_3(key, value) || VENDORS.iter().any(|vendor| key.starts_with(vendor))
+}
+
+/// Kafka 4 raised the minimum segment size from 14 bytes to 1 MiB.
+fn is_of_kafka_3(key: &str, value: &str) -> bool {
+    key == "segment.bytes" && value.parse().is_ok_and(|bytes: u32| (14..1 << 20).contains(&bytes))
 }
 
 fn setting(topology: &Topology, location: Location, key: &str, topics: &[&Topic]) -> Option<Diagnostic> {
     let value = &topics.first()?.config.get(key)?.value;
     if let Some(setting) = settings::find(key) {
-        return (!setting.kind.allows(value)).then(|| wrong_value(setting, value, location, topics));
+        let is_accepted = setting.kind.allows(value) || (is_of_kafka_3(key, value) && kafka_4(topology).is_none());
+        return (!is_accepted).then(|| wrong_value(setting, value, location, topics));
     }
     if REMOVED.contains(&key) {
         return removed(topology, location, key, topics);
@@ -138,14 +145,19 @@ fn wrong_value(setting: &settings::Setting, value: &str, location: Location, top
     }
 }
 
-fn removed(topology: &Topology, location: Location, key: &str, topics: &[&Topic]) -> Option<Diagnostic> {
-    let (place, text) = topology.environments.iter().find_map(|environment| match &environment.cluster {
+/// The first environment that is known to run Kafka 4, with a label for it.
+fn kafka_4(topology: &Topology) -> Option<(Location, &'static str)> {
+    topology.environments.iter().find_map(|environment| match &environment.cluster {
         Cluster::Embedded(_) => Some((environment.declared, "the embedded cluster is as Kafka 4.3")),
         Cluster::Kafka(cluster) if !cluster.version.value.starts_with("3.") => {
             Some((cluster.version.location, "this version does not know it"))
         }
         _ => None,
-    })?;
+    })
+}
+
+fn removed(topology: &Topology, location: Location, key: &str, topics: &[&Topic]) -> Option<Diagnostic> {
+    let (place, text) = kafka_4(topology)?;
     Some(
         REMOVED_CONFIG
             .finding(format!(

@@ -30,10 +30,10 @@ consumers: { log: { topics: [clicks] } }
 
 const MIN_ISR_ABOVE_REPLICAS: Rule = Rule {
     code: "topic::min-isr-above-replicas",
-    severity: Severity::Error,
+    severity: Severity::Warning,
     summary: "A topic whose `min.insync.replicas` is greater than its replicas.",
     why: "A write with `acks=all`, which is what every generated producer uses, waits for that many replicas. There are \
-          fewer, so every write fails.",
+          fewer, so older brokers reject every write, and Kafka 4 waits for all replicas.",
     example: "\
 topics: { clicks: { value: string, replication_factor: 2, config: { min.insync.replicas: 3 } } }
 producers: { web: { topics: [clicks] } }
@@ -197,7 +197,7 @@ fn min_isr_finding(topics: &[&Topic]) -> Option<Diagnostic> {
             ))
             .label(*location, "writes wait for this many")
             .label(first.replication_factor.location, origin(first))
-            .note("Every write with `acks=all` would fail.")
+            .note("Older brokers reject every write with `acks=all`; Kafka 4 waits for all replicas.")
             .help(format!("write `min.insync.replicas: {}`", replicas.saturating_sub(1).max(1)))
     } else if minimum == replicas && replicas > 1 {
         MIN_ISR_EQUALS_REPLICAS

@@ -11,6 +11,7 @@ use schema::Span;
 use super::{Content, Entry, Link, Node, Scalar, Tree, limit, look_alike, mishap};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
+use crate::import::{UNRESOLVED_TAG, unresolved};
 use crate::source::{FileId, Location};
 use crate::verbatim::{Quotes, Verbatim};
 
@@ -136,6 +137,10 @@ impl<'t, 'f> Builder<'t, 'f> {
     }
 
     fn scalar(&mut self, text: Cow<'t, str>, style: ScalarStyle, anchor: usize, tag: Option<&Tag>, span: Span) {
+        if tag.is_some_and(|tag| tag.original() == UNRESOLVED_TAG) {
+            let finding = unresolved(&text, self.location(span));
+            return self.unusable(span, Some(finding));
+        }
         self.check_tag(tag, span);
         // The parser writes an absent scalar as `~` over no bytes. A block of blank lines has no bytes of its own either.
         let text = if style == ScalarStyle::Plain && span.start == span.end { Cow::Borrowed("") } else { text };

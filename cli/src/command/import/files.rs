@@ -1,5 +1,7 @@
 //! `import --from`: a project for the files of another tool.
 
+use std::collections::BTreeSet;
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use codegen::File;
@@ -25,24 +27,57 @@ pub(super) fn run(tool: Tool, args: &ImportProjectArgs, scope: &Scope) -> Result
         None => name_of_this_folder()?,
     };
     let folder = args.to.clone().unwrap_or_else(|| PathBuf::from("."));
-    let files = args.paths.iter().map(|path| read(path)).collect::<Result<Vec<_>, _>>()?;
+    let implicit = if tool == Tool::Terraform { automatic_variables(&args.paths) } else { Vec::new() };
+    let files = args.paths.iter().chain(&implicit).map(|path| read(path)).collect::<Result<Vec<_>, _>>()?;
     let converted = convert(tool, &name, files, &|path| read_file(Path::new(path))).map_err(|unreadable| {
         let Unreadable { sources, diagnostics } = unreadable;
         terminal.findings(&sources, &diagnostics);
         Failure::findings("the files cannot be read as they are; nothing was written")
     })?;
+    let Converted { topics, acls, users, quotas, left_out, unresolved, .. } = &converted;
+    let is_empty = topics + acls + users + quotas + unresolved.len() == 0;
+    let written = if is_empty {
+        Err(Failure::findings("these files declare no topics, ACLs, users or quotas; nothing was written"))
+    } else {
+        check_free(&folder, &converted)
+    };
     match args.format {
-        Format::Human => tell(&converted.left_out, terminal),
-        Format::Json => terminal.result(&format!("{:#}\n", document(&converted))),
+        Format::Human => tell(left_out, terminal),
+        Format::Json => {
+            let files: Vec<&String> = converted.files.keys().filter(|_| written.is_ok()).collect();
+            terminal.result(&format!("{:#}\n", document(&converted, &files)));
+        }
     }
-    if converted.topics == 0 {
-        return Err(Failure::findings("no topic of these files can be in a manifest; nothing was written"));
-    }
-    write(&folder, &converted, terminal)?;
+    written?;
+    let files: Vec<File> = converted.files.iter().map(|(path, text)| File::scaffold(path, text.clone())).collect();
+    new::write(&folder, &files, terminal)?;
     let has_errors = check(&converted, terminal);
-    let counts = format!("{} topics, {} things left out", converted.topics, converted.left_out.len());
-    terminal.step("Imported", &format!("{counts}; `topology plan` compares the manifest with a cluster"));
+    let counts =
+        format!("{topics} topics, {acls} ACLs, {users} users, {quotas} quotas; {} things left out", left_out.len());
+    let next = if has_errors {
+        "fix the errors above before you apply the manifest"
+    } else {
+        "`topology plan` compares the manifest with a cluster"
+    };
+    terminal.step("Imported", &format!("{counts}; {next}"));
     Ok(if has_errors { ExitStatus::Findings } else { ExitStatus::Clean })
+}
+
+/// The variable files that Terraform loads by itself from the directories of these `.tf` files.
+fn automatic_variables(paths: &[PathBuf]) -> Vec<PathBuf> {
+    let configurations = paths.iter().filter(|path| path.extension().is_some_and(|end| end.eq_ignore_ascii_case("tf")));
+    let folders: BTreeSet<&Path> = configurations.filter_map(|path| path.parent()).collect();
+    let mut found = Vec::new();
+    for folder in folders {
+        let names = std::fs::read_dir(folder.join(".")).into_iter().flatten().flatten().map(|entry| entry.file_name());
+        let is_automatic = |name: &OsString| {
+            let name = name.to_str().unwrap_or_default().trim_end_matches(".json");
+            name == "terraform.tfvars" || name.ends_with(".auto.tfvars")
+        };
+        found.extend(names.filter(is_automatic).map(|name| folder.join(name)));
+    }
+    found.sort();
+    found
 }
 
 /// The name of this folder, as a topology can have it.
@@ -66,8 +101,8 @@ fn read(path: &Path) -> Result<(String, Vec<u8>), Failure> {
     }
 }
 
-/// Writes all files, or none where one would take the place of another.
-fn write(folder: &Path, converted: &Converted, terminal: Terminal) -> Result<(), Failure> {
+/// Fails if a file would take the place of another.
+fn check_free(folder: &Path, converted: &Converted) -> Result<(), Failure> {
     for (path, text) in &converted.files {
         let Some(known) = disk::read(&folder.join(path))? else { continue };
         if path == MANIFEST || !is_same(&known, text) {
@@ -75,8 +110,7 @@ fn write(folder: &Path, converted: &Converted, terminal: Terminal) -> Result<(),
                 .help("name a new folder with `--to FOLDER`"));
         }
     }
-    let files: Vec<File> = converted.files.iter().map(|(path, text)| File::scaffold(path, text.clone())).collect();
-    new::write(folder, &files, terminal)
+    Ok(())
 }
 
 /// Whether two schemas differ in their layout at most.
@@ -109,23 +143,25 @@ fn tell(left_out: &[LeftOut], terminal: Terminal) {
             None => told.push((one, vec![one.line])),
         }
     }
-    for (LeftOut { file, what, of, why, .. }, lines) in told {
+    for (LeftOut { file, what, of, why, .. }, mut lines) in told {
         let of = match lines.len() {
             1 if !of.is_empty() => format!(" of {of}"),
             _ => String::new(),
         };
+        lines.dedup();
         let lines: Vec<String> = lines.iter().map(usize::to_string).collect();
         terminal.report(&format!("{file}:{}: left out: {what}{of}: {why}", lines.join(",")));
     }
 }
 
-fn document(converted: &Converted) -> serde_json::Value {
-    let left_out = converted.left_out.iter().map(|LeftOut { file, line, what, of, why }| {
-        json!({ "file": file, "line": line, "what": what, "of": of, "why": why })
-    });
+fn document(converted: &Converted, files: &[&String]) -> serde_json::Value {
+    let entry = |LeftOut { file, line, what, of, why }: &LeftOut| json!({ "file": file, "line": line, "what": what, "of": of, "why": why });
+    let Converted { topics, acls, users, quotas, left_out, unresolved, .. } = converted;
     json!({
         "format_version": 1,
-        "files": converted.files.keys().collect::<Vec<_>>(),
-        "left_out": left_out.collect::<Vec<_>>(),
+        "files": files,
+        "imported": { "topics": topics, "acls": acls, "users": users, "quotas": quotas },
+        "left_out": left_out.iter().map(entry).collect::<Vec<_>>(),
+        "unresolved": unresolved.iter().map(entry).collect::<Vec<_>>(),
     })
 }

@@ -39,7 +39,9 @@ impl Application<'_> {
                     Payload::Plain(word) => {
                         if let Some(found) = draft.found.topics.get_mut(topic) {
                             let plain = if side == "key" { &mut found.key } else { &mut found.value };
-                            *plain = Some(word.to_owned());
+                            // Messages of different types have only their bytes in common.
+                            let differs = plain.as_deref().is_some_and(|known| known != word);
+                            *plain = Some(if differs { "bytes" } else { word }.to_owned());
                         }
                     }
                     Payload::Schema(format, text, name) => {
@@ -49,7 +51,7 @@ impl Application<'_> {
                         draft.schemas.push(DeclaredSubject {
                             place,
                             name: subject,
-                            format,
+                            format: Ok(format),
                             text: Text::Written(text),
                             references: Vec::new(),
                             settings: Vec::new(),

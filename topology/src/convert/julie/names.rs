@@ -1,81 +1,56 @@
-//! How JulieOps puts names of topics together: by default all parts of their context with dots between them.
+//! How JulieOps builds topic names: by default from all parts of their context, joined by a separator.
 
-use crate::convert::draft::Draft;
-use crate::convert::node::{Kind, Node, Section};
+use super::properties::{DLQ_FORMAT, DLQ_LABEL, PROJECT_FORMAT, Properties, SEPARATOR, TOPIC_FORMAT};
+use super::template::render;
+use crate::convert::node::{Node, Part};
 
-const TOPIC: &str = "topology.topic.prefix.format";
-const PROJECT: &str = "topology.project.prefix.format";
-const SEPARATOR: &str = "topology.topic.prefix.separator";
-
-/// The parts of names so far, and how they are joined.
+/// The context of a topic: the keys of its descriptor in their order, then its project.
 #[derive(Clone, Debug)]
-pub(super) struct Names {
+pub(super) struct Names<'p> {
+    properties: &'p Properties,
     parts: Vec<(String, String)>,
-    separator: String,
-    /// Templates with `{{part}}`, where JulieOps has been told of any.
-    topic: Option<String>,
-    project: Option<String>,
 }
 
-impl Default for Names {
-    fn default() -> Self {
-        Self { parts: Vec::new(), separator: ".".to_owned(), topic: None, project: None }
-    }
-}
-
-/// Whether a document is a file of properties of JulieOps.
-pub(super) fn is_ours(document: &Node) -> bool {
-    let Kind::Map(entries) = &document.kind else { return false };
-    entries.iter().any(|(key, _)| key.text.starts_with("topology.") || key.text.starts_with("julie."))
-}
-
-impl Names {
-    /// What the properties say of names. The others are for JulieOps itself.
-    pub(super) fn of(mut properties: Section, draft: &mut Draft) -> Self {
-        let mut format =
-            |key: &str, draft: &mut Draft| properties.text(key, draft).filter(|format| format != "default");
-        let (topic, project) = (format(TOPIC, draft), format(PROJECT, draft));
-        let separator = format(SEPARATOR, draft).unwrap_or_else(|| ".".to_owned());
-        for (key, _) in properties.into_entries() {
-            draft.leave(key.place, &format!("`{}`", key.text), "", "it is for JulieOps itself");
-        }
-        Self { separator, topic, project, ..Self::default() }
+impl<'p> Names<'p> {
+    pub(super) fn new(properties: &'p Properties) -> Self {
+        Self { properties, parts: Vec::new() }
     }
 
     pub(super) fn add(&mut self, key: &str, value: &str) {
         self.parts.push((key.to_owned(), value.to_owned()));
     }
 
-    /// How names in a project begin.
-    pub(super) fn project(&self) -> String {
-        match &self.project {
-            Some(format) => render(format, &self.parts),
-            None => self.parts.iter().map(|(_, value)| format!("{value}{}", self.separator)).collect(),
+    /// The prefix of the names in a project.
+    pub(super) fn project(&self) -> Part {
+        let separator = self.properties.get(SEPARATOR);
+        match self.properties.get(PROJECT_FORMAT) {
+            "default" => Ok(self.parts.iter().flat_map(|(_, value)| [value, separator]).collect()),
+            format => render(format, &self.parts),
         }
     }
 
-    /// The whole name of a topic of the project.
-    pub(super) fn topic(&self, topic: &Node) -> String {
-        let word = |key: &str| topic.get(key).and_then(Node::as_text).unwrap_or_default().to_owned();
-        let (name, kind) = (word("name"), word("dataType"));
-        if let Some(format) = &self.topic {
-            let own = [("topic".to_owned(), name), ("dataType".to_owned(), kind)];
-            return render(format, &[&self.parts[..], &own].concat());
-        }
-        let end = if kind.is_empty() { String::new() } else { format!("{}{kind}", self.separator) };
-        format!("{}{name}{end}", self.project())
+    /// The full name of a topic of the project.
+    pub(super) fn topic(&self, topic: &Node) -> Part {
+        self.name(topic, self.properties.get(TOPIC_FORMAT), None)
     }
-}
 
-/// A template with its parts filled in; what is no part is nothing, as in Jinja.
-fn render(format: &str, parts: &[(String, String)]) -> String {
-    let mut text = String::new();
-    let mut rest = format;
-    while let Some((before, after)) = rest.split_once("{{") {
-        let (key, after) = after.split_once("}}").unwrap_or((after, ""));
-        text += before;
-        text += parts.iter().find(|(known, _)| known == key.trim()).map_or("", |(_, value)| value);
-        rest = after;
+    /// The name of the dead-letter topic that JulieOps generates for a topic.
+    pub(super) fn dlq(&self, topic: &Node) -> Part {
+        self.name(topic, self.properties.get(DLQ_FORMAT), Some(self.properties.get(DLQ_LABEL)))
     }
-    text + rest
+
+    fn name(&self, topic: &Node, format: &str, dlq: Option<&str>) -> Part {
+        let name = topic.get("name").ok_or("`name` is missing")?.part()?;
+        let data_type = topic.get("dataType").map(Node::part).transpose()?;
+        let own = [("topic", Some(name.as_str())), ("dataType", data_type.as_deref()), ("dlq", dlq)];
+        let own = own.into_iter().filter_map(|(key, value)| Some((key.to_owned(), value?.to_owned())));
+        match format {
+            "name" => Ok(name.clone()),
+            "default" => {
+                let own: Vec<String> = own.map(|(_, value)| value).collect();
+                Ok(self.project()? + &own.join(self.properties.get(SEPARATOR)))
+            }
+            _ => render(format, &self.parts.iter().cloned().chain(own).collect::<Vec<_>>()),
+        }
+    }
 }

@@ -89,7 +89,7 @@ impl Kind {
             Self::Long(least) => whole().is_some_and(|number| number >= *least),
             Self::Fraction => text.trim().parse::<f64>().is_ok_and(|number| (0.0..=1.0).contains(&number)),
             Self::Word(allowed) => allowed.contains(&text.trim()),
-            Self::Words(allowed) => words.all(|word| allowed.contains(&word)),
+            Self::Words(allowed) => text.is_empty() || words.all(|word| allowed.contains(&word)),
             Self::Replicas => text.trim().is_empty() || text.trim() == "*" || words.all(is_replica),
         }
     }

@@ -1,17 +1,18 @@
-//! Kafka in Kubernetes, run by Strimzi: the cluster, its topics, and its users with their rights.
+//! Kafka in Kubernetes, run by Strimzi: the cluster, its topics, and its users with their ACLs.
 //!
 //! Strimzi's operators make of these resources what `topology apply` makes of the manifest. A cluster `shop` is reached at
 //! `shop-kafka-bootstrap`, so an environment with such an address says which cluster its topics belong to.
 
-use std::collections::BTreeMap;
+mod acls;
 
 use provision::desired::{Desired, DesiredTopic};
 use serde_json::{Value, json};
 use topology::Topology;
-use topology::access::{self, Need, Pattern, Resource};
+use topology::access::DeclaredAcl;
 use topology::ir::{Clients, Cluster, Environment, Limit, SaslMechanism, Security, SecurityProtocol, Trait, Usage};
 use topology::name::PrincipalName;
 
+use self::acls::principals;
 use super::super::yaml::Document;
 use super::super::{name, service};
 use crate::failure::Failure;
@@ -171,8 +172,9 @@ impl Kafka {
         if !self.has_users() {
             return Ok(Vec::new());
         }
+        acls::check_denials(topology)?;
         let users = principals(topology);
-        let users = users.iter().map(|(principal, needs)| self.user(topology, principal, needs));
+        let users = users.iter().map(|(principal, acls)| self.user(topology, principal, acls));
         users.chain(self.is_own.then(|| Ok(self.administrator(topology)))).collect()
     }
 
@@ -196,49 +198,28 @@ impl Kafka {
         let others = access.quotas.iter().filter(|quota| !written.contains(&quota.value.clients));
         let why =
             "because Strimzi has quotas only for one of its users as a whole\n    help: set it with `topology apply`";
-        others.map(|quota| format!("the quota of {}, {why}", quota.value.clients)).collect()
+        acls::left_out(topology)
+            .chain(others.map(|quota| format!("the quota of {}, {why}", quota.value.clients)))
+            .collect()
     }
 
-    fn user(&self, topology: &Topology, principal: &PrincipalName, needs: &[Need]) -> Result<Document, Failure> {
+    fn user(&self, topology: &Topology, principal: &PrincipalName, acls: &[DeclaredAcl]) -> Result<Document, Failure> {
         let mut spec = json!({ "authentication": { "type": "scram-sha-512" } });
-        let mut rights: BTreeMap<(Resource, &str, Pattern), Vec<&Need>> = BTreeMap::new();
-        for need in needs {
-            let right = &need.right;
-            let known = rights.entry((right.resource, &right.name, right.pattern)).or_default();
-            if !known.iter().any(|known| known.right == *right) {
-                known.push(need);
-            }
-        }
+        let (rules, reasons): (Vec<Value>, Vec<String>) = acls::rules(acls).unzip();
         if topology.access.is_some() {
-            let rules = rights.iter().map(|((resource, name, pattern), needs)| rule(*resource, name, *pattern, needs));
-            spec["authorization"] = json!({ "type": "simple", "acls": rules.collect::<Vec<_>>() });
+            spec["authorization"] = json!({ "type": "simple", "acls": rules });
         }
         if let Some(quota) = quota(topology, principal) {
             spec["quotas"] = quota;
         }
         let mut document = Document::new(self.resource("KafkaUser", &user_name(principal)?, &spec));
         if topology.access.is_some() {
-            for (index, needs) in rights.values().enumerate() {
-                let mut reasons: Vec<&str> = needs.iter().map(|need| need.reason.as_str()).collect();
-                reasons.dedup();
-                document = document.note(&format!("/spec/authorization/acls/{index}"), reasons.join("; "));
+            for (index, reasons) in reasons.into_iter().enumerate() {
+                document = document.note(&format!("/spec/authorization/acls/{index}"), reasons);
             }
         }
         Ok(document)
     }
-}
-
-/// Everybody whom the manifest names, with what they need.
-fn principals(topology: &Topology) -> BTreeMap<PrincipalName, Vec<Need>> {
-    let mut users: BTreeMap<PrincipalName, Vec<Need>> = BTreeMap::new();
-    for need in access::needs(topology) {
-        users.entry(need.principal.clone()).or_default().push(need);
-    }
-    for user in topology.access.iter().flat_map(|access| &access.users) {
-        let principal = format!("User:{}", user.name).parse().expect("the name of a user makes a principal");
-        users.entry(principal).or_default();
-    }
-    users
 }
 
 /// The name of the user that may do everything, which is nobody's in the manifest.
@@ -285,35 +266,4 @@ fn quota(topology: &Topology, principal: &PrincipalName) -> Option<Value> {
         (key.to_owned(), number.to_string().parse::<i64>().map_or_else(|_| json!(number), Value::from))
     };
     Some(quota.value.limits.iter().map(limit).collect())
-}
-
-fn rule(resource: Resource, name: &str, pattern: Pattern, needs: &[&Need]) -> Value {
-    let kind = match resource {
-        Resource::Topic => "topic",
-        Resource::Group => "group",
-        Resource::TransactionalId => "transactionalId",
-        Resource::Cluster | Resource::DelegationToken | Resource::User => "cluster",
-    };
-    let pattern = if pattern == Pattern::Literal { "literal" } else { "prefix" };
-    let operations: Vec<&str> = needs.iter().filter_map(|need| operation(need.right.operation)).collect();
-    json!({ "resource": { "type": kind, "name": name, "patternType": pattern }, "operations": operations })
-}
-
-/// Kafka's word for what can be done; none for what Strimzi grants nobody, and no need of a manifest's is.
-fn operation(operation: access::Operation) -> Option<&'static str> {
-    use access::Operation;
-    Some(match operation {
-        Operation::All => "All",
-        Operation::Read => "Read",
-        Operation::Write => "Write",
-        Operation::Create => "Create",
-        Operation::Delete => "Delete",
-        Operation::Alter => "Alter",
-        Operation::Describe => "Describe",
-        Operation::ClusterAction => "ClusterAction",
-        Operation::DescribeConfigs => "DescribeConfigs",
-        Operation::AlterConfigs => "AlterConfigs",
-        Operation::IdempotentWrite => "IdempotentWrite",
-        Operation::CreateTokens | Operation::DescribeTokens | Operation::TwoPhaseCommit => return None,
-    })
 }

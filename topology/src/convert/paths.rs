@@ -1,0 +1,34 @@
+//! Paths of imported files, as text: this crate does not touch the file system.
+
+/// A path without `.`, doubled separators, and `..` that can be resolved. The current directory is empty.
+pub(super) fn normal(path: &str) -> String {
+    let mut parts: Vec<&str> = Vec::new();
+    for part in path.split('/').filter(|part| !matches!(*part, "" | ".")) {
+        if part == ".." && parts.last().is_some_and(|last| *last != "..") {
+            parts.pop();
+        } else {
+            parts.push(part);
+        }
+    }
+    format!("{}{}", if path.starts_with('/') { "/" } else { "" }, parts.join("/"))
+}
+
+/// A path that is relative to a directory, unless it is absolute.
+pub(super) fn join(directory: &str, path: &str) -> String {
+    if directory.is_empty() || path.starts_with('/') { normal(path) } else { normal(&format!("{directory}/{path}")) }
+}
+
+/// The directory of a file.
+pub(super) fn directory(file: &str) -> String {
+    join(file, "..")
+}
+
+/// A path that is relative to the directory of a file.
+pub(super) fn beside(file: &str, path: &str) -> String {
+    join(&directory(file), path)
+}
+
+/// Whether a file name has this lower-case ending, in any case.
+pub(super) fn ends_with(name: &str, ending: &str) -> bool {
+    name.to_ascii_lowercase().ends_with(ending)
+}

@@ -1,0 +1,61 @@
+//! Values that an import could not read, which the manifest marks with the YAML tag `!unresolved`.
+//!
+//! `apply` resets what a manifest omits, so omitting such a value would change the cluster. The tag is a lint error
+//! wherever it stands, and no command accepts the manifest until every tag is replaced or removed.
+
+use std::collections::BTreeMap;
+
+use super::yaml::Yaml;
+use crate::diagnostic::Diagnostic;
+use crate::source::Location;
+
+/// The tag of a value that must be filled in. Its text says where the value came from and why it is missing.
+pub(crate) const UNRESOLVED_TAG: &str = "!unresolved";
+
+/// The unresolved values of an import, by their place in the manifest. Each string is the text of a tag.
+#[derive(Debug, Default)]
+pub(crate) struct Gaps {
+    /// Values of topics, by topic name.
+    pub(crate) topics: BTreeMap<String, TopicGaps>,
+    /// Entries of `access.acls`.
+    pub(crate) acls: Vec<String>,
+    /// Declarations that have no name or place in the manifest.
+    pub(crate) others: Vec<String>,
+    /// Why the topics need an external cluster, whose address the files do not give.
+    pub(crate) cluster: Option<String>,
+}
+
+/// The unresolved values of a topic. A count of 0 in its `FoundTopic` that is not listed here is left to the brokers.
+#[derive(Debug, Default)]
+pub(crate) struct TopicGaps {
+    /// By the key of the topic in the manifest.
+    pub(crate) fields: BTreeMap<&'static str, String>,
+    /// By the name of the Kafka setting.
+    pub(crate) settings: BTreeMap<String, String>,
+}
+
+impl TopicGaps {
+    /// Replaces or adds the fields of a topic that are unresolved.
+    pub(super) fn mark(&self, fields: &mut Vec<(String, Yaml)>) {
+        let mut settings: Vec<_> =
+            self.settings.iter().map(|(key, why)| (key.clone(), Yaml::unresolved(why))).collect();
+        match fields.iter_mut().find(|(key, _)| key == "config") {
+            Some((_, Yaml::Map(known))) => known.append(&mut settings),
+            _ => fields.extend((!settings.is_empty()).then(|| ("config".to_owned(), Yaml::Map(settings)))),
+        }
+        for (key, why) in &self.fields {
+            match fields.iter_mut().find(|(known, _)| known == key) {
+                Some((_, value)) => *value = Yaml::unresolved(why),
+                None => fields.push(((*key).to_owned(), Yaml::unresolved(why))),
+            }
+        }
+    }
+}
+
+/// The finding for a tag with this text.
+pub(crate) fn unresolved(text: &str, location: Location) -> Diagnostic {
+    Diagnostic::error("import::unresolved", format!("unresolved value: {text}"))
+        .label(location, "the import could not determine this")
+        .note("Applying the manifest without it could reset a setting or change who has access.")
+        .help("replace the tag and its text with the real value, or delete the entry if it is not needed")
+}
