@@ -1,5 +1,7 @@
 //! Where consumer groups are, and where they go; committing is all that touches a cluster.
 
+mod metadata;
+
 use std::collections::BTreeMap;
 
 use rdkafka::consumer::{CommitMode, Consumer as _};

@@ -6,6 +6,7 @@ mod apache;
 mod console;
 mod cost;
 mod dlq;
+mod gaps;
 mod offsets;
 mod replay;
 mod site;

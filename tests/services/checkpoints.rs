@@ -168,6 +168,17 @@ pub(crate) fn offsets_that_are_moved_ahead_skip_records() {
     counter.counts_on("counter").end_well();
 }
 
+pub(crate) fn inputs_that_are_recreated_meanwhile_are_read_from_their_beginning() {
+    let cluster = admin::cluster();
+    let mut counter = Counter::stopped(&cluster);
+    for topic in ["orders", BY_CUSTOMER.name()] {
+        admin::delete(&cluster, topic);
+        admin::create(&cluster, topic, PARTITIONS, &[]);
+    }
+    let said = counter.counts_on("late counter").end_well();
+    assert!(said.contains("was deleted and recreated since the last checkpoint"), "{said}");
+}
+
 pub(crate) fn a_truncated_changelog_stops_the_service_until_a_replay(cluster: &dyn Servers) {
     let mut counter = Counter::stopped(cluster);
     // The state files have everything. The last checkpoint stays in the changelog at first.

@@ -123,6 +123,10 @@ const CLAIMS: &[Claim] = &[
         "checkpoints::offsets_that_are_moved_back_apply_nothing_twice",
         checkpoints::offsets_that_are_moved_back_apply_nothing_twice,
     ),
+    (
+        "checkpoints::inputs_that_are_recreated_meanwhile_are_read_from_their_beginning",
+        checkpoints::inputs_that_are_recreated_meanwhile_are_read_from_their_beginning,
+    ),
     ("checkpoints::offsets_that_are_moved_ahead_skip_records", checkpoints::offsets_that_are_moved_ahead_skip_records),
     ("checkpoints::a_truncated_changelog_stops_the_service_until_a_replay", || {
         checkpoints::a_truncated_changelog_stops_the_service_until_a_replay(&admin::cluster())

@@ -165,9 +165,9 @@ impl Supply {
         }
     }
 
-    /// Starts at a checkpointed offset if the partition is assigned at an earlier one, which is returned.
-    pub(crate) fn skip_to(&mut self, offset: i64, topic: Option<crate::native::TopicId>) -> Option<i64> {
-        if let Self::Fetched(queue) = self { queue.skip_to(offset, topic) } else { None }
+    /// Starts no earlier than the offset of a checkpoint. Returns false if that is for an earlier topic of the same name.
+    pub(crate) fn resume(&mut self, offset: i64, id: Option<crate::native::TopicId>) -> bool {
+        if let Self::Fetched(queue) = self { queue.resume(offset, id) } else { true }
     }
 
     /// Continues at `offset`.

@@ -37,7 +37,8 @@ pub(crate) fn run(
     let done = at_rest(site, &group, moving.restart, terminal, || {
         let group = site.group(name)?;
         let targets = plan(&group)?;
-        commit(site, &group, &changed(&group, &targets))?;
+        let write = if site.remembers(&group) { Partitions::commit_with_metadata } else { Partitions::commit };
+        commit_by(write, site, &group, &changed(&group, &targets))?;
         Ok(report(&group, &targets, moving))
     })?;
     terminal.result(&done);
@@ -64,11 +65,21 @@ fn changed(group: &Group, targets: &Targets) -> Targets {
     moved.map(|(partition, offset)| (partition.clone(), *offset)).collect()
 }
 
+/// Commits offsets without metadata, so that they belong with no earlier changelog.
 pub(crate) fn commit(site: &Site, group: &Group, targets: &Targets) -> Result<(), Failure> {
+    commit_by(Partitions::commit, site, group, targets)
+}
+
+fn commit_by(
+    write: fn(&Partitions, &Targets) -> Result<Commit, records::Error>,
+    site: &Site,
+    group: &Group,
+    targets: &Targets,
+) -> Result<(), Failure> {
     if targets.is_empty() {
         return Ok(());
     }
-    match Partitions::connect(&site.cluster, Some(group.id()))?.commit(targets)? {
+    match write(&Partitions::connect(&site.cluster, Some(group.id()))?, targets)? {
         Commit::Done => Ok(()),
         Commit::Refused => Err(Failure::world(format!("somebody has joined the group `{}` meanwhile", group.id()))
             .help("stop them and run the command again; nothing was changed")),

@@ -27,6 +27,18 @@ pub(super) fn deleted(jump: &Range<i64>, log_start: i64) -> Option<Range<i64>> {
 }
 
 impl GapReporter {
+    /// Reports that the topic is not the one that a checkpoint was written for. How much of that was unread is not known.
+    #[cfg(feature = "streams")]
+    pub(super) fn report_recreated(&self, read_up_to: i64) {
+        let Self { topic, partition, tools, .. } = self;
+        let what = format!(
+            "`{topic}` was deleted and recreated since the last checkpoint; any records from offset {read_up_to} of the old \
+             {topic}[{partition}] were never read"
+        );
+        tools.readiness.note_error(&what);
+        tracing::warn!(topic, partition, "{what}");
+    }
+
     /// Reports a gap, and returns whether reading continues after it.
     pub(super) fn report(&self, gap: &Range<i64>) -> bool {
         let Self { topic, partition, tools, .. } = self;

@@ -106,15 +106,26 @@ impl Once {
         self.pending_seek = Some(start.map_or(Offset::Beginning, Offset::Offset));
     }
 
-    /// Starts at `offset` of the topic with this id, if it would start at an earlier offset of it. Returns that earlier
-    /// offset. To be called before the first batch.
+    /// Makes sure that no record before the `offset` of a checkpoint is handed out, unless the checkpoint is for an earlier topic of
+    /// this name. Returns whether it is for this one. To be called before the first batch.
     #[cfg(feature = "streams")]
-    pub(crate) fn skip_to(&mut self, offset: i64, topic: Option<TopicId>) -> Option<i64> {
-        let is_same_topic = topic.is_some() && topic == self.assigned.lane.topic.id();
-        let start = self.handed_out.filter(|start| is_same_topic && *start < offset)?;
-        self.restart_at(offset);
-        self.pending_seek = Some(Offset::Offset(offset));
-        Some(start)
+    pub(crate) fn resume(&mut self, offset: i64, id: Option<TopicId>) -> bool {
+        let Some((checkpointed, current)) = id.zip(self.assigned.lane.topic.id()) else { return true };
+        if checkpointed != current {
+            self.assigned.gaps.report_recreated(offset);
+            return false;
+        }
+        if let Some(start) = self.handed_out.filter(|start| *start < offset) {
+            let GapReporter { topic, partition, .. } = self.assigned.gaps;
+            tracing::warn!(
+                topic,
+                partition,
+                "the group's offset is {start}, behind the state; continuing at offset {offset}, where the state was checkpointed"
+            );
+            self.restart_at(offset);
+            self.pending_seek = Some(Offset::Offset(offset));
+        }
+        true
     }
 
     /// Up to `limit` records that are there; none only if the queue is empty. Waits only for a seek, and to confirm a gap.

@@ -63,19 +63,10 @@ impl TaskCheckpoint {
 
     /// Makes sure that no input begins before the offset that the state reflects. `topics` are those of the supplies.
     pub(crate) fn align(&mut self, topics: &[&'static str], supplies: &mut [Supply]) {
-        self.inputs.retain(|input| topics.contains(&input.topic.as_str()));
-        for (topic, supply) in topics.iter().zip(supplies) {
-            let Some(input) = self.inputs.iter().find(|input| input.topic == *topic) else { continue };
-            if let Some(committed) = supply.skip_to(input.offset, input.id) {
-                let InputOffset { partition, offset, .. } = input;
-                tracing::warn!(
-                    topic,
-                    partition,
-                    "the group's offset is {committed}, behind the state; continuing at offset {offset}, where the state was \
-                     checkpointed"
-                );
-            }
-        }
+        self.inputs.retain(|input| {
+            let position = topics.iter().position(|topic| *topic == input.topic);
+            position.is_some_and(|position| supplies[position].resume(input.offset, input.id))
+        });
     }
 
     /// Adds a checkpoint for each store to the transaction that commits `ends`.

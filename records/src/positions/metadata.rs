@@ -1,0 +1,39 @@
+//! Moves committed offsets without discarding their metadata.
+//!
+//! A stateful processor records there which changelogs its offsets belong with. Without that, it would take a recreated changelog for
+//! that of a new stage.
+
+use std::collections::BTreeMap;
+
+use rdkafka::consumer::{CommitMode, Consumer as _};
+use rdkafka::{Offset, TopicPartitionList};
+
+use super::{Commit, is_occupied};
+use crate::cluster::{Error, PATIENCE};
+use crate::partitions::{PartitionId, Partitions};
+
+impl Partitions {
+    /// As [`commit`](Self::commit), and each offset retains the metadata that is committed in its partition.
+    pub fn commit_with_metadata(&self, offsets: &BTreeMap<PartitionId, i64>) -> Result<Commit, Error> {
+        let failed = |error| self.listener.error("commit the positions", error);
+        let mut asked = TopicPartitionList::with_capacity(offsets.len());
+        for (topic, partition) in offsets.keys() {
+            asked.add_partition(topic, *partition);
+        }
+        let committed = self.client.committed_offsets(asked, PATIENCE).map_err(failed)?;
+        let mut list = TopicPartitionList::with_capacity(offsets.len());
+        for ((topic, partition), offset) in offsets {
+            let mut element = list.add_partition(topic, *partition);
+            element.set_offset(Offset::Offset(*offset)).map_err(failed)?;
+            if let Some(before) = committed.find_partition(topic, *partition) {
+                before.error().map_err(failed)?;
+                element.set_metadata(before.metadata());
+            }
+        }
+        match self.client.commit(&list, CommitMode::Sync) {
+            Ok(()) => Ok(Commit::Done),
+            Err(error) if error.rdkafka_error_code().is_some_and(is_occupied) => Ok(Commit::Refused),
+            Err(error) => Err(failed(error)),
+        }
+    }
+}
