@@ -114,6 +114,10 @@ impl<'c> Counter<'c> {
 
 /// Whether the group has committed every record of a topic, whatever transaction markers follow them.
 fn is_committed(cluster: &dyn Servers, topic: &str) -> bool {
+    // A new cluster has no group coordinator yet.
+    if admin::standing(cluster, GROUP, topic).is_err() {
+        return false;
+    }
     let committed: Vec<_> =
         (0..PARTITIONS).map(|partition| admin::committed(cluster, GROUP, topic, partition)).collect();
     let is_before = |partition: i32, offset| committed[usize::try_from(partition).expect("it is a partition")] > offset;
