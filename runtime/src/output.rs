@@ -524,3 +524,6 @@ impl fmt::Debug for Output {
         f.debug_struct("Output").field("records", &self.records.len()).finish_non_exhaustive()
     }
 }
+
+#[cfg(all(test, feature = "streams"))]
+mod tests;

@@ -24,6 +24,7 @@ mod postgres;
 mod queueing;
 mod process;
 mod recovery;
+mod refusals;
 mod replays;
 #[cfg(feature = "tls")]
 mod rights;
@@ -78,6 +79,14 @@ const CLAIMS: &[Claim] = &[
         "a_producer_that_blocks_its_thread_ends_in_time_and_reports_its_lost_record",
         recovery::a_producer_that_blocks_its_thread_ends_in_time_and_reports_its_lost_record,
     ),
+    ("a_refusal_that_stops_a_service_names_its_record", refusals::a_refusal_that_stops_a_service_names_its_record),
+    ("refusals_fail_only_their_records_on_apache_kafka", refusals::refusals_fail_only_their_records_on_apache_kafka),
+    ("a_refused_timestamp_fails_only_its_record", || {
+        refusals::a_refused_timestamp_fails_only_its_record(&admin::cluster())
+    }),
+    ("state_that_outgrows_its_changelog_fails_only_its_record", || {
+        refusals::state_that_outgrows_its_changelog_fails_only_its_record(&admin::cluster())
+    }),
     ("many_that_fail_at_a_time_wait_together", failures::many_that_fail_at_a_time_wait_together),
     ("an_output_is_seen_while_the_next_record_is_in_work", once::an_output_is_seen_while_the_next_record_is_in_work),
     (

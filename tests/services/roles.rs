@@ -17,7 +17,7 @@ use runtime::{
 };
 use tokio::task::JoinSet;
 
-use crate::{accounts, clusters, commands, counts, outbox};
+use crate::{accounts, clusters, commands, counts, outbox, refusals};
 
 const ORDERS: Topic<Nothing, Utf8> = Topic::new("orders");
 const COPIES: Topic<Nothing, Utf8> = Topic::new("copies");
@@ -60,6 +60,7 @@ pub(crate) fn run(role: &str) -> ExitCode {
         "patient once" => {
             Consumer::new(info("patient"), "patient").exactly_once().handler(ORDERS, Patient).sink(COPIES).run()
         }
+        "scribe" => refusals::scribe(info("scribe")),
         "blocker" => ProducerService::new(info("blocker")).topic(ORDERS).run(async |producer, _| {
             producer.queue(&ORDERS, Payload::Lent(&()), Payload::Lent("last")).await?;
             loop {

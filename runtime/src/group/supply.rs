@@ -87,8 +87,7 @@ impl Supply {
     }
 
     /// Reads again from `committed`, or from where it began if nothing was committed since.
-    #[expect(clippy::unnecessary_wraps, reason = "a seek that fails is repeated before the next record")]
-    pub(crate) fn rewind(&mut self, committed: Option<i64>) -> rdkafka::error::KafkaResult<()> {
+    pub(crate) fn rewind(&mut self, committed: Option<i64>) {
         match self {
             Self::Fetched(queue) => queue.rewind(committed),
             #[cfg(feature = "streams")]
@@ -96,7 +95,6 @@ impl Supply {
             // Their tasks have no transactions, and are never rolled back.
             _ => {}
         }
-        Ok(())
     }
 
     /// Whether all inputs and their upstream tasks are at their ends. Only a sequencer knows that.

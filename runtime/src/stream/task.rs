@@ -171,6 +171,7 @@ impl<S: State> Handle for Stages<S> {
         let (partition, sizes) = (lane.partition(), &mut desk.sizes);
         let (here, copy) = self.copies.as_ref().map(|copies| copies.take(partition)).unzip();
         desk.here = here;
+        desk.output.attach(tools, partition);
         let restored =
             restore::restore(&self.fittings.changelogs, copy.flatten(), &mut desk.stores, lane, tools).await?;
         desk.marks = restored.marks;
@@ -357,7 +358,8 @@ impl<S: State> Handle for Stages<S> {
         if self.fittings.calls.is_some() {
             desk.output.command(raw);
         }
-        let outcome = match guarded(|| self.process(raw, timestamp, desk)) {
+        let processed = guarded(|| self.process(raw, timestamp, desk));
+        let outcome = match processed.inspect(|()| desk.output.end_record(&mut desk.stores.state)) {
             Ok(()) => match desk.output.write(Some(raw), tally).await {
                 Err(Failure::Undelivered(error @ SendError::Refused { .. })) if self.fittings.calls.is_some() => {
                     desk.tracker.roll_back(&mut desk.stores.state);
@@ -392,6 +394,7 @@ impl<S: State> Stages<S> {
         }
         desk.tracker.aim(raw, timestamp);
         desk.tracker.advance(&self.fires, &mut desk.stores.state, &mut desk.output)?;
+        desk.output.end_due(desk.tracker.fired(), &mut desk.stores.state);
         let first = desk.output.staged();
         self.input(raw).apply(raw, &mut desk.stores.state, &mut desk.output)?;
         desk.tracker.stamp(first, &mut desk.output).map_err(Failure::Handler)
@@ -433,7 +436,10 @@ impl<S: State> Stages<S> {
                 desk.tracker.roll_back(&mut desk.stores.state);
                 return Ok(false);
             }
-            Ok(true) => desk.output.write(None, tally).await,
+            Ok(true) => {
+                desk.output.end_due(desk.tracker.fired(), &mut desk.stores.state);
+                desk.output.write(None, tally).await
+            }
             Err(failure) => Err(failure),
         };
         self.settle(desk, outcome).map(|()| true)

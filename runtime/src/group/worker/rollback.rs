@@ -86,7 +86,7 @@ impl<H: Handle> Worker<H> {
         self.quiet = self.handle.passes_time().then(Quiet::new);
         self.scratch = self.handle.scratch();
         self.inputs = std::mem::replace(&mut self.supply, Supply::closed()).into_inputs();
-        self.inputs.iter_mut().zip(&self.lanes).for_each(|(input, lane)| drop(input.rewind(lane.next())));
+        self.inputs.iter_mut().zip(&self.lanes).for_each(|(input, lane)| input.rewind(lane.next()));
         Ok(())
     }
 

@@ -254,7 +254,9 @@ impl Instance {
     pub(super) fn leave(&mut self) -> Vec<Place> {
         let ended = self.places.iter().filter(|(_, partition)| partition.task.is_finished());
         let left: Vec<Place> = ended.map(|(place, _)| *place).collect();
-        left.iter().for_each(|place| drop(self.places.remove(place)));
+        // As a member does: no task waits for a renewal, and it would take back what the next owner has committed.
+        let removed = left.iter().filter_map(|place| self.places.remove(place));
+        removed.flat_map(|partition| partition.inputs).for_each(|input| input.lane.lose());
         left
     }
 

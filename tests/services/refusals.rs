@@ -1,0 +1,204 @@
+//! Output and state that a broker refuses: the input record behind it fails, and no other.
+
+use std::collections::BTreeMap;
+use std::num::NonZeroUsize;
+use std::process::ExitCode;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use rdkafka::config::ClientConfig;
+use rdkafka::message::{Headers as _, Message as _};
+use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
+use runtime::format::Utf8;
+use runtime::stream::{Part, State, Store, Table};
+use runtime::{
+    BatchHandler, Consumer, Context, FailureTopics, HandlerError, Message, OnError, Output, Processor, ServiceInfo,
+    Then, Topic,
+};
+
+use crate::admin::{self, Servers};
+use crate::clusters;
+use crate::process::Service;
+
+const NOTES: Topic<Utf8, Utf8> = Topic::new("notes");
+const LENGTHS: Topic<Utf8, Utf8> = Topic::new("lengths");
+const CHANGELOG: &str = "scribes-texts-changelog";
+const DEAD_LETTERS: &str = "scribes-dead-letters";
+const GROUP: &str = "scribes";
+
+/// Which kind of service the role is.
+const KIND: &str = "SCRIBE_KIND";
+const HOUR: i64 = 3_600_000;
+const TIMESTAMP_LIMITS: [(&str, &str); 2] =
+    [("message.timestamp.before.max.ms", "86400000"), ("message.timestamp.after.max.ms", "3600000")];
+
+/// All notes of each key, concatenated.
+struct Texts(Table<Utf8, String>);
+
+impl State for Texts {
+    fn new() -> Self {
+        Self(Table::new(1))
+    }
+
+    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+        see(CHANGELOG, &mut self.0);
+    }
+}
+
+fn append(key: &str, note: &str, texts: &mut Texts, output: &mut Output) -> Result<(), HandlerError> {
+    let length = texts.0.update(key, output.time(), |text| text.push_str(note)).0.len();
+    output.send(&LENGTHS, key, &length.to_string())
+}
+
+struct Copier;
+
+impl BatchHandler<Utf8, Utf8> for Copier {
+    async fn handle(
+        &self,
+        notes: Vec<Message<String, String>>,
+        _: &Context,
+        output: &mut Output,
+    ) -> Result<(), HandlerError> {
+        notes
+            .iter()
+            .try_for_each(|note| output.stage(&LENGTHS, &note.key, &note.value).map(|copy| _ = copy.follows(note)))
+    }
+}
+
+/// Runs the role `scribe`.
+pub(crate) fn scribe(info: ServiceInfo) -> ExitCode {
+    let kind = std::env::var(KIND).expect("the test sets it");
+    let on_error = OnError { retries: 0, then: Then::DeadLetter, ..OnError::default() };
+    let topics = FailureTopics { retry: &[], dead_letters: Some(DEAD_LETTERS) };
+    let strict = Processor::new(info, GROUP).sink(LENGTHS);
+    let lenient = || Processor::new(info, GROUP).sink(LENGTHS).on_error(on_error).failure_topics(topics);
+    let copying = |processor: Processor| processor.flow(NOTES, |key, note, output| output.send(&LENGTHS, key, note));
+    let batching = || {
+        let consumer = Consumer::new(info, GROUP).on_error(on_error).failure_topics(topics).sink(LENGTHS);
+        consumer.batch_handler(NOTES, const { NonZeroUsize::new(50).unwrap() }, Copier)
+    };
+    match kind.as_str() {
+        "stateful" => lenient().part(Part::<Texts>::new().input(NOTES, append)).run(),
+        "stateful, strict" => strict.part(Part::<Texts>::new().input(NOTES, append)).run(),
+        "at least once" => copying(lenient()).run(),
+        "exactly once" => copying(lenient()).exactly_once().run(),
+        "exactly once, strict" => copying(strict).exactly_once().run(),
+        "batches" => batching().run(),
+        "batches, exactly once" => batching().exactly_once().run(),
+        other => panic!("there is no kind {other}"),
+    }
+}
+
+pub(crate) fn refusals_fail_only_their_records_on_apache_kafka() {
+    let cluster = clusters::apache();
+    a_refused_timestamp_fails_only_its_record(&cluster);
+    state_that_outgrows_its_changelog_fails_only_its_record(&cluster);
+}
+
+pub(crate) fn a_refused_timestamp_fails_only_its_record(cluster: &dyn Servers) {
+    let bad = [(3, -72 * HOUR), (140, -48 * HOUR), (141, 2 * HOUR), (290, -25 * HOUR)];
+    let note = |number: i64| {
+        let shift = bad.iter().find(|(offset, _)| *offset == number).map_or(0, |(_, shift)| *shift);
+        (format!("k{}", number % 3), format!("{number:03}"), shift)
+    };
+    let good: Vec<_> = (0..300).map(note).filter(|(.., shift)| *shift == 0).collect();
+    for kind in ["stateful", "exactly once", "batches, exactly once", "at least once", "batches"] {
+        create_topics(cluster, &TIMESTAMP_LIMITS);
+        write(cluster, (0..300).map(note));
+        let scribe = Service::start("scribe", cluster, &[(KIND, kind)]);
+        admin::wait_done(cluster, GROUP, "notes");
+        let said = scribe.end_well();
+        assert_eq!(dead_offsets(cluster), bad.map(|(offset, _)| offset), "{kind}: {said}");
+        let (mut written, mut lengths) = (admin::committed_records(cluster, "lengths"), BTreeMap::new());
+        let output = |(key, note, _): &(String, String, i64)| {
+            let length = lengths.entry(key.clone()).or_insert(0);
+            *length += note.len();
+            if kind == "stateful" { length.to_string() } else { note.clone() }
+        };
+        if !kind.contains("exactly once") && kind != "stateful" {
+            written.sort();
+            written.dedup();
+        }
+        assert_eq!(written, good.iter().map(output).collect::<Vec<_>>(), "{kind}: {said}");
+        delete_topics(cluster);
+    }
+}
+
+pub(crate) fn state_that_outgrows_its_changelog_fails_only_its_record(cluster: &dyn Servers) {
+    create_topics(cluster, &[]);
+    let note =
+        |key: &str, bytes| (key.to_owned(), std::iter::repeat_with(fastrand::alphanumeric).take(bytes).collect(), 0);
+    write(cluster, (0..13).map(|_| note("home", 100_000)).chain([note("other", 1)]));
+    let scribe = Service::start("scribe", cluster, &[(KIND, "stateful")]);
+    admin::wait_done(cluster, GROUP, "notes");
+    assert_eq!(dead_offsets(cluster), [10, 11, 12], "{}", scribe.said());
+    scribe.wait_for("the state of key `home` would have 1100008 bytes", 3);
+
+    // Only the broker knows this limit, and the state of one key is above it already.
+    admin::limit(cluster, CHANGELOG, "20000");
+    write(cluster, [note("home", 1), note("other", 15_000), note("other", 15_000), note("other", 2)]);
+    admin::wait_done(cluster, GROUP, "notes");
+    let said = scribe.end_well();
+    assert_eq!(dead_offsets(cluster), [10, 11, 12, 14, 16], "{said}");
+    assert_eq!(admin::committed_records(cluster, "lengths")[9..], ["1000000", "1", "15001", "15003"], "{said}");
+    delete_topics(cluster);
+}
+
+pub(crate) fn a_refusal_that_stops_a_service_names_its_record() {
+    let cluster = admin::cluster();
+    for kind in ["stateful, strict", "exactly once, strict"] {
+        create_topics(&cluster, &TIMESTAMP_LIMITS);
+        let notes = [("ada", 0), ("ada", 0), ("bob", -72 * HOUR), ("ada", 0)];
+        write(&cluster, notes.map(|(key, shift)| (key.to_owned(), "note".to_owned(), shift)));
+        let mut scribe = Service::start("scribe", &cluster, &[(KIND, kind)]);
+        assert_eq!(scribe.wait_end(), 1);
+        scribe.wait_for(
+            "error: record at notes[0] offset 2 with key `bob`: topic `lengths` did not accept the record",
+            1,
+        );
+        scribe.wait_for("`topology offsets skip scribe notes:0:2`", 1);
+        assert_eq!(admin::committed(&cluster, GROUP, "notes", 0), Some(2), "{kind}: {}", scribe.said());
+        delete_topics(&cluster);
+    }
+}
+
+fn create_topics(cluster: &dyn Servers, of_sink: &[(&str, &str)]) {
+    admin::create(cluster, "notes", 1, &[("message.timestamp.after.max.ms", "86400000")]);
+    admin::create(cluster, "lengths", 1, of_sink);
+    admin::create(
+        cluster,
+        CHANGELOG,
+        1,
+        &[("cleanup.policy", "compact"), ("message.timestamp.after.max.ms", "86400000")],
+    );
+    admin::create(cluster, DEAD_LETTERS, 1, &[]);
+}
+
+/// Deletes the topics, and with them the offsets of the group.
+fn delete_topics(cluster: &dyn Servers) {
+    for topic in ["notes", "lengths", CHANGELOG, DEAD_LETTERS] {
+        admin::delete(cluster, topic);
+    }
+}
+
+/// Writes notes: a key, a value, and how many milliseconds the timestamp is from now.
+fn write(cluster: &dyn Servers, notes: impl IntoIterator<Item = (String, String, i64)>) {
+    let producer: BaseProducer =
+        ClientConfig::new().set("bootstrap.servers", cluster.servers()).create().expect("a client can be made");
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).expect("it is after 1970").as_millis();
+    for (key, note, shift) in notes {
+        let timestamp = i64::try_from(now).expect("it fits") + shift;
+        producer.send(BaseRecord::to("notes").key(&key).payload(&note).timestamp(timestamp)).expect("there is room");
+    }
+    producer.flush(Duration::from_secs(30)).expect("the cluster takes them");
+}
+
+/// The source offsets of the dead letters, in order.
+fn dead_offsets(cluster: &dyn Servers) -> Vec<i64> {
+    let offset = |letter: &rdkafka::message::OwnedMessage| {
+        let header = letter.headers()?.iter().find(|header| header.key == "topology-offset")?;
+        std::str::from_utf8(header.value?).ok()?.parse().ok()
+    };
+    let mut offsets: Vec<i64> = admin::committed_messages(cluster, DEAD_LETTERS).iter().filter_map(offset).collect();
+    offsets.sort_unstable();
+    offsets
+}
