@@ -9,7 +9,8 @@
 //! * `run`: which steps come after which; `journal`: what came of them; `batch`: how many go together.
 //! * `recorder`: lets the cluster remember the run; `lease`: keeps others from changing it meanwhile.
 //! * `topics`, `partitions`, `configs`, `access`, `users`, `quotas`: what the controller of the cluster carries out; `replicas`:
-//!   what takes longer.
+//!   what takes longer; `throttle`: how fast that may be.
+//! * `recheck`: stops a step that puts more at stake than was reviewed.
 //! * `subjects`, `schemas`, `settings`: what the registry does.
 //! * `renames`: what is copied to a new name.
 //! * `removal`: what is deleted; `claims`: what the cluster remembers of all this.
@@ -28,10 +29,12 @@ mod recorder;
 mod lease;
 mod batch;
 mod validation;
+mod recheck;
 mod topics;
 mod partitions;
 mod configs;
 mod replicas;
+mod throttle;
 mod access;
 mod users;
 mod quotas;

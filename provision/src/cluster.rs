@@ -17,6 +17,7 @@
 //! * `authorizer`: what is hidden from this principal; `validation`: what the controller would reject.
 //! * `logs`: how much is in topics; `layout`: which broker has what; `replicas`: gives it to others;
 //!   `progress`: how far that is.
+//! * `throttles`: how fast replicas are copied; `stakes`: how many records a step can delete.
 //! * `usable`: waits until every broker knows of a change.
 
 use std::collections::HashMap;
@@ -54,6 +55,8 @@ mod quotas;
 mod logs;
 mod layout;
 mod replicas;
+mod throttles;
+mod stakes;
 mod progress;
 mod pulse;
 mod usable;
@@ -61,7 +64,7 @@ mod usable;
 pub(crate) use answer::Answer;
 pub(crate) use broker::probe;
 pub(crate) use configs::Changed;
-pub(crate) use copy::{Fingerprints, Records};
+pub(crate) use copy::{Destination, Fingerprints, Records};
 pub(crate) use follow::Members;
 pub(crate) use memory::{Line, Writer, is_refusal, now};
 pub(crate) use pulse::Beats;

@@ -10,6 +10,7 @@
 //! * [`setting`]: what the values of a topic's settings mean; pure.
 //! * [`contracts`]: whether declared schemas fit the versions that are registered; pure.
 //! * [`plan`](mod@plan): the steps between the two; pure.
+//! * [`measure()`]: how many records these steps can delete; [`Target`]: which cluster they are for.
 //! * [`drift`](mod@drift): what has changed since a plan was applied.
 //! * [`passwords`]: what a plan gives to users, for as long as it runs.
 //! * [`render`]: a plan and a report as text.
@@ -34,6 +35,9 @@ pub mod registry;
 pub mod observe;
 pub mod contracts;
 pub mod plan;
+mod measure;
+mod target;
+mod throttles;
 pub mod drift;
 pub mod passwords;
 pub mod render;
@@ -52,6 +56,7 @@ pub use desired::Desired;
 pub use drift::{Drift, drift};
 pub use error::Error;
 pub use follower::Follower;
+pub use measure::{measure, note_replaced_throttles};
 pub use observe::{everything, observe, observe_run, observe_with_claims};
 pub use observed::{GroupMember, GroupStatus, Layout, Observed, Pulse, TopicLog};
 pub use passwords::Passwords;
@@ -59,3 +64,4 @@ pub use plan::{Plan, plan, plan_with_claims};
 pub use pulse::BrokerFollower;
 pub use runs::{Errand, Outcome, Purpose, RunId, runs};
 pub use status::{group_lag, groups, logs, probe, reach, silent};
+pub use target::{Target, cluster_id};

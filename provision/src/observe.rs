@@ -78,6 +78,7 @@ pub(crate) async fn observe_connected(cluster: &Cluster, desired: &Desired) -> R
     described?;
     observed.groups = groups;
     observed.placement = placement;
+    observed.placement.throttled = cluster.throttled_topics(&observed).await;
     observed.clients = clients?;
     for (new, old) in &desired.renamed {
         if observed.topics.contains_key(old.as_str()) {

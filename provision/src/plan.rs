@@ -20,7 +20,8 @@
 //! In reading order:
 //! * `change`: what a step does, a type for each kind.
 //! * `findings`: steps, problems and notices; `differences`: what changes in a schema.
-//! * `topics`, `partitions`, `configs`: what is compared of a topic; `risks`: what changed settings do.
+//! * `topics`, `partitions`, `configs`: what is compared of a topic.
+//! * `risks`: what can go wrong with a step; `stakes`: whether more is at stake than was reviewed.
 //! * `renames`: what is copied from an earlier name.
 //! * `replicas`: how many a topic has; `placement`: which brokers get them; `leaders`, `reassign`, `cancel`: what
 //!   is asked for by hand.
@@ -39,6 +40,7 @@ use crate::desired::Desired;
 use crate::error::Error;
 use crate::observed::Observed;
 use crate::runs::RunId;
+use crate::target::Target;
 
 mod change;
 mod findings;
@@ -52,6 +54,7 @@ mod reassign;
 mod cancel;
 mod configs;
 mod risks;
+mod stakes;
 mod renames;
 mod subjects;
 mod schemas;
@@ -93,6 +96,9 @@ pub use mending::MendedClaim;
 pub use reassign::reassign;
 pub use replicas::{LiftThrottle, Reassign, ReassignedPartition, ReplicaChange};
 pub(crate) use replicas::{MIN_IN_SYNC, held_back};
+pub(crate) use risks::Assessor;
+pub(crate) use stakes::{Measurement, Scope};
+pub use stakes::{Stake, Unreviewed};
 pub use topics::is_internal;
 pub use undo::undo;
 
@@ -143,6 +149,12 @@ pub struct Plan {
     /// The run that has changed the cluster last. If another one follows, `apply_as` refuses the plan.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after_run: Option<RunId>,
+    /// What the steps put at stake. Absent in the plans of releases that did not record it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stakes: Option<Vec<Stake>>,
+    /// How the cluster was selected, if the caller has set it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub target: Option<Target>,
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]

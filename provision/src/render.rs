@@ -49,6 +49,9 @@ impl Plan {
         if !text.is_empty() {
             text.push('\n');
         }
+        if let Some(target) = &self.target {
+            line(&mut text, 0, format!("Target: {}", target.describe(&self.cluster_id)));
+        }
         line(&mut text, 0, self.summary(paint));
         text
     }
@@ -353,6 +356,17 @@ impl Display for Notice {
         Notice::Copied { from, topic } => {
             format!("Topic {topic} has all records of {from}, which it was")
         }
+        Notice::CopiesDeleted { from, topic, why } => {
+            format!("Topic {topic} may lack records that {from} still has: {why}")
+        }
+        Notice::ForeignThrottles { topics } => format!(
+            "Replication throttles that were set elsewhere, left alone (`kafka-reassign-partitions --verify` removes them): {}",
+            in_line(topics)
+        ),
+        Notice::NameShared { manifest, things } => format!(
+            "Another manifest appears to be named {manifest} too. Give this one another name; these are not its own: {}",
+            in_line(things)
+        ),
         Notice::NotCopied { from, topic } => format!(
             "Nothing is copied from {from}: topic {topic} has records, and the cluster does not remember that they are from there"
         ),

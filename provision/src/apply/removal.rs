@@ -1,31 +1,26 @@
 //! Deletes topics and subjects.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-use super::Outcome;
+use super::{Outcome, recheck};
 use super::batch::batches;
 use super::journal::Journal;
 use super::subjects::{REFERRED_TO, refused};
-use crate::claims::{Claimed, TopicUse};
 use crate::cluster::{Answer, Cluster};
 use crate::desired::Subject;
-use crate::error::Error;
-use crate::plan::{DeleteTopic, Plan, Step};
+use crate::plan::{DeleteTopic, Step};
 use crate::registry::{Client, Refusal};
 
 /// How long brokers may take to forget a topic; a later plan may still see it otherwise.
 const PATIENCE: Duration = Duration::from_secs(30);
 const PAUSE: Duration = Duration::from_millis(50);
 
-const AGAIN: &str = "plan again to see what would be lost now";
-
 /// Deletes topics. One that is gone already is as good as deleted.
 pub(super) async fn topics<'a>(cluster: &Cluster, steps: Vec<(&'a Step, &'a DeleteTopic)>, journal: &mut Journal<'a>) {
     for batch in batches(steps, |_| 1) {
-        let batch = still_as_planned(cluster, batch, journal).await;
+        let batch = recheck::admit(cluster, batch, journal).await;
         if batch.is_empty() {
             continue;
         }
@@ -43,56 +38,6 @@ pub(super) async fn topics<'a>(cluster: &Cluster, steps: Vec<(&'a Step, &'a Dele
             journal.finish(step, Outcome::Done { note: None });
         }
     }
-}
-
-/// The steps that may still run. Somebody may have thought about the plan for an hour, and topics are deleted by name.
-async fn still_as_planned<'a>(
-    cluster: &Cluster,
-    mut steps: Vec<(&'a Step, &'a DeleteTopic)>,
-    journal: &mut Journal<'a>,
-) -> Vec<(&'a Step, &'a DeleteTopic)> {
-    let obstacles = obstacles(cluster, &steps, journal.plan).await;
-    steps.retain(|(step, change)| {
-        let (why, help) = match &obstacles {
-            Ok(obstacles) => match obstacles.get(&change.topic) {
-                None => return true,
-                Some(why) => {
-                    (format!("the topic stays, since it has changed after it was planned: {why}"), AGAIN.into())
-                }
-            },
-            Err(error) => (error.to_string(), error.help()),
-        };
-        journal.finish(step, Outcome::Failed { why, help });
-        false
-    });
-    steps
-}
-
-/// Why topics may not go any more: a phrase for each.
-async fn obstacles(
-    cluster: &Cluster,
-    steps: &[(&Step, &DeleteTopic)],
-    plan: &Plan,
-) -> Result<BTreeMap<String, String>, Error> {
-    let names: Vec<&str> = steps.iter().map(|(_, change)| change.topic.as_str()).collect();
-    let found = cluster.look_again(&names).await?;
-    let uses = cluster.uses(&found.iter().map(|(name, topic)| (name.clone(), topic.partitions)).collect()).await?;
-    let claims: BTreeMap<_, _> = plan.claims.iter().map(|claim| (&claim.claimed, claim.before.as_ref())).collect();
-    let obstacle = |change: &DeleteTopic| {
-        let (topic, seen) = (found.get(&change.topic)?, uses.get(&change.topic)?);
-        let claim = claims.get(&Claimed::Topic(change.topic.clone())).copied().flatten();
-        if claim.is_some_and(|claim| !claim.is_about(topic)) {
-            return Some("somebody has made another one of this name".to_owned());
-        }
-        reader(seen).or_else(|| seen.loss().filter(|_| !change.accepted))
-    };
-    Ok(steps.iter().filter_map(|(_, change)| Some((change.topic.clone(), obstacle(change)?))).collect())
-}
-
-/// Who reads a topic now, or may: a phrase.
-pub(super) fn reader(seen: &TopicUse) -> Option<String> {
-    let reading = seen.reading().next().map(|reader| format!("group `{}` reads it", reader.group));
-    reading.or_else(|| seen.hidden_groups.first().map(|group| format!("group `{group}` may read it")))
 }
 
 async fn wait_until_gone(cluster: &Cluster, names: &[&str]) {

@@ -5,9 +5,9 @@
 //! partition is that group's position.
 
 use super::journal::Journal;
-use super::removal::reader;
+use super::recheck::{admit, reader};
 use super::{Event, Outcome};
-use crate::cluster::{Cluster, Fingerprints, Records};
+use crate::cluster::{Cluster, Destination, Fingerprints, Records};
 use crate::error::Error;
 use crate::observed::{ObservedRename, Stretch};
 use crate::plan::{CopyRecords, Step};
@@ -19,6 +19,7 @@ const BATCH: i64 = 10_000;
 struct Partition<'a> {
     cluster: &'a Cluster,
     change: &'a CopyRecords,
+    destination: Destination<'a>,
     number: i32,
     /// The group whose positions are the notes.
     notes: &'a str,
@@ -43,6 +44,9 @@ pub(super) async fn carry_out<'a>(
             journal.skip([step], "an earlier step has failed, and the new topic may not be ready");
             continue;
         }
+        if admit(cluster, vec![(step, ())], journal).await.is_empty() {
+            continue;
+        }
         journal.start([step]).await;
         let tell = |copied| journal.tell(Event::CopyingRecords { step: &step.id, copied, records: change.records });
         let outcome = match copy(cluster, change, &tell).await {
@@ -60,7 +64,8 @@ pub(super) async fn carry_out<'a>(
 /// Copies all that is left. Returns who uses the old topic, if somebody does: a phrase.
 async fn copy(cluster: &Cluster, change: &CopyRecords, tell: &(impl Fn(u64) + Sync)) -> Result<Option<String>, Error> {
     let (old, new) = (change.from.as_str(), change.topic.as_str());
-    cluster.look_again(&[old, new]).await?;
+    let found = cluster.look_again(&[old, new]).await?;
+    let destination = Destination::new(new, found.get(new));
     let before = cluster.rename(old, new).await?;
     if let Some(why) = user(&before, change) {
         return Ok(Some(why));
@@ -77,7 +82,7 @@ async fn copy(cluster: &Cluster, change: &CopyRecords, tell: &(impl Fn(u64) + Sy
         let lacking = groups.iter().filter(|(_, positions)| positions.get(&in_new).copied().flatten().is_none());
         let waiting =
             lacking.filter_map(|(group, positions)| Some((*group, stretch.within((*positions.get(&in_old)?)?))));
-        let partition = Partition { cluster, change, number, notes: &notes, waiting: waiting.collect() };
+        let partition = Partition { cluster, change, destination, number, notes: &notes, waiting: waiting.collect() };
         partition.copy(stretch, noted.get(&in_new).copied().flatten(), &|more| tell(copied + more)).await?;
         copied += (stretch.end - stretch.next()).unsigned_abs();
     }
@@ -103,7 +108,7 @@ impl Partition<'_> {
         let mut records = cluster.records(from.as_str(), self.number, note.old..stretch.end).await?;
         while note.old < stretch.end {
             let until = self.end_of_batch(&mut records).await?.min(stretch.end);
-            cluster.copy((&mut records, until), topic.as_str(), &mut there).await?;
+            cluster.copy((&mut records, until), self.destination, &mut there).await?;
             note = Note { old: until, new: cluster.end_of(topic.as_str(), self.number).await? };
             self.write(note).await?;
             tell((until - stretch.next()).unsigned_abs());

@@ -2,22 +2,17 @@
 //!
 //! Copying takes minutes or days, so it begins before everything else and is waited for after it. Whoever stops waiting stops
 //! nothing: the next run finds the reassignment and follows it.
-//! Brokers that are held back are named by the topic's own settings, which are written first and go last. So whatever a run
-//! that was killed has left behind is found by the next plan.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
 use super::batch::batches;
 use super::journal::Journal;
+use super::throttle::Throttler;
 use super::{Event, Outcome};
 use crate::cluster::{Answer, Changed, Cluster, Place};
-use crate::plan::{
-    CancelReassignment, KEPT_CONFIG, LiftThrottle, MIN_IN_SYNC, Reassign, ReassignedPartition, ReplicaChange, Step,
-    held_back,
-};
+use crate::plan::{CancelReassignment, LiftThrottle, MIN_IN_SYNC, Reassign, ReassignedPartition, ReplicaChange, Step};
 
 /// How often is looked how far it is: soon at first, and then seldom.
 const FIRST_PAUSE: Duration = Duration::from_millis(100);
@@ -34,6 +29,7 @@ type Steps<'a, C> = Vec<(&'a Step, &'a C)>;
 /// Begins what these steps say, and returns those whose partitions are on their way.
 pub(super) async fn begin<'a>(
     cluster: &Cluster,
+    throttler: &mut Throttler<'_>,
     steps: Steps<'a, ReplicaChange>,
     journal: &mut Journal<'a>,
 ) -> Steps<'a, Reassign> {
@@ -43,9 +39,9 @@ pub(super) async fn begin<'a>(
         match change {
             ReplicaChange::Reassign(change) => reassigned.push((step, change)),
             ReplicaChange::LiftThrottle(LiftThrottle { topic, .. }) => {
-                journal.finish(step, outcome(lift(cluster, &[topic]).await));
+                journal.finish(step, outcome(throttler.lift(&[topic]).await));
             }
-            ReplicaChange::Cancel(change) => journal.finish(step, outcome(cancel(cluster, change).await)),
+            ReplicaChange::Cancel(change) => journal.finish(step, outcome(cancel(cluster, throttler, change).await)),
             ReplicaChange::ElectLeaders(change) => {
                 let places: Vec<Place> =
                     change.partitions.iter().map(|elected| (change.topic.clone(), elected.partition)).collect();
@@ -53,21 +49,21 @@ pub(super) async fn begin<'a>(
             }
         }
     }
-    match prepare(cluster, &reassigned).await {
-        Ok(()) => send(cluster, reassigned, journal).await,
+    match prepare(cluster, throttler, &reassigned).await {
+        Ok(()) => send(cluster, throttler, reassigned, journal).await,
         refused => {
             for (step, change) in &reassigned {
                 restore(cluster, change).await;
                 journal.finish(step, outcome(refused.clone()));
             }
-            drop(lift(cluster, &topics(&reassigned)).await);
+            drop(throttler.lift(&topics(&reassigned)).await);
             Vec::new()
         }
     }
 }
 
 /// Gives up what is being reassigned. What has arrived in the meantime stays where it is.
-async fn cancel(cluster: &Cluster, change: &CancelReassignment) -> Result<(), Answer> {
+async fn cancel(cluster: &Cluster, throttler: &mut Throttler<'_>, change: &CancelReassignment) -> Result<(), Answer> {
     let running = cluster.targets().await.map_err(|error| Answer::untold(&error))?;
     let places = change.partitions.iter().map(|partition| (change.topic.clone(), partition.partition));
     let given_up: Vec<(Place, Option<Vec<i32>>)> =
@@ -75,51 +71,22 @@ async fn cancel(cluster: &Cluster, change: &CancelReassignment) -> Result<(), An
     if !given_up.is_empty() {
         all_done(cluster.reassign(&given_up).await)?;
     }
-    lift(cluster, &[&change.topic]).await
+    throttler.lift(&[&change.topic]).await
 }
 
 /// Sets what holds while partitions copy.
-async fn prepare(cluster: &Cluster, steps: &Steps<'_, Reassign>) -> Result<(), Answer> {
-    if steps.iter().any(|(_, change)| change.throttle.is_some()) {
-        // A run that was cut off may have held other brokers back.
-        lift(cluster, &topics(steps)).await?;
-    }
-    let settings = steps.iter().map(|(_, change)| (change.topic.as_str(), meanwhile(change)));
-    let settings: Vec<_> = settings.filter(|(_, settings)| !settings.is_empty()).collect();
-    let changes = settings.iter().map(|(topic, settings)| {
-        (*topic, settings.iter().map(|(key, value)| (*key, Some(value.as_str()))).collect::<Changed<'_>>())
-    });
-    alter(cluster, changes.collect()).await?;
-    let Some(rate) = steps.iter().find_map(|(_, change)| change.throttle) else { return Ok(()) };
-    let throttled = steps.iter().filter(|(_, change)| change.throttle.is_some());
-    let partitions = throttled.flat_map(|(_, change)| &change.partitions);
-    let brokers = partitions.flat_map(|partition| partition.before.iter().chain(&partition.after)).copied().collect();
-    all_done(vec![cluster.set_rates(&brokers, Some(rate)).await])
-}
-
-/// The settings that a topic has while its partitions copy.
-fn meanwhile(change: &Reassign) -> BTreeMap<&'static str, String> {
-    let mut settings = BTreeMap::new();
-    if change.min_in_sync.is_some() {
-        settings.insert(MIN_IN_SYNC, change.before.to_string());
-    }
-    if change.throttle.is_some() {
-        let copying = || change.partitions.iter().filter(|partition| partition.copies().next().is_some());
-        let sending = copying().flat_map(|partition| partition.before.iter().map(|broker| named(partition, *broker)));
-        let receiving = copying().flat_map(|partition| partition.copies().map(|broker| named(partition, broker)));
-        settings.insert(KEPT_CONFIG[0], sending.collect::<Vec<_>>().join(","));
-        settings.insert(KEPT_CONFIG[1], receiving.collect::<Vec<_>>().join(","));
-    }
-    settings
-}
-
-/// A replica, as Kafka names it in settings.
-fn named(partition: &ReassignedPartition, broker: i32) -> String {
-    format!("{}:{broker}", partition.partition)
+async fn prepare(cluster: &Cluster, throttler: &mut Throttler<'_>, steps: &Steps<'_, Reassign>) -> Result<(), Answer> {
+    let changes: Vec<&Reassign> = steps.iter().map(|(_, change)| *change).collect();
+    throttler.set(&changes).await?;
+    let held = changes.iter().filter(|change| change.min_in_sync.is_some());
+    let held: Vec<(&str, String)> = held.map(|change| (change.topic.as_str(), change.before.to_string())).collect();
+    let lowered: Vec<_> =
+        held.iter().map(|(topic, count)| (*topic, Changed::from([(MIN_IN_SYNC, Some(count.as_str()))]))).collect();
+    if lowered.is_empty() { Ok(()) } else { all_done(cluster.alter_configs(&lowered).await) }
 }
 
 /// Asks for those reassignments that do not run already.
-async fn send<'a>(cluster: &Cluster, steps: Steps<'a, Reassign>, journal: &mut Journal<'a>) -> Steps<'a, Reassign> {
+async fn send<'a>(cluster: &Cluster, throttler: &mut Throttler<'_>, steps: Steps<'a, Reassign>, journal: &mut Journal<'a>) -> Steps<'a, Reassign> {
     if steps.is_empty() {
         return steps;
     }
@@ -138,7 +105,7 @@ async fn send<'a>(cluster: &Cluster, steps: Steps<'a, Reassign>, journal: &mut J
                 Ok(()) => under_way.push((step, change)),
                 refused => {
                     restore(cluster, change).await;
-                    drop(lift(cluster, &[&change.topic]).await);
+                    drop(throttler.lift(&[&change.topic]).await);
                     journal.finish(step, outcome(refused));
                 }
             }
@@ -148,7 +115,7 @@ async fn send<'a>(cluster: &Cluster, steps: Steps<'a, Reassign>, journal: &mut J
 }
 
 /// Waits until all have arrived, and takes back what held while they copied.
-pub(super) async fn finish<'a>(cluster: &Cluster, steps: Steps<'a, Reassign>, journal: &mut Journal<'a>) {
+pub(super) async fn finish<'a>(cluster: &Cluster, throttler: &mut Throttler<'_>, steps: Steps<'a, Reassign>, journal: &mut Journal<'a>) {
     let topics = topics(&steps);
     let mut left = steps;
     let (mut pause, mut heard) = (FIRST_PAUSE, Instant::now());
@@ -161,7 +128,7 @@ pub(super) async fn finish<'a>(cluster: &Cluster, steps: Steps<'a, Reassign>, jo
                     .partition(|(_, change)| places(change).any(|(place, _)| running.contains_key(&place)));
                 left = on_their_way;
                 // Brokers are held back for all of them together.
-                let lifted = if left.is_empty() { lift(cluster, &topics).await } else { Ok(()) };
+                let lifted = if left.is_empty() { throttler.lift(&topics).await } else { Ok(()) };
                 for (step, change) in arrived {
                     journal.finish(step, outcome(settle(cluster, change).await.and(lifted.clone())));
                 }
@@ -233,34 +200,16 @@ async fn restore(cluster: &Cluster, change: &Reassign) {
     }
 }
 
-/// Lets brokers copy these topics as fast as they can again.
-async fn lift(cluster: &Cluster, topics: &[&String]) -> Result<(), Answer> {
-    let names: Vec<&str> = topics.iter().map(|topic| topic.as_str()).collect();
-    let found = cluster.look_again(&names).await.map_err(|error| Answer::untold(&error))?;
-    let held = found.iter().map(|(name, topic)| (name.as_str(), held_back(&topic.config)));
-    let held: Vec<(&str, BTreeSet<i32>)> = held.filter(|(_, brokers)| !brokers.is_empty()).collect();
-    if held.is_empty() {
-        return Ok(());
-    }
-    let brokers = held.iter().flat_map(|(_, brokers)| brokers).copied().collect();
-    all_done(vec![cluster.set_rates(&brokers, None).await])?;
-    alter(cluster, held.iter().map(|(topic, _)| (*topic, KEPT_CONFIG.map(|key| (key, None)).into())).collect()).await
-}
-
-async fn alter(cluster: &Cluster, changes: Vec<(&str, Changed<'_>)>) -> Result<(), Answer> {
-    if changes.is_empty() { Ok(()) } else { all_done(cluster.alter_configs(&changes).await) }
-}
-
 fn places(change: &Reassign) -> impl Iterator<Item = (Place, &ReassignedPartition)> {
     change.partitions.iter().map(|partition| ((change.topic.clone(), partition.partition), partition))
 }
 
-fn topics<'a>(steps: &Steps<'a, Reassign>) -> Vec<&'a String> {
-    steps.iter().map(|(_, change)| &change.topic).collect()
+fn topics<'a>(steps: &Steps<'a, Reassign>) -> Vec<&'a str> {
+    steps.iter().map(|(_, change)| change.topic.as_str()).collect()
 }
 
 /// The first refusal, if there is one.
-fn all_done(answers: Vec<Answer>) -> Result<(), Answer> {
+pub(super) fn all_done(answers: Vec<Answer>) -> Result<(), Answer> {
     let refusal = answers.into_iter().find(|answer| matches!(answer, Answer::Refused { .. } | Answer::Lost { .. }));
     refusal.map_or(Ok(()), Err)
 }

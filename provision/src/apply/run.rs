@@ -2,8 +2,10 @@
 
 use super::claims::Memory;
 use super::journal::Journal;
+use super::recheck::admit;
 use super::removal::Gone;
 use super::subjects::SubjectChange;
+use super::throttle::Throttler;
 use super::topics::Controller;
 use super::{
     Event, Parallelism, Report, access, configs, partitions, quotas, removal, renames, replicas, subjects, users,
@@ -68,16 +70,20 @@ async fn carry_out(
     let work = Work::of(plan);
     let mut memory = Memory::begin(cluster, plan).await;
     // Partitions that are added get as many replicas as the first one has by then.
-    let reassigned = replicas::begin(cluster, work.replicas, journal).await;
+    let mut throttler = Throttler::new(cluster);
+    let moves = admit(cluster, work.replicas, journal).await;
+    let reassigned = Box::pin(replicas::begin(cluster, &mut throttler, moves, journal)).await;
     let mut controller = Controller::new(cluster, journal);
     let created = controller.send(work.topics).await;
     let grown = controller.send(work.partitions).await;
-    let altered = controller.send(work.configs).await;
+    let settings = admit(cluster, work.configs, journal).await;
+    let altered = Controller::new(cluster, journal).send(settings).await;
     configs::finish(cluster, altered, journal).await;
     partitions::finish(cluster, created, grown, journal).await;
     access::grant(cluster, work.grants, journal).await;
     quotas::carry_out(cluster, work.quotas, journal).await;
-    users::carry_out(cluster, passwords, work.users, journal).await;
+    let logins = admit(cluster, work.users, journal).await;
+    users::carry_out(cluster, passwords, logins, journal).await;
     match registry {
         Some(registry) => subjects::carry_out(registry, parallelism, work.subjects, journal).await,
         None => journal.skip(work.subjects.iter().map(|(step, _)| *step), NO_REGISTRY),
@@ -89,7 +95,7 @@ async fn carry_out(
         journal.skip(plan.steps.iter().filter(|step| step.change.destroys()), STILL_NEEDED);
     }
     memory.settle(cluster, work.notes, journal).await;
-    replicas::finish(cluster, reassigned, journal).await;
+    Box::pin(replicas::finish(cluster, &mut throttler, reassigned, journal)).await;
     memory.settle(cluster, Vec::new(), journal).await;
 }
 

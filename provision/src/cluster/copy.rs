@@ -1,4 +1,7 @@
 //! Reads the committed records of a partition, and writes them to the same partition of another topic as they are.
+//!
+//! The client does not expose the codec of the source batches. Copies are compressed with gzip, the strongest codec that it
+//! encodes, because `max.message.bytes` applies to compressed batches.
 
 use std::collections::{HashMap, VecDeque};
 use std::ops::Range;
@@ -6,18 +9,34 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use krafka::consumer::{AutoOffsetReset, Consumer, IsolationLevel, TopicPartition};
-use krafka::error::KrafkaError;
-use krafka::{ConsumerRecord, Record, TimestampType};
+use krafka::error::{ErrorCode, KrafkaError};
+use krafka::producer::Producer;
+use krafka::{Compression, ConsumerRecord, Record, TimestampType};
 use sha2::{Digest as _, Sha256};
 use tokio::time::Instant;
 
 use super::{Cluster, failed};
-use crate::error::Error;
+use crate::error::{Error, Reason};
+use crate::observed::ObservedTopic;
 
 const POLL: Duration = Duration::from_millis(100);
 
 const READ: &str = "give the records of a topic";
 const WRITE: &str = "take the copies of records";
+
+/// The largest uncompressed size of a batch of copies.
+const BATCH_BYTES: usize = 512 * 1024;
+
+/// The producer's buffer, which must hold the largest record uncompressed.
+const BUFFER_BYTES: usize = 128 * 1024 * 1024;
+
+/// The topic that copies are written to.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Destination<'a> {
+    topic: &'a str,
+    /// A batch of this uncompressed size fits `max.message.bytes` even if it does not compress.
+    batch_bytes: usize,
+}
 
 /// Some offsets of a partition, which are read one after the other.
 pub(crate) struct Records {
@@ -35,6 +54,14 @@ pub(crate) struct Fingerprints(HashMap<Fingerprint, usize>);
 
 /// What a record holds, and its time unless the broker has given it that.
 type Fingerprint = ([u8; 32], Option<i64>);
+
+impl<'a> Destination<'a> {
+    pub(crate) fn new(topic: &'a str, seen: Option<&ObservedTopic>) -> Self {
+        let key = "max.message.bytes";
+        let limit = seen.and_then(|seen| seen.config.get(key).or(seen.defaults.get(key))?.parse::<usize>().ok());
+        Self { topic, batch_bytes: limit.map_or(BATCH_BYTES, |limit| (limit / 2).clamp(1, BATCH_BYTES)) }
+    }
+}
 
 impl Cluster {
     /// Begins to read these offsets of a partition.
@@ -57,21 +84,60 @@ impl Cluster {
     pub(crate) async fn copy(
         &self,
         (records, until): (&mut Records, i64),
-        topic: &str,
+        destination: Destination<'_>,
         there: &mut Fingerprints,
     ) -> Result<(), Error> {
-        let producer = self.kafka.producer().idempotent(true).metrics_push(false).delivery_timeout(self.timeouts.call);
-        let producer = producer.build().await.map_err(|error| failed(WRITE, error))?;
+        let fail = |error| failed(WRITE, error);
+        let producer = self.copier(destination, Compression::Gzip).await?;
         let mut sent = Vec::new();
         while let Some(record) = records.next_before(until).await? {
-            if !there.take(&record) {
-                sent.push(producer.enqueue(copy_of(record, topic)).await.map_err(|error| failed(WRITE, error))?);
+            if there.take(&record) {
+                continue;
             }
+            if size(&record) <= destination.batch_bytes {
+                sent.push(producer.enqueue(copy_of(record, destination.topic)).await.map_err(fail)?);
+                continue;
+            }
+            // A record that may be refused travels alone: if later ones overtook it, a second run would reorder them.
+            for earlier in sent.drain(..) {
+                drop(earlier.await.map_err(fail)?);
+            }
+            self.copy_large(&producer, record, destination).await?;
         }
         for record in sent {
-            drop(record.await.map_err(|error| failed(WRITE, error))?);
+            drop(record.await.map_err(fail)?);
         }
-        producer.close().await.map_err(|error| failed(WRITE, error))
+        producer.close().await.map_err(fail)
+    }
+
+    async fn copy_large(&self, gzip: &Producer, record: ConsumerRecord, destination: Destination<'_>) -> Result<(), Error> {
+        let (offset, partition, bytes, topic) = (record.offset, record.partition, size(&record), destination.topic);
+        let is_too_large = |error: &KrafkaError| {
+            matches!(error, KrafkaError::Broker { code: ErrorCode::MessageTooLarge | ErrorCode::RecordListTooLarge, .. })
+        };
+        let mut written = async { gzip.enqueue(copy_of(record.clone(), topic)).await?.await }.await;
+        if written.as_ref().is_err_and(is_too_large) {
+            // Compression adds a few bytes to a record that does not compress.
+            let plain = self.copier(destination, Compression::None).await?;
+            written = async { plain.enqueue(copy_of(record, topic)).await?.await }.await;
+            drop(plain.close().await);
+        }
+        written.map(drop).map_err(|error| {
+            if !is_too_large(&error) {
+                return failed(WRITE, error);
+            }
+            let reason = Reason::Other(format!(
+                "the record at offset {offset} of partition {partition} has {bytes} bytes and exceeds `max.message.bytes` of \
+                 `{topic}`, even with gzip; raise that setting and apply again"
+            ));
+            Error::Cluster { action: WRITE, reason, source: Box::new(error) }
+        })
+    }
+
+    async fn copier(&self, destination: Destination<'_>, compression: Compression) -> Result<Producer, Error> {
+        let producer = self.kafka.producer().idempotent(true).metrics_push(false).delivery_timeout(self.timeouts.call);
+        let producer = producer.compression(compression).batch_size(destination.batch_bytes).buffer_memory(BUFFER_BYTES);
+        producer.build().await.map_err(|error| failed(WRITE, error))
     }
 }
 
@@ -128,6 +194,12 @@ impl Fingerprints {
             count.map(|count| *count -= 1).is_some()
         })
     }
+}
+
+fn size(record: &ConsumerRecord) -> usize {
+    let length = |bytes: &Option<Bytes>| bytes.as_ref().map_or(0, Bytes::len);
+    let headers: usize = record.headers.iter().map(|(name, value)| name.len() + length(value)).sum();
+    length(&record.key) + length(&record.value) + headers
 }
 
 fn digest(record: &ConsumerRecord) -> [u8; 32] {

@@ -34,8 +34,20 @@ impl Cluster {
             copied: progress.get(&(old.to_owned(), number)).copied().flatten(),
         };
         let seen = self.uses(&BTreeMap::from([(old.to_owned(), count)])).await?.remove(old);
+        let partitions: Vec<Stretch> = (0..).zip(begins.iter().zip(&ends)).map(stretch).collect();
+        let new_begins = self.bounds(new, OffsetSpec::Earliest, ListOffsetsOptions::default()).await?;
+        let deleted = (0..).zip(partitions.iter().zip(new_begins)).filter_map(|(number, (stretch, new_begin))| {
+            let retained = (progress.get(&(new.to_owned(), number)).copied()?? - new_begin).max(0);
+            // Offsets have gaps in the old topic only, so no more copies are missing than the new one has dropped.
+            u64::try_from((stretch.next() - stretch.begin - retained).min(new_begin)).ok()
+        });
+        let mut described: BTreeMap<_, _> = self.overview().topics.remove_entry(old).into_iter().collect();
+        self.describe(&Vec::from_iter(described.keys().cloned()), &mut described).await?;
         Ok(ObservedRename {
-            partitions: (0..).zip(begins.iter().zip(&ends)).map(stretch).collect(),
+            from: old.to_owned(),
+            old: described.remove(old).unwrap_or_default(),
+            deleted_copies: deleted.sum(),
+            partitions,
             is_in_transaction: stable.iter().zip(&ends).any(|(stable, end)| stable < end),
             seen: seen.unwrap_or_default(),
             is_new_in_use: written.iter().any(|end| *end > 0),

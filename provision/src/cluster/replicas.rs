@@ -4,9 +4,8 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
 
 use krafka::admin::{
-    AlterPartitionReassignmentsOptions, ConfigOp, ConfigResource, DescribeLogDirsOptions, ElectLeadersOptions,
-    ElectionType, IncrementalAlterConfigsOptions, ListPartitionReassignmentsOptions, PartitionReassignment,
-    TopicPartition,
+    AlterPartitionReassignmentsOptions, DescribeLogDirsOptions, ElectLeadersOptions, ElectionType,
+    ListPartitionReassignmentsOptions, PartitionReassignment, TopicPartition,
 };
 use krafka::error::KrafkaError;
 use krafka::{PartitionInfo, TopicInfo};
@@ -15,9 +14,6 @@ use tokio::time::{Instant, sleep, timeout};
 use super::{Answer, Cluster, broker, failed};
 use crate::error::Error;
 use crate::observed::{PlacedBroker, PlacedPartition, Placement};
-
-/// The settings of a broker that say how fast it sends and receives what is throttled.
-const RATES: [&str; 2] = ["leader.replication.throttled.rate", "follower.replication.throttled.rate"];
 
 /// How long a broker may take to say how large partitions are, or where they are. A frozen one takes all of it.
 const PATIENCE: Duration = Duration::from_secs(3);
@@ -30,6 +26,15 @@ pub(crate) type Place = (String, i32);
 impl Cluster {
     /// The brokers, and where those topics are of which a partition is chosen.
     pub(crate) async fn placement(&self, is_chosen: impl Fn(&str, &PlacedPartition) -> bool) -> Placement {
+        let mut placement = self.assignments(is_chosen).await;
+        if !placement.topics.is_empty() {
+            self.add_sizes(&mut placement).await;
+        }
+        placement
+    }
+
+    /// The same without sizes, for which every broker has to be asked.
+    pub(crate) async fn assignments(&self, is_chosen: impl Fn(&str, &PlacedPartition) -> bool) -> Placement {
         let running = self.reassignments().await;
         // Where nobody tells, there may be some.
         let is_reassigning = running.as_ref().map_or(true, |running| !running.is_empty());
@@ -51,7 +56,6 @@ impl Cluster {
                 placement.brokers.entry(*broker).and_modify(|broker| broker.replicas += 1);
             }
         }
-        self.add_sizes(&mut placement).await;
         placement
     }
 
@@ -150,15 +154,6 @@ impl Cluster {
         let answer =
             self.admin.elect_leaders(ElectionType::Preferred, Some(partitions), ElectLeadersOptions::default());
         answers(places.iter(), answer.await)
-    }
-
-    /// Sets how many bytes a second these brokers send and receive of what is throttled, or lifts that.
-    pub(crate) async fn set_rates(&self, brokers: &BTreeSet<i32>, rate: Option<u64>) -> Answer {
-        let operation =
-            |key: &str| rate.map_or_else(|| ConfigOp::delete(key), |rate| ConfigOp::set(key, rate.to_string()));
-        let changes = brokers.iter().map(|id| (ConfigResource::broker(*id), RATES.map(operation).to_vec()));
-        let answer = self.admin.incremental_alter_configs(changes, IncrementalAlterConfigsOptions::default()).await;
-        Answer::of(answer.and_then(|answers| answers.into_values().collect()))
     }
 }
 

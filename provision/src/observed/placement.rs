@@ -1,6 +1,6 @@
 //! Which brokers have the partitions of topics.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -14,6 +14,9 @@ pub struct Placement {
     pub topics: BTreeMap<String, Vec<PlacedPartition>>,
     /// Whether any partition of the cluster is being reassigned.
     pub is_reassigning: bool,
+    /// The topics with a replication throttle that this program has set.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub throttled: BTreeSet<String>,
 }
 
 /// A broker that can get partitions.

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::ObservedTopic;
 use crate::claims::TopicUse;
 
 /// A topic under its earlier name, seen from the one that takes its place.
@@ -15,6 +16,15 @@ pub struct ObservedRename {
     pub seen: TopicUse,
     /// Whether the new topic has records.
     pub is_new_in_use: bool,
+    /// The name of the old topic.
+    #[serde(default)]
+    pub from: String,
+    /// Its settings.
+    #[serde(default)]
+    pub old: ObservedTopic,
+    /// How many of its records were copied and have since been deleted from the new topic, about.
+    #[serde(default)]
+    pub deleted_copies: u64,
 }
 
 /// The offsets of an old partition.

@@ -11,7 +11,7 @@ use topology::name::TopicName;
 use super::change::{Change, DeleteSubject, DeleteTopic, ProtectTopic, RegisterSchema};
 use super::findings::{Findings, Notice, Problem, Step};
 use super::handover::not_known;
-use super::{quotas, users};
+use super::{quotas, renames, users};
 use crate::claims::{Applied, Claim, ClaimLog, Claimant, Claimed, Claims, Deletion, TopicUse};
 use crate::desired::{Desired, DesiredAccess, DesiredTopic, Subject};
 use crate::observed::{Observed, ObservedAccess, ObservedRename, ObservedRight};
@@ -258,6 +258,8 @@ impl View<'_> {
             } else if !seen.hidden_groups.is_empty() {
                 unknown.push((*name).to_owned());
                 groups = seen.hidden_groups;
+            } else if let Some(problem) = renames::only_copy(name, self.observed) {
+                findings.problems.push(problem);
             } else if let Some(loss) = loss.as_ref().filter(|_| !deletion.accepted.contains(*name)) {
                 lossy.insert(name, loss.clone());
             } else {
@@ -380,7 +382,6 @@ fn delete_topic(name: &str, records: u64, loss: Option<&String>) -> Step {
     Step {
         id: format!("topic/{name}/delete"),
         irreversible: true,
-        risks: loss.into_iter().map(|loss| format!("What is in it goes for good: {loss}.")).collect(),
         ..step(Change::DeleteTopic(DeleteTopic { topic: name.to_owned(), records, accepted: loss.is_some() }))
     }
 }

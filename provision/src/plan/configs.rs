@@ -6,7 +6,6 @@ use topology::name::TopicName;
 
 use super::findings::{Findings, Step};
 use super::replicas::{Held, MIN_IN_SYNC};
-use super::risks::{Values, risks};
 use super::{AlterConfig, Change, Override};
 use crate::desired::DesiredTopic;
 use crate::observed::ObservedTopic;
@@ -36,7 +35,7 @@ pub(super) fn compare(
             "the declared settings differ from the topic's".into()
         },
         irreversible: false,
-        risks: risks(&Values { topic: observed, changed: &config }),
+        risks: Vec::new(),
         differences: Vec::new(),
         change: Change::AlterConfig(AlterConfig { topic: name.clone(), config }),
     });

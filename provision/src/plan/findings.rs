@@ -107,6 +107,27 @@ pub enum Notice {
         /// The name in the manifest.
         topic: String,
     },
+    /// A topic was copied from its earlier name, and may not have all of these records any more.
+    CopiesDeleted {
+        /// The earlier name.
+        from: String,
+        /// The name in the manifest.
+        topic: String,
+        /// Why: a phrase.
+        why: String,
+    },
+    /// Topics have a replication throttle that this program did not set. It stays.
+    ForeignThrottles {
+        /// Their names, sorted.
+        topics: Vec<String>,
+    },
+    /// Resources are owned under this manifest's name, and appear to be those of another manifest.
+    NameShared {
+        /// The name of the topology.
+        manifest: String,
+        /// Each with its kind, such as `topic orders`.
+        things: Vec<String>,
+    },
     /// A topic has records, and nothing says that they come from its earlier name. Nothing is copied.
     NotCopied {
         /// The earlier name.
@@ -334,6 +355,7 @@ impl Findings {
         let dropped = lockout::assess(desired, observed, &mut self);
         planned.retain(|claim| !dropped.contains(&claim.step));
         self.steps.sort_by_key(|step| step.change.phase());
+        let stakes = super::risks::assess(&mut self.steps, observed, &claims.uses);
         self.notices.extend(interrupted::notices(&claims.unfinished));
         let registry = observed.registry.as_ref().map(|registry| registry.url.clone());
         let deletion = desired.claimant.as_ref().and_then(|claimant| claimant.deletion.as_ref());
@@ -353,6 +375,8 @@ impl Findings {
             destroys: deletion.is_some_and(|deletion| deletion.everything),
             undoes: None,
             after_run: claims.last_run.clone(),
+            stakes: Some(stakes),
+            target: None,
         }
     }
 

@@ -59,10 +59,7 @@ fn add_partitions(name: &TopicName, before: u32, after: u32) -> Step {
         id: format!("topic/{name}/partitions"),
         reason: format!("{after} partitions are declared and the topic has {before}"),
         irreversible: true,
-        risks: vec![
-            "New records of a key may go to another partition than its old ones.".into(),
-            "Order by key breaks at this moment, and state that services keep by partition no longer matches.".into(),
-        ],
+        risks: Vec::new(),
         differences: Vec::new(),
         change: Change::AddPartitions(AddPartitions { topic: name.clone(), before, after }),
     }

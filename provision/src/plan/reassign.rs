@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use super::claims::step;
 use super::findings::{Findings, Problem, Step};
 use super::placement::Placer;
-use super::replicas::{ReassignedPartition, ReplicaChange, chosen, risk_of};
+use super::replicas::{ReassignedPartition, ReplicaChange, chosen};
 use super::{Change, Plan, Reassign};
 use crate::claims::Claims;
 use crate::desired::Desired;
@@ -68,7 +68,6 @@ fn moved(topic: &str, partitions: &[PlacedPartition], placed: Vec<Vec<i32>>) -> 
     Some(Step {
         id: format!("topic/{topic}/reassign"),
         reason: "it is spread over brokers".into(),
-        risks: risk_of(&change).into_iter().collect(),
         ..step(Change::Replicas(ReplicaChange::Reassign(change)))
     })
 }

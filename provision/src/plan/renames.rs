@@ -7,8 +7,9 @@ use topology::name::TopicName;
 use super::change::{Change, CopyRecords};
 use super::claims::{step, still_read};
 use super::findings::{Findings, Notice, Problem, Step};
+use super::risks::shorter_retention;
 use crate::desired::{Desired, DesiredTopic};
-use crate::observed::{Observed, ObservedRename};
+use crate::observed::{Observed, ObservedRename, ObservedTopic};
 
 pub(super) fn compare(desired: &Desired, observed: &Observed, findings: &mut Findings) {
     for (topic, from) in &desired.renamed {
@@ -17,7 +18,10 @@ pub(super) fn compare(desired: &Desired, observed: &Observed, findings: &mut Fin
         };
         let (new, old) = (topic.to_string(), from.to_string());
         if seen.is_complete() {
-            findings.notices.push(Notice::Copied { from: old, topic: new });
+            findings.notices.push(match loss(seen, wanted, observed.topics.get(topic.as_str())) {
+                None => Notice::Copied { from: old, topic: new },
+                Some(why) => Notice::CopiesDeleted { from: old, topic: new, why },
+            });
         } else if !seen.is_due() {
             findings.notices.push(Notice::NotCopied { from: old, topic: new });
         } else if let Some(problem) = obstacle(topic, from, wanted, seen) {
@@ -26,6 +30,27 @@ pub(super) fn compare(desired: &Desired, observed: &Observed, findings: &mut Fin
             findings.steps.push(copy(topic, from, wanted, seen));
         }
     }
+}
+
+/// Refuses to delete the old topic of a rename while it has records that the new one has lost.
+pub(super) fn only_copy(old: &str, observed: &Observed) -> Option<Problem> {
+    let (new, rename) = observed.renames.iter().find(|(_, rename)| rename.from == old && rename.deleted_copies > 0)?;
+    Some(Problem {
+        about: format!("topic/{old}"),
+        what: format!("topic `{old}` has the only copy of about {} records", rename.deleted_copies),
+        why: format!("They were copied to `{new}` and have since been deleted there, usually by its retention."),
+        help: format!("recover them from `{old}` first; to discard them, remove `was: {old}` from the manifest"),
+        details: Vec::new(),
+    })
+}
+
+/// Why the new topic may lack records that were copied to it: a phrase.
+fn loss(rename: &ObservedRename, wanted: &DesiredTopic, new: Option<&ObservedTopic>) -> Option<String> {
+    if rename.deleted_copies > 0 {
+        return Some(format!("about {} copies have been deleted from it", rename.deleted_copies));
+    }
+    let mut configs = new.filter(|new| !new.withheld).map(|new| &new.config).into_iter().chain([&wanted.config]);
+    configs.find_map(|config| shorter_retention(&rename.old, config))
 }
 
 fn obstacle(topic: &TopicName, from: &TopicName, wanted: &DesiredTopic, seen: &ObservedRename) -> Option<Problem> {

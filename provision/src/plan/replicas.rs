@@ -10,9 +10,10 @@ use topology::name::TopicName;
 
 use super::cancel::CancelReassignment;
 use super::claims::step;
-use super::findings::{Findings, Problem, Step};
+use super::findings::{Findings, Notice, Problem, Step};
 use super::leaders::ElectLeaders;
 use super::placement::Placer;
+use super::risks::UNTHROTTLED;
 use super::{Change, KEPT_CONFIG, Override, Plan};
 use crate::desired::DesiredTopic;
 use crate::observed::{Observed, ObservedTopic, PlacedPartition};
@@ -21,11 +22,6 @@ use crate::setting::words;
 /// How many replicas must have a record before a producer with `acks=all` is told that it is written.
 pub(crate) const MIN_IN_SYNC: &str = "min.insync.replicas";
 
-/// To copy so many bytes is felt by everybody else.
-const MUCH: u64 = 1_000_000_000;
-
-const UNTHROTTLED: &str =
-    "Copying takes all of the network and the disks that it can get: `--throttle 50MB` leaves the rest to others.";
 const THROTTLED: &str = "Copies never catch up where more is written than the throttle lets through.";
 
 /// What happens to the replicas of a topic.
@@ -115,6 +111,12 @@ impl Reassign {
     pub fn bytes(&self) -> Option<u64> {
         self.partitions.iter().map(|partition| Some(partition.bytes? * partition.copies().count() as u64)).sum()
     }
+
+    /// The brokers whose rate is set; none without a throttle.
+    pub(crate) fn throttled_brokers(&self) -> BTreeSet<i32> {
+        let partitions = self.partitions.iter().filter(|_| self.throttle.is_some());
+        partitions.flat_map(|partition| partition.before.iter().chain(&partition.after)).copied().collect()
+    }
 }
 
 impl ReassignedPartition {
@@ -136,7 +138,7 @@ pub(super) fn compare(
         if seen.replication_factor != wanted.replication_factor {
             findings.problems.push(not_placed(name, seen.replication_factor, wanted.replication_factor));
         } else if !observed.placement.is_reassigning {
-            findings.steps.extend(left_over(name, wanted, seen));
+            left_over((name, wanted), seen, observed, findings);
         }
         return Held::No;
     };
@@ -154,7 +156,6 @@ pub(super) fn compare(
     findings.steps.push(Step {
         id: format!("topic/{name}/replicas"),
         reason: format!("{} replicas are declared and the topic has {}", change.after, change.before),
-        risks: risks(&change, in_sync(wanted, seen)),
         ..step(Change::Replicas(ReplicaChange::Reassign(change)))
     });
     held
@@ -195,33 +196,9 @@ pub(super) fn reassign(
 }
 
 /// How many replicas have to be in sync for a write with `acks=all`, once everything is as declared.
-pub(super) fn in_sync(wanted: &DesiredTopic, seen: &ObservedTopic) -> u32 {
+fn in_sync(wanted: &DesiredTopic, seen: &ObservedTopic) -> u32 {
     let value = wanted.config.get(MIN_IN_SYNC).or_else(|| seen.defaults.get(MIN_IN_SYNC));
     value.and_then(|value| value.trim().parse().ok()).unwrap_or(1)
-}
-
-pub(super) fn risks(change: &Reassign, in_sync: u32) -> Vec<String> {
-    let after = change.after;
-    let mut risks = Vec::new();
-    if after < change.before && after == 1 {
-        risks.push("Partitions are away whenever their only broker is, and lost with its disk.".to_owned());
-    } else if after < change.before && in_sync >= after {
-        risks.push(format!(
-            "Producers with `acks=all` fail while any of the {after} replicas is away, as `min.insync.replicas` is {in_sync}."
-        ));
-    }
-    if in_sync > after {
-        risks.push(format!(
-            "`min.insync.replicas` is {in_sync}, more than the topic will have: older brokers refuse every write with `acks=all`."
-        ));
-    }
-    risks.extend(risk_of(change));
-    risks
-}
-
-/// What others feel of copying, unless it is throttled.
-pub(super) fn risk_of(change: &Reassign) -> Option<String> {
-    change.bytes().is_some_and(|bytes| bytes >= MUCH).then(|| UNTHROTTLED.to_owned())
 }
 
 impl Plan {
@@ -276,18 +253,29 @@ pub(crate) fn held_back(config: &BTreeMap<String, String>) -> BTreeSet<i32> {
     replicas.filter_map(|replica| replica.split_once(':')?.1.parse().ok()).collect()
 }
 
-/// What a reassignment that is over, or never began, has left behind.
-fn left_over(name: &TopicName, wanted: &DesiredTopic, seen: &ObservedTopic) -> Option<Step> {
-    let is_declared = KEPT_CONFIG.iter().any(|key| wanted.config.contains_key(*key));
-    let brokers = if is_declared { BTreeSet::new() } else { held_back(&seen.config) };
-    (!brokers.is_empty()).then(|| Step {
-        id: format!("topic/{name}/throttle"),
-        reason: "a reassignment that is over has left it behind".into(),
-        ..step(Change::Replicas(ReplicaChange::LiftThrottle(LiftThrottle {
-            topic: name.to_string(),
-            brokers: brokers.into_iter().collect(),
-        })))
-    })
+/// Removes a throttle that an interrupted run has left, and lists one that was set elsewhere.
+fn left_over(
+    (name, wanted): (&TopicName, &DesiredTopic),
+    seen: &ObservedTopic,
+    observed: &Observed,
+    findings: &mut Findings,
+) {
+    let brokers = held_back(&seen.config);
+    if brokers.is_empty() || KEPT_CONFIG.iter().any(|key| wanted.config.contains_key(*key)) {
+        return;
+    }
+    if observed.placement.throttled.contains(name.as_str()) {
+        let change = LiftThrottle { topic: name.to_string(), brokers: brokers.into_iter().collect() };
+        findings.steps.push(Step {
+            id: format!("topic/{name}/throttle"),
+            reason: "a reassignment that is over has left it behind".into(),
+            ..step(Change::Replicas(ReplicaChange::LiftThrottle(change)))
+        });
+    } else if let Some(Notice::ForeignThrottles { topics }) = findings.notices.last_mut() {
+        topics.push(name.to_string());
+    } else {
+        findings.notices.push(Notice::ForeignThrottles { topics: vec![name.to_string()] });
+    }
 }
 
 /// The topics that somebody has named, or all, as far as there is something about their replicas.

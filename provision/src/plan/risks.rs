@@ -1,123 +1,167 @@
-//! What a topic's changed settings do to its records, its producers and its readers.
+//! Assesses the risks of steps, whichever command planned them.
 //!
-//! Values in force are compared: an override, or else what the cluster says that holds without one. A warning of what
-//! does not happen teaches reviewers to skip the one that counts, so each text has the condition under which it is
-//! true. A value that the cluster does not tell may be any.
+//! A risk follows from a change and the state of the cluster, never from the command. [`Assessor`] therefore serves twice:
+//! when a plan is made, and on fresh observations immediately before a step runs. `stakes` compares the two results.
+//! ACLs are assessed as a whole and not step by step; see `lockout`.
+//!
+//! * `settings`: changed topic settings.
+//! * `replicas`: reassignments and their cancellation.
+//! * `topics`: renames and deletions.
 
 use std::collections::BTreeMap;
 
-use super::Override;
-use crate::observed::ObservedTopic;
-use crate::setting::{Limit, limit, words};
+use topology::ir::Mode;
 
-/// The settings of a topic before and after a step.
-pub(super) struct Values<'a> {
-    pub(super) topic: &'a ObservedTopic,
-    pub(super) changed: &'a BTreeMap<String, Override>,
+use super::stakes::{Scope, Stake};
+use super::{Change, ReplicaChange, SetMode, SetUser, Step};
+use crate::claims::TopicUse;
+use crate::observed::Observed;
+
+mod settings;
+mod replicas;
+mod topics;
+
+pub(super) use replicas::UNTHROTTLED;
+pub(super) use topics::{TOPIC_DELETED, shorter_retention};
+
+use settings::Values;
+
+/// Something that can go wrong because of a step.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Risk {
+    pub(super) harm: Harm,
+    /// The sentences that the plan shows; empty where another risk of the step covers this one.
+    pub(super) text: String,
 }
 
-/// What may go wrong, setting by setting: full sentences.
-pub(super) fn risks(values: &Values<'_>) -> Vec<String> {
-    values.changed.keys().filter_map(|key| risk(key, values)).collect()
+/// The kind of damage. A cause is a phrase that identifies the risk: it has no figure that changes with traffic.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Harm {
+    /// Records or committed offsets can be deleted.
+    DataLoss { cause: String, scope: Scope },
+    /// The cluster can refuse a client that it serves now.
+    Lockout { cause: String },
+    /// Anything else. It is shown, and never stops a step.
+    Disruption,
 }
 
-fn risk(key: &str, values: &Values<'_>) -> Option<String> {
-    let text = match key {
-        "retention.ms" | "retention.bytes" if values.will("delete") && values.shrinks(key) => {
-            return Some(format!("Records beyond the new `{key}` are deleted soon after, and cannot be brought back."));
-        }
-        "cleanup.policy" => return policy(values),
-        "min.insync.replicas" => return in_sync(values),
-        "max.message.bytes" if values.shrinks(key) => "Producers of larger batches are refused from then on.",
-        "message.timestamp.before.max.ms" | "message.timestamp.after.max.ms" if values.shrinks(key) => {
-            "Producers of records whose time is further away than this are refused from then on."
-        }
-        "delete.retention.ms" if values.will("compact") && values.shrinks(key) => {
-            "Readers that are further behind than this may miss that a key was deleted."
-        }
-        "min.compaction.lag.ms" if values.will("compact") && values.shrinks(key) => {
-            "Older records of a key may be deleted sooner, before slow readers have seen them."
-        }
-        "message.timestamp.type" if values.becomes(key, "LogAppendTime") => {
-            "Records get the time at which they arrive from then on: windows and replays by time no longer see when they were made."
-        }
-        "message.timestamp.type" if values.becomes(key, "CreateTime") && values.will("delete") => {
-            "Records keep the time of their producer from then on: those with an old one are deleted at once."
-        }
-        "unclean.leader.election.enable" if values.becomes(key, "true") => {
-            "Records that were acknowledged are lost when a replica that lacks them becomes the leader."
-        }
-        "remote.storage.enable" if values.becomes(key, "false") => {
-            "Records that are in remote storage only are deleted, and cannot be brought back."
-        }
-        _ => return None,
-    };
-    Some(text.to_owned())
+/// The state of a cluster, and the topic settings that a plan leads to.
+pub(crate) struct Assessor<'a> {
+    observed: &'a Observed,
+    uses: &'a BTreeMap<String, TopicUse>,
+    /// The step that creates each topic or changes its settings.
+    configured: BTreeMap<&'a str, &'a Change>,
 }
 
-/// Only a policy that the topic did not have deletes what was kept so far.
-fn policy(values: &Values<'_>) -> Option<String> {
-    let is_new =
-        |word| values.will(word) && !values.before("cleanup.policy").is_some_and(|old| words(old).contains(word));
-    let mut texts = Vec::new();
-    if is_new("compact") {
-        texts
-            .push("Older records of a key are deleted from then on, and records without a key are refused.".to_owned());
+/// Adds its risks to each step, and returns what the steps put at stake.
+pub(super) fn assess(steps: &mut [Step], observed: &Observed, uses: &BTreeMap<String, TopicUse>) -> Vec<Stake> {
+    let assessor = Assessor::new(steps, observed, uses);
+    let assessed: Vec<_> = steps.iter().map(|step| (assessor.risks(&step.change), assessor.stake(step))).collect();
+    let mut stakes = Vec::new();
+    for (step, (risks, stake)) in steps.iter_mut().zip(assessed) {
+        for Risk { text, .. } in risks {
+            if !text.is_empty() && !step.risks.contains(&text) {
+                step.risks.push(text);
+            }
+        }
+        stakes.extend(stake);
     }
-    let is_limited = |key: &&str| values.after(key).and_then(|value| limit(key, value)) != Some(Limit::None);
-    let limits: Vec<&str> = ["retention.ms", "retention.bytes"].into_iter().filter(is_limited).collect();
-    if is_new("delete") && !limits.is_empty() {
-        texts.push(format!(
-            "Records beyond `{}` are deleted from then on, even the newest of a key.",
-            limits.join("` or `")
-        ));
-    }
-    (!texts.is_empty()).then(|| texts.join(" "))
+    stakes
 }
 
-/// Brokers ask for no more replicas in sync than a topic has.
-fn in_sync(values: &Values<'_>) -> Option<String> {
-    let replicas = i64::from(values.topic.replication_factor);
-    let needed = |value: Option<&str>| value?.trim().parse::<i64>().ok().map(|value| value.min(replicas));
-    let (before, after) = (needed(values.before("min.insync.replicas")), needed(values.after("min.insync.replicas"))?);
-    (after > before.unwrap_or(1)).then(|| {
-        format!("Producers with `acks=all` fail while fewer than {after} of the {replicas} replicas are in sync.")
-    })
-}
-
-impl Values<'_> {
-    /// The value in force before the step.
-    fn before(&self, key: &str) -> Option<&str> {
-        self.topic.config.get(key).or_else(|| self.topic.defaults.get(key)).map(String::as_str)
+impl Risk {
+    fn data_loss(cause: String, scope: Scope, text: impl Into<String>) -> Self {
+        Self { harm: Harm::DataLoss { cause, scope }, text: text.into() }
     }
 
-    /// The value in force after it.
-    fn after(&self, key: &str) -> Option<&str> {
-        match self.changed.get(key) {
-            Some(value) => value.after.as_ref().or_else(|| self.topic.defaults.get(key)).map(String::as_str),
-            None => self.before(key),
-        }
+    fn lockout(cause: String, text: impl Into<String>) -> Self {
+        Self { harm: Harm::Lockout { cause }, text: text.into() }
     }
 
-    /// Whether the clean-up policy will have this word; Kafka's own default is `delete`.
-    fn will(&self, word: &str) -> bool {
-        words(self.after("cleanup.policy").unwrap_or("delete")).contains(word)
-    }
-
-    fn becomes(&self, key: &str, word: &str) -> bool {
-        let is_word = |value: Option<&str>| value.is_some_and(|value| value.trim().eq_ignore_ascii_case(word));
-        is_word(self.after(key)) && !is_word(self.before(key))
-    }
-
-    fn shrinks(&self, key: &str) -> bool {
-        let limit = |value: Option<&str>| value.and_then(|value| limit(key, value));
-        match (limit(self.before(key)), limit(self.after(key))) {
-            (_, Some(Limit::None)) => false,
-            (Some(before), Some(after)) => after < before,
-            _ => true,
-        }
+    fn disruption(text: impl Into<String>) -> Self {
+        Self { harm: Harm::Disruption, text: text.into() }
     }
 }
 
-#[cfg(test)]
-mod tests;
+impl<'a> Assessor<'a> {
+    /// `steps` are all steps of the plan, done or not.
+    pub(crate) fn new(steps: &'a [Step], observed: &'a Observed, uses: &'a BTreeMap<String, TopicUse>) -> Self {
+        let configured = steps.iter().filter_map(|step| match &step.change {
+            Change::CreateTopic(change) => Some((change.topic.as_str(), &step.change)),
+            Change::AlterConfig(change) => Some((change.topic.as_str(), &step.change)),
+            _ => None,
+        });
+        Self { observed, uses, configured: configured.collect() }
+    }
+
+    /// What a step puts at stake; `None` if it can neither delete data nor lock a client out.
+    pub(crate) fn stake(&self, step: &Step) -> Option<Stake> {
+        let mut stake = Stake::of(&step.id, self.risks(&step.change))?;
+        if let Change::DeleteTopic(change) = &step.change {
+            stake.renamed_to = self.rename_of(&change.topic).map(|(new, _)| new.clone());
+        }
+        Some(stake)
+    }
+
+    /// A new kind of change does not compile before it is listed here.
+    fn risks(&self, change: &Change) -> Vec<Risk> {
+        match change {
+            Change::AddPartitions(_) => vec![
+                Risk::disruption("New records of a key may go to another partition than its old ones."),
+                Risk::disruption(
+                    "Order by key breaks at this moment, and state that services keep by partition no longer matches.",
+                ),
+            ],
+            Change::AlterConfig(change) => {
+                let topic = self.observed.topics.get(change.topic.as_str());
+                topic.map(|topic| Values { topic, changed: &change.config }.risks()).unwrap_or_default()
+            }
+            Change::Replicas(ReplicaChange::Reassign(change)) => self.reassignment(change),
+            Change::Replicas(ReplicaChange::Cancel(change)) => self.cancellation(change),
+            Change::CopyRecords(change) => self.copy(change),
+            Change::DeleteTopic(change) => self.deletion(&change.topic),
+            Change::SetUser(change) => self.user(change).into_iter().collect(),
+            Change::SetMode(SetMode { after: Mode::Import, .. }) => {
+                vec![Risk::disruption("Versions of a subject in mode IMPORT are not checked against each other.")]
+            }
+            Change::CreateTopic(_)
+            | Change::Replicas(ReplicaChange::LiftThrottle(_) | ReplicaChange::ElectLeaders(_))
+            | Change::SetCompatibility(_)
+            | Change::ConfigureSubject(_)
+            | Change::SetMode(_)
+            | Change::RegisterSchema(_)
+            | Change::GrantRight(_)
+            | Change::RevokeRight(_)
+            | Change::SetQuota(_)
+            | Change::ProtectTopic(_)
+            | Change::HandOver(_)
+            | Change::DeleteSubject(_)
+            | Change::DeleteVersion(_) => Vec::new(),
+        }
+    }
+
+    fn user(&self, change: &SetUser) -> Option<Risk> {
+        let name = &change.user;
+        self.observed.clients.users.told()?.get(name)?;
+        if change.destroys() {
+            let text = format!("Whoever logs in as `{name}` is refused.");
+            return Some(Risk::lockout(format!("user `{name}` is deleted"), text));
+        }
+        let text = format!("Clients that log in as `{name}` with its current password are refused.");
+        change.adds().then(|| Risk::lockout(format!("user `{name}` exists, and its password would be replaced"), text))
+    }
+
+    /// The overrides of a topic once the plan is applied.
+    fn config_after(&self, topic: &str) -> BTreeMap<String, String> {
+        let (seen, planned) = (self.observed.topics.get(topic), self.configured.get(topic));
+        let mut config = match (seen, planned) {
+            (None, Some(Change::CreateTopic(change))) => change.config.clone(),
+            (seen, _) => seen.map(|seen| seen.config.clone()).unwrap_or_default(),
+        };
+        if let Some(Change::AlterConfig(change)) = planned {
+            config.retain(|key, _| !change.config.contains_key(key));
+            config.extend(change.config.iter().filter_map(|(key, value)| Some((key.clone(), value.after.clone()?))));
+        }
+        config
+    }
+}

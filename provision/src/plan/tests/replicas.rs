@@ -60,6 +60,10 @@ fn a_reassignment_that_runs_is_followed_and_that_of_others_left_alone() {
 fn a_throttle_is_left_over_only_where_nothing_is_reassigned() {
     let declared = desired(&[("orders", topic(1, 1, &[]))]);
     let mut seen = observed(&[("orders", existing(1, 1, &[(KEPT_CONFIG[0], "0:1,0:3")]))]);
+    let foreign = plan(&declared, &seen);
+    assert!(foreign.is_empty());
+    assert_eq!(foreign.notices, [Notice::ForeignThrottles { topics: vec!["orders".into()] }]);
+    seen.placement.throttled.insert("orders".into());
     assert_eq!(ids(&plan(&declared, &seen)), ["topic/orders/throttle"]);
     seen.placement.is_reassigning = true;
     assert!(plan(&declared, &seen).is_empty());

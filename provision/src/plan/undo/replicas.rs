@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::super::replicas::{in_sync, reassign, risks};
+use super::super::replicas::reassign;
 use super::super::{AlterConfig, Change, MIN_IN_SYNC, Reassign, ReassignedPartition, ReplicaChange, Step};
 use super::{Since, gone};
 use crate::desired::DesiredTopic;
@@ -66,7 +66,7 @@ fn in_the_way(moved: &ReassignedPartition, now: &PlacedPartition, observed: &Obs
     Some(format!("broker {away}, which had replicas of it, is away"))
 }
 
-/// Lets topics that get replicas back ask for no more of them in sync than they have until then, and says what each move risks.
+/// Lets topics that get replicas back ask for no more of them in sync than they have until then.
 pub(super) fn settle(steps: &mut Vec<Step>, observed: &Observed) {
     for at in 0..steps.len() {
         let Change::Replicas(ReplicaChange::Reassign(change)) = steps[at].change.clone() else { continue };
@@ -92,7 +92,6 @@ pub(super) fn settle(steps: &mut Vec<Step>, observed: &Observed) {
         if let Some(settings) = settings.filter(|_| change.min_in_sync.is_some()) {
             settings.remove(MIN_IN_SYNC);
         }
-        steps[at].risks = risks(&change, in_sync(&wanted, seen));
         steps[at].change = Change::Replicas(ReplicaChange::Reassign(change));
     }
     steps.retain(|step| !matches!(&step.change, Change::AlterConfig(change) if change.config.is_empty()));

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Values, risks};
+use super::Values;
 use crate::observed::ObservedTopic;
 use crate::plan::Override;
 
@@ -30,7 +30,8 @@ fn told(key: &str, before: Option<&str>, after: Option<&str>, others: &[(&str, &
     }
     let [before, after] = [before, after].map(|value| value.map(str::to_owned));
     let changed = BTreeMap::from([(key.to_owned(), Override { before, after, default: None })]);
-    risks(&Values { topic: &topic, changed: &changed }).join("\n")
+    let risks = Values { topic: &topic, changed: &changed }.risks();
+    risks.into_iter().map(|risk| risk.text).collect::<Vec<_>>().join("\n")
 }
 
 #[test]

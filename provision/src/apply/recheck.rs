@@ -1,0 +1,128 @@
+//! Assesses steps again immediately before they run, and stops those that put more at stake than the plan showed.
+//!
+//! A review can take an hour, and the lease excludes only other runs of this program. ACLs are checked in `access`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::Outcome;
+use super::journal::Journal;
+use crate::claims::{Claimed, TopicUse};
+use crate::cluster::Cluster;
+use crate::error::Error;
+use crate::observed::Observed;
+use crate::plan::{Assessor, Change, Plan, ReplicaChange, Step};
+
+const HELP: &str = "plan again, and review what is at stake now";
+
+/// Returns the steps that may run, and fails the others.
+pub(super) async fn admit<'a, C>(
+    cluster: &Cluster,
+    mut steps: Vec<(&'a Step, C)>,
+    journal: &mut Journal<'a>,
+) -> Vec<(&'a Step, C)> {
+    let checked: Vec<&Step> = steps.iter().map(|(step, _)| *step).filter(|step| can_harm(step)).collect();
+    if checked.is_empty() {
+        return steps;
+    }
+    let excess = Box::pin(excess(cluster, &checked, journal.plan)).await;
+    steps.retain(|(step, _)| {
+        let (why, help) = match &excess {
+            Ok(excess) => match (excess.get(step.id.as_str()), &step.change) {
+                (None, _) => return true,
+                (Some(why), Change::DeleteTopic(_)) => {
+                    (format!("the topic stays, since it has changed after it was planned: {why}"), HELP.to_owned())
+                }
+                (Some(why), _) => (format!("more is at stake than was reviewed: {why}"), HELP.to_owned()),
+            },
+            Err(_) if !can_harm(step) => return true,
+            Err(error) => (error.to_string(), error.help()),
+        };
+        journal.finish(step, Outcome::Failed { why, help });
+        false
+    });
+    steps
+}
+
+/// The group that reads a topic now, or may: a phrase.
+pub(super) fn reader(seen: &TopicUse) -> Option<String> {
+    let reading = seen.reading().next().map(|reader| format!("group `{}` reads it", reader.group));
+    reading.or_else(|| seen.hidden_groups.first().map(|group| format!("group `{group}` may read it")))
+}
+
+fn can_harm(step: &Step) -> bool {
+    !matches!(step.change, Change::Replicas(ReplicaChange::LiftThrottle(_) | ReplicaChange::ElectLeaders(_)))
+}
+
+/// Why steps must not run, by their ids: phrases.
+async fn excess<'a>(cluster: &Cluster, steps: &[&'a Step], plan: &Plan) -> Result<BTreeMap<&'a str, String>, Error> {
+    let (observed, uses) = observe(cluster, steps, plan).await?;
+    let questions = steps.iter().filter_map(|step| {
+        let stake = plan.stake(step)?;
+        Some((*step, stake.scope, stake.measured.as_ref()?.at))
+    });
+    let measured = cluster.measure(questions.collect()).await;
+    let assessor = Assessor::new(&plan.steps, &observed, &uses);
+    let claims: BTreeMap<_, _> = plan.claims.iter().map(|claim| (&claim.claimed, claim.before.as_ref())).collect();
+    let excess = |step: &Step| {
+        let mut records = 0;
+        if let Change::DeleteTopic(change) = &step.change {
+            // A topic that is already gone counts as deleted.
+            let (topic, seen) = (observed.topics.get(&change.topic)?, uses.get(&change.topic)?);
+            let claim = claims.get(&Claimed::Topic(change.topic.clone())).copied().flatten();
+            if claim.is_some_and(|claim| !claim.is_about(topic)) {
+                return Some("somebody has made another one of this name".to_owned());
+            }
+            if let Some(reader) = reader(seen) {
+                return Some(reader);
+            }
+            records = seen.records;
+        }
+        plan.unreviewed(step, &assessor.stake(step)?, records).or_else(|| {
+            let reviewed = plan.stake(step).filter(|stake| stake.measured.is_some())?;
+            measured.get(&step.id).map_or_else(|| Some("its offsets cannot be read".to_owned()), |now| reviewed.growth(now))
+        })
+    };
+    Ok(steps.iter().filter_map(|step| Some((step.id.as_str(), excess(step)?))).collect())
+}
+
+/// Reads what the assessment of these steps depends on.
+async fn observe(
+    cluster: &Cluster,
+    steps: &[&Step],
+    plan: &Plan,
+) -> Result<(Observed, BTreeMap<String, TopicUse>), Error> {
+    let (mut topics, mut moved, mut deleted, mut renames) = (BTreeSet::new(), BTreeSet::new(), Vec::new(), Vec::new());
+    let mut observed = Observed::default();
+    for step in steps {
+        match &step.change {
+            Change::AlterConfig(change) => drop(topics.insert(change.topic.as_str())),
+            Change::Replicas(change) => drop(moved.insert(change.topic())),
+            Change::CopyRecords(change) => renames.push((change.from.as_str(), change.topic.as_str())),
+            Change::DeleteTopic(change) => {
+                deleted.push(change.topic.as_str());
+                let new = plan.stake(step).and_then(|stake| stake.renamed_to.as_deref());
+                renames.extend(new.map(|new| (change.topic.as_str(), new)));
+            }
+            _ => {}
+        }
+    }
+    topics.extend(moved.iter().chain(&deleted).copied().chain(renames.iter().flat_map(|(old, new)| [*old, *new])));
+    if !topics.is_empty() {
+        observed.topics = cluster.look_again(&Vec::from_iter(topics)).await?;
+    }
+    if !moved.is_empty() {
+        observed.placement = cluster.assignments(|name, _| moved.contains(name)).await;
+    }
+    for (old, new) in renames {
+        if observed.topics.contains_key(old) {
+            observed.renames.insert(new.to_owned(), cluster.rename(old, new).await?);
+        }
+    }
+    if steps.iter().any(|step| matches!(step.change, Change::SetUser(_))) {
+        observed.clients.users = cluster.users().await?;
+    }
+    let deleted = deleted.into_iter().filter_map(|name| Some((name.to_owned(), observed.topics.get(name)?.partitions)));
+    let deleted: BTreeMap<String, u32> = deleted.collect();
+    let uses = if deleted.is_empty() { BTreeMap::new() } else { cluster.uses(&deleted).await? };
+    Ok((observed, uses))
+}

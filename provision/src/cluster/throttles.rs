@@ -1,0 +1,89 @@
+//! Reads and sets the replication throttle rates of brokers, and stores which throttles are this program's.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use krafka::admin::{ConfigEntry, ConfigOp, ConfigResource, DescribeConfigsOptions, IncrementalAlterConfigsOptions};
+
+use super::{Answer, Cluster, Line, failed};
+use crate::error::Error;
+use crate::observed::Observed;
+use crate::plan::held_back;
+use crate::throttles::{Rates, Throttles};
+
+const RATES: [&str; 2] = ["leader.replication.throttled.rate", "follower.replication.throttled.rate"];
+
+/// Kafka's number for a setting of one broker (`DescribeConfigsResponse.ConfigSource`).
+const DYNAMIC_BROKER_CONFIG: i8 = 2;
+
+impl Cluster {
+    /// The throttles that this program has set.
+    pub(crate) async fn throttles(&self) -> Result<Throttles, Error> {
+        if !self.has_memory() {
+            return Ok(Throttles::default());
+        }
+        let reader = self.reader().await.map_err(|error| failed("return the record of its throttles", error))?;
+        let throttles = Throttles::read(reader.table().iter().map(|(key, entry)| (&key[..], &entry.value[..])));
+        reader.close().await;
+        Ok(throttles)
+    }
+
+    /// The observed topics that have a throttle of this program. None where that cannot be read.
+    pub(crate) async fn throttled_topics(&self, observed: &Observed) -> BTreeSet<String> {
+        if observed.topics.values().all(|topic| held_back(&topic.config).is_empty()) {
+            return BTreeSet::new();
+        }
+        let mut own = self.throttles().await.unwrap_or_default().topics;
+        own.retain(|name, own| observed.topics.get(name).is_some_and(|topic| own.is_in_force(&topic.config)));
+        own.into_keys().collect()
+    }
+
+    /// Writes or deletes records of throttles.
+    pub(crate) async fn write_throttles(&self, lines: Vec<Line>) -> Result<(), Error> {
+        self.make_memory().await?;
+        let written = async {
+            let writer = self.writer(self.timeouts.call).await?;
+            writer.write(lines).await?;
+            writer.close().await
+        };
+        written.await.map_err(|error| failed("record its throttles", error))
+    }
+
+    /// The rates of those of these brokers that are live: only a broker itself reads and changes its settings.
+    /// A broker that hides the value of a rate is absent too, because that rate could not be restored.
+    pub(crate) async fn rates(&self, brokers: &BTreeSet<i32>) -> Result<BTreeMap<i32, Rates>, Error> {
+        let live = krafka::__private::kafka_metadata(&self.kafka).brokers();
+        let live: Vec<i32> = live.iter().map(krafka::BrokerInfo::id).filter(|id| brokers.contains(id)).collect();
+        if live.is_empty() {
+            return Ok(BTreeMap::new());
+        }
+        let fail = |error| failed("return the throttle rates of its brokers", error);
+        let resources: Vec<_> = live.iter().map(|id| ConfigResource::broker(*id)).collect();
+        let mut answers = self.admin.describe_configs(resources, DescribeConfigsOptions::default()).await.map_err(fail)?;
+        let mut rates = BTreeMap::new();
+        for id in live {
+            let Some(entries) = answers.remove(&ConfigResource::broker(id)).transpose().map_err(fail)? else { continue };
+            let is_set = |entry: &ConfigEntry, key| entry.name == key && entry.config_source == DYNAMIC_BROKER_CONFIG;
+            let set = RATES.map(|key| entries.iter().find(|entry| is_set(entry, key)));
+            if set.iter().flatten().all(|entry| entry.value.is_some()) {
+                rates.insert(id, Rates(set.map(|entry| entry?.value.clone())));
+            }
+        }
+        Ok(rates)
+    }
+
+    /// Gives brokers these rates, and deletes those that are absent.
+    pub(crate) async fn set_rates(&self, brokers: &BTreeMap<i32, Rates>) -> Answer {
+        if brokers.is_empty() {
+            return Answer::Done;
+        }
+        let operation = |(key, rate): (&&str, &Option<String>)| {
+            rate.as_ref().map_or_else(|| ConfigOp::delete(*key), |rate| ConfigOp::set(*key, rate))
+        };
+        let changes: Vec<(ConfigResource, Vec<ConfigOp>)> = brokers
+            .iter()
+            .map(|(id, rates)| (ConfigResource::broker(*id), RATES.iter().zip(&rates.0).map(operation).collect()))
+            .collect();
+        let answer = self.admin.incremental_alter_configs(changes, IncrementalAlterConfigsOptions::default()).await;
+        Answer::of(answer.and_then(|answers| answers.into_values().collect()))
+    }
+}

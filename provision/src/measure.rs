@@ -1,0 +1,86 @@
+//! Adds to a plan what only its steps make worth asking: how many records they can delete, and which throttles they replace.
+//!
+//! `plan` is pure and sees no offsets. The figures measured here are what `apply` checks again before each step.
+
+use std::collections::BTreeSet;
+
+use crate::cluster::{Cluster, now};
+use crate::connection::Connection;
+use crate::error::Error;
+use crate::plan::{Change, Measurement, Plan, ReplicaChange, Scope, Step};
+use crate::render::ids;
+
+/// Measures what the steps of a plan put at stake. Connects only if there is something to measure.
+///
+/// # Errors
+///
+/// If the cluster cannot be reached. A topic whose offsets cannot be read stays unmeasured, and keeps its risks.
+pub async fn measure(connection: &Connection, plan: &mut Plan) -> Result<(), Error> {
+    let Plan { steps, stakes, .. } = plan;
+    let mut stakes: Vec<_> = stakes.iter_mut().flatten().filter(|stake| stake.scope != Scope::Unmeasured).collect();
+    if stakes.is_empty() {
+        return Ok(());
+    }
+    let cluster = Cluster::connect(connection).await?;
+    let at = now();
+    let position = |id: &str| steps.iter().position(|step| step.id == id);
+    let places: Vec<Option<usize>> = stakes.iter().map(|stake| position(&stake.step)).collect();
+    let questions = stakes.iter().zip(&places).filter_map(|(stake, place)| Some((&steps[(*place)?], stake.scope, at)));
+    let mut measured = cluster.measure(questions.collect()).await;
+    for (stake, place) in stakes.iter_mut().zip(places) {
+        stake.measured = measured.remove(&stake.step);
+        if let Some((place, measurement)) = place.zip(stake.measured.as_ref()) {
+            steps[place].risks.extend(extent(stake.scope, measurement));
+        }
+    }
+    Ok(())
+}
+
+/// Adds a risk to each throttled reassignment that temporarily replaces a rate which this program did not set.
+///
+/// # Errors
+///
+/// If the cluster cannot be reached.
+pub async fn note_replaced_throttles(connection: &Connection, plan: &mut Plan) -> Result<(), Error> {
+    if plan.throttle().is_none() {
+        return Ok(());
+    }
+    let cluster = Cluster::connect(connection).await?;
+    let own = cluster.throttles().await.unwrap_or_default();
+    let brokers: BTreeSet<i32> = plan.steps.iter().flat_map(throttled_brokers).collect();
+    // A principal that cannot read the rates cannot set them either, and `apply` reports that.
+    let rates = cluster.rates(&brokers).await.unwrap_or_default();
+    let is_foreign = |broker: &i32| rates.get(broker).is_some_and(|rates| !own.original(*broker, rates).is_unset());
+    for step in &mut plan.steps {
+        let replaced: Vec<i32> = throttled_brokers(step).into_iter().filter(is_foreign).collect();
+        if !replaced.is_empty() {
+            step.risks.push(format!(
+                "These brokers already have a replication throttle: {}. The new rate replaces it for all their topics, and it is \
+                 restored when the copies are complete.",
+                ids(&replaced)
+            ));
+        }
+    }
+    Ok(())
+}
+
+fn throttled_brokers(step: &Step) -> BTreeSet<i32> {
+    match &step.change {
+        Change::Replicas(ReplicaChange::Reassign(change)) => change.throttled_brokers(),
+        _ => BTreeSet::new(),
+    }
+}
+
+/// The measurement as a sentence. A deletion already states its count.
+fn extent(scope: Scope, measurement: &Measurement) -> Option<String> {
+    let count = match measurement.records {
+        0 => return None,
+        1 => "1 record".to_owned(),
+        count => format!("about {count} records"),
+    };
+    match scope {
+        Scope::OlderThan(_) => Some(format!("Beyond the new retention now: {count}.")),
+        Scope::Any => Some(format!("This applies to {count} now.")),
+        Scope::Topic | Scope::Unmeasured => None,
+    }
+}

@@ -1,0 +1,150 @@
+//! What a topic's changed settings do to its records, its producers and its readers.
+//!
+//! Values in force are compared: an override, or else what the cluster says that holds without one. A warning of what
+//! does not happen teaches reviewers to skip the one that counts, so each text has the condition under which it is
+//! true. A value that the cluster does not tell may be any.
+
+use std::collections::BTreeMap;
+
+use super::Risk;
+use crate::observed::ObservedTopic;
+use crate::plan::Override;
+use crate::plan::stakes::Scope;
+use crate::setting::{Limit, limit, words};
+
+const UNKNOWN: &str = "an unknown value";
+
+/// The settings of a topic before and after a step.
+pub(super) struct Values<'a> {
+    pub(super) topic: &'a ObservedTopic,
+    pub(super) changed: &'a BTreeMap<String, Override>,
+}
+
+fn risk(key: &str, values: &Values<'_>) -> Option<Risk> {
+    let deletes = |scope, text: &str| Risk::data_loss(values.cause(key), scope, text);
+    let refuses = |text: &str| Risk::lockout(values.cause(key), text);
+    Some(match key {
+        "retention.ms" | "retention.bytes" if values.will("delete") && values.shrinks(key) => deletes(
+            values.scope(key),
+            &format!("Records beyond the new `{key}` are deleted soon after, and cannot be brought back."),
+        ),
+        "cleanup.policy" => return policy(values),
+        "min.insync.replicas" => refuses(&in_sync(values)?),
+        "max.message.bytes" if values.shrinks(key) => refuses("Producers of larger batches are refused from then on."),
+        "message.timestamp.before.max.ms" | "message.timestamp.after.max.ms" | "message.timestamp.difference.max.ms"
+            if values.shrinks(key) =>
+        {
+            refuses("Producers of records whose time is further away than this are refused from then on.")
+        }
+        "delete.retention.ms" if values.will("compact") && values.shrinks(key) => {
+            deletes(Scope::Any, "Readers that are further behind than this may miss that a key was deleted.")
+        }
+        "min.compaction.lag.ms" | "max.compaction.lag.ms" if values.will("compact") && values.shrinks(key) => {
+            deletes(Scope::Any, "Older records of a key may be deleted sooner, before slow readers have seen them.")
+        }
+        "message.timestamp.type" if values.becomes(key, "LogAppendTime") => Risk::disruption(
+            "Records get the time at which they arrive from then on: windows and replays by time no longer see when they were made.",
+        ),
+        "message.timestamp.type" if values.becomes(key, "CreateTime") && values.will("delete") => deletes(
+            Scope::Unmeasured,
+            "Records keep the time of their producer from then on: those with an old one are deleted at once.",
+        ),
+        "unclean.leader.election.enable" if values.becomes(key, "true") => {
+            Risk::disruption("Records that were acknowledged are lost when a replica that lacks them becomes the leader.")
+        }
+        "remote.storage.enable" if values.becomes(key, "false") => {
+            deletes(Scope::Any, "Records that are in remote storage only are deleted, and cannot be brought back.")
+        }
+        _ => return None,
+    })
+}
+
+/// Only a policy that the topic did not have deletes what was kept so far.
+fn policy(values: &Values<'_>) -> Option<Risk> {
+    let is_new =
+        |word| values.will(word) && !values.before("cleanup.policy").is_some_and(|old| words(old).contains(word));
+    let mut texts = Vec::new();
+    if is_new("compact") {
+        texts
+            .push("Older records of a key are deleted from then on, and records without a key are refused.".to_owned());
+    }
+    let is_limited = |key: &&str| values.after(key).and_then(|value| limit(key, value)) != Some(Limit::None);
+    let limits: Vec<&str> = ["retention.ms", "retention.bytes"].into_iter().filter(is_limited).collect();
+    if is_new("delete") && !limits.is_empty() {
+        texts.push(format!(
+            "Records beyond `{}` are deleted from then on, even the newest of a key.",
+            limits.join("` or `")
+        ));
+    }
+    let scope = if limits == ["retention.ms"] && !is_new("compact") { values.scope("retention.ms") } else { Scope::Any };
+    // The limits decide how much a new `delete` policy takes, so they are part of what was reviewed.
+    let limits = limits.iter().filter(|_| is_new("delete"));
+    let limits = limits.map(|key| format!(", with `{key}` at {}", values.after(key).unwrap_or(UNKNOWN)));
+    let cause = values.cause("cleanup.policy") + &limits.collect::<String>();
+    (!texts.is_empty()).then(|| Risk::data_loss(cause, scope, texts.join(" ")))
+}
+
+/// Brokers ask for no more replicas in sync than a topic has.
+fn in_sync(values: &Values<'_>) -> Option<String> {
+    let replicas = i64::from(values.topic.replication_factor);
+    let needed = |value: Option<&str>| value?.trim().parse::<i64>().ok().map(|value| value.min(replicas));
+    let (before, after) = (needed(values.before("min.insync.replicas")), needed(values.after("min.insync.replicas"))?);
+    (after > before.unwrap_or(1)).then(|| {
+        format!("Producers with `acks=all` fail while fewer than {after} of the {replicas} replicas are in sync.")
+    })
+}
+
+impl Values<'_> {
+    /// The risks, setting by setting.
+    pub(super) fn risks(&self) -> Vec<Risk> {
+        self.changed.keys().filter_map(|key| risk(key, self)).collect()
+    }
+
+    fn cause(&self, key: &str) -> String {
+        let [before, after] = [self.before(key), self.after(key)].map(|value| value.unwrap_or(UNKNOWN));
+        format!("`{key}` changes from {before} to {after}")
+    }
+
+    /// The records that a retention setting can delete after the step.
+    fn scope(&self, key: &str) -> Scope {
+        match self.after(key).and_then(|value| limit(key, value)) {
+            Some(Limit::Of(age)) if key == "retention.ms" => Scope::OlderThan(age),
+            _ => Scope::Any,
+        }
+    }
+
+    /// The value in force before the step.
+    fn before(&self, key: &str) -> Option<&str> {
+        self.topic.config.get(key).or_else(|| self.topic.defaults.get(key)).map(String::as_str)
+    }
+
+    /// The value in force after it.
+    fn after(&self, key: &str) -> Option<&str> {
+        match self.changed.get(key) {
+            Some(value) => value.after.as_ref().or_else(|| self.topic.defaults.get(key)).map(String::as_str),
+            None => self.before(key),
+        }
+    }
+
+    /// Whether the clean-up policy will have this word; Kafka's own default is `delete`.
+    fn will(&self, word: &str) -> bool {
+        words(self.after("cleanup.policy").unwrap_or("delete")).contains(word)
+    }
+
+    fn becomes(&self, key: &str, word: &str) -> bool {
+        let is_word = |value: Option<&str>| value.is_some_and(|value| value.trim().eq_ignore_ascii_case(word));
+        is_word(self.after(key)) && !is_word(self.before(key))
+    }
+
+    fn shrinks(&self, key: &str) -> bool {
+        let limit = |value: Option<&str>| value.and_then(|value| limit(key, value));
+        match (limit(self.before(key)), limit(self.after(key))) {
+            (_, Some(Limit::None)) => false,
+            (Some(before), Some(after)) => after < before,
+            _ => true,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,73 @@
+//! Assesses renames and deletions of topics.
+//!
+//! A rename is assessed as a change of the old topic's settings to those of the new one, because copies keep their timestamps.
+
+use std::collections::BTreeMap;
+
+use super::settings::Values;
+use super::{Assessor, Harm, Risk};
+use crate::desired::DesiredTopic;
+use crate::observed::{ObservedRename, ObservedTopic};
+use crate::plan::stakes::Scope;
+use crate::plan::{CopyRecords, overrides};
+
+/// The cause that every deletion has.
+pub(in crate::plan) const TOPIC_DELETED: &str = "the topic is deleted";
+
+/// Settings that do not affect the copies of a rename as they affect an existing topic.
+const IRRELEVANT_TO_COPIES: [&str; 2] = ["message.timestamp.type", "remote.storage.enable"];
+
+impl<'a> Assessor<'a> {
+    pub(super) fn copy(&self, change: &CopyRecords) -> Vec<Risk> {
+        let Some(rename) = self.observed.renames.get(change.topic.as_str()) else { return Vec::new() };
+        let risks = setting_risks(&rename.old, &self.config_after(change.topic.as_str()));
+        let introduce = |risk: Risk| {
+            let text = format!("The settings differ from those of `{}`. {}", change.from, risk.text);
+            Risk { text, ..risk }
+        };
+        risks.into_iter().map(introduce).collect()
+    }
+
+    pub(super) fn deletion(&self, topic: &str) -> Vec<Risk> {
+        let seen = self.uses.get(topic).cloned().unwrap_or_default();
+        let text = seen.loss().map(|loss| format!("What is in it goes for good: {loss}.")).unwrap_or_default();
+        let mut risks = vec![Risk::data_loss(TOPIC_DELETED.into(), Scope::Topic, text)];
+        let groups = seen.readers.iter().map(|reader| format!("group `{}` has read it", reader.group));
+        risks.extend(groups.map(|cause| Risk::data_loss(cause, Scope::Topic, "")));
+        if let Some((new, rename)) = self.rename_of(topic) {
+            let shorter = shorter_retention(&rename.old, &self.config_after(new));
+            let why = shorter.or_else(|| (rename.deleted_copies > 0).then(|| "copies were deleted from it".to_owned()));
+            risks.extend(why.map(|why| {
+                let text = format!("This can be the only copy of some records: topic `{new}` may lack them ({why}).");
+                let verb = if rename.deleted_copies > 0 { "lacks" } else { "may lack" };
+                Risk::data_loss(format!("topic `{new}` {verb} some of its records"), Scope::Topic, text)
+            }));
+        }
+        risks
+    }
+
+    /// The new name of a topic, with the state of the rename.
+    pub(super) fn rename_of(&self, old: &str) -> Option<(&'a String, &'a ObservedRename)> {
+        self.observed.renames.iter().find(|(_, rename)| rename.from == old)
+    }
+}
+
+/// Why a topic with these overrides deletes records that `old` retains: a phrase.
+pub(in crate::plan) fn shorter_retention(old: &ObservedTopic, config: &BTreeMap<String, String>) -> Option<String> {
+    setting_risks(old, config).into_iter().find_map(|risk| match risk.harm {
+        Harm::DataLoss { cause, .. } => Some(cause),
+        Harm::Lockout { .. } | Harm::Disruption => None,
+    })
+}
+
+fn setting_risks(old: &ObservedTopic, config: &BTreeMap<String, String>) -> Vec<Risk> {
+    if old.withheld {
+        let text = "This principal lacks DescribeConfigs on the old topic, so the new one may delete records that it retains.";
+        return vec![Risk::data_loss("the settings of the old topic cannot be read".into(), Scope::Any, text)];
+    }
+    let ObservedTopic { partitions, replication_factor, .. } = *old;
+    let new = DesiredTopic { partitions, keeps_partitions: true, replication_factor, config: config.clone() };
+    let mut changed = overrides(&new, old);
+    changed.retain(|key, _| !IRRELEVANT_TO_COPIES.contains(&key.as_str()));
+    Values { topic: old, changed: &changed }.risks()
+}

@@ -1,0 +1,166 @@
+//! Records what each step of a plan puts at stake, and decides whether more is at stake later.
+//!
+//! The sentences of a step are for its reviewer. A [`Stake`] is the same assessment as data, and is saved with the plan.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::risks::{Harm, Risk, TOPIC_DELETED};
+use super::{Change, Plan, Step};
+
+/// The number of records that a size limit or compaction applies to grows with ordinary traffic. A step stops only if it
+/// has grown by more than this factor.
+const TOLERATED_GROWTH: u64 = 2;
+
+/// The data that a step can delete and the clients that it can lock out.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Stake {
+    /// The [`id`](Step::id) of the step.
+    pub step: String,
+    /// Each reason why data can be deleted: phrases.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub data_loss: BTreeSet<String>,
+    /// Each reason why a client can be refused: phrases.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub lockout: BTreeSet<String>,
+    #[serde(default)]
+    pub(crate) scope: Scope,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) measured: Option<Measurement>,
+    /// The new name of a topic that is deleted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) renamed_to: Option<String>,
+}
+
+/// Which records of a topic a step can delete, from the narrowest to the widest.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Scope {
+    /// None that offsets can count.
+    #[default]
+    Unmeasured,
+    /// Those older than this many milliseconds.
+    OlderThan(i64),
+    /// Any, depending on sizes or keys.
+    Any,
+    /// All of them.
+    Topic,
+}
+
+/// The records in the [`Scope`] of a step at one moment.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Measurement {
+    /// In milliseconds since 1970. A later measurement takes ages at this same moment, so that ageing alone adds nothing.
+    pub(crate) at: i64,
+    pub(crate) records: u64,
+    /// The sum of the end offsets, which reveals writes even while retention keeps the count level.
+    pub(crate) written: u64,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) topic_id: Option<String>,
+}
+
+/// A step that puts more at stake than its reviewer saw.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Unreviewed {
+    /// The [`id`](Step::id) of the step.
+    pub step: String,
+    /// What is new: a phrase.
+    pub why: String,
+}
+
+impl Stake {
+    pub(super) fn of(step: &str, risks: Vec<Risk>) -> Option<Self> {
+        let (mut data_loss, mut lockout, mut widest) = (BTreeSet::new(), BTreeSet::new(), Scope::Unmeasured);
+        for risk in risks {
+            match risk.harm {
+                Harm::DataLoss { cause, scope } => {
+                    data_loss.insert(cause);
+                    widest = widest.max(scope);
+                }
+                Harm::Lockout { cause } => drop(lockout.insert(cause)),
+                Harm::Disruption => {}
+            }
+        }
+        let is_at_stake = !data_loss.is_empty() || !lockout.is_empty();
+        let step = step.to_owned();
+        is_at_stake.then_some(Self { step, data_loss, lockout, scope: widest, measured: None, renamed_to: None })
+    }
+
+    /// How a new measurement exceeds the reviewed one: a phrase.
+    pub(crate) fn growth(&self, now: &Measurement) -> Option<String> {
+        let reviewed = self.measured.as_ref()?;
+        let (before, after) = (reviewed.records, now.records);
+        match self.scope {
+            Scope::Topic if reviewed.topic_id != now.topic_id => Some("the topic was recreated".to_owned()),
+            Scope::Topic if now.written > reviewed.written => {
+                Some(format!("it was written to since ({} new offsets)", now.written - reviewed.written))
+            }
+            Scope::OlderThan(_) if after > before => {
+                Some(format!("about {after} records are beyond the new retention, and {before} were reviewed"))
+            }
+            Scope::Any if after > before.saturating_mul(TOLERATED_GROWTH) => {
+                Some(format!("the topic has about {after} records, and had {before} when it was reviewed"))
+            }
+            _ => None,
+        }
+    }
+}
+
+impl Plan {
+    /// The steps that delete something or can lead to the deletion of records.
+    pub fn destructive_steps(&self) -> impl Iterator<Item = &Step> {
+        let loses_data = |step: &Step| self.stake(step).is_some_and(|stake| !stake.data_loss.is_empty());
+        self.steps.iter().filter(move |step| step.change.destroys() || loses_data(step))
+    }
+
+    /// This plan with the stakes of a saved one, so that `apply` checks each step against what was reviewed.
+    ///
+    /// # Errors
+    ///
+    /// If a step already has a risk of data loss or lockout that `saved` does not have.
+    pub fn limited_to(mut self, saved: &Self) -> Result<Self, Unreviewed> {
+        for now in self.stakes.iter().flatten() {
+            let find = |plan: &Self| plan.steps.iter().position(|step| step.id == now.step);
+            let Some((fresh, reviewed)) = find(&self).zip(find(saved)) else { continue };
+            let (fresh, reviewed) = (&self.steps[fresh], &saved.steps[reviewed]);
+            let records = if let Change::DeleteTopic(change) = &fresh.change { change.records } else { 0 };
+            if let Some(why) = saved.unreviewed(reviewed, now, records) {
+                return Err(Unreviewed { step: now.step.clone(), why });
+            }
+        }
+        if saved.stakes.is_some() {
+            self.stakes.clone_from(&saved.stakes);
+        }
+        Ok(self)
+    }
+
+    pub(crate) fn stake(&self, step: &Step) -> Option<&Stake> {
+        self.stakes.iter().flatten().find(|stake| stake.step == step.id)
+    }
+
+    /// What a new assessment of a step has that this plan did not show: a phrase. `records` is the size of a topic to delete.
+    pub(crate) fn unreviewed(&self, step: &Step, now: &Stake, records: u64) -> Option<String> {
+        if let Change::DeleteTopic(change) = &step.change
+            && records > change.records
+        {
+            let count = if records == 1 { "1 record".to_owned() } else { format!("about {records} records") };
+            return Some(format!("it has {count}, and the plan counted {}", change.records));
+        }
+        let mut causes = now.data_loss.iter().chain(&now.lockout);
+        if self.stakes.is_some() {
+            let known = self.stake(step);
+            let is_known = |cause| known.is_some_and(|known| known.data_loss.contains(cause) || known.lockout.contains(cause));
+            return causes.find(|cause| !is_known(*cause)).cloned();
+        }
+        // Earlier releases saved only sentences, in other words, and did not compare the settings of a rename.
+        match &step.change {
+            Change::DeleteTopic(change) if change.accepted => None,
+            Change::DeleteTopic(_) => causes.find(|cause| *cause != TOPIC_DELETED).cloned(),
+            Change::CopyRecords(_) => causes.next().cloned(),
+            _ => causes.next().filter(|_| step.risks.is_empty()).cloned(),
+        }
+    }
+}

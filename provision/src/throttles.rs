@@ -1,0 +1,116 @@
+//! Records which replication throttles this program has set, and what they replaced.
+//!
+//! Kafka does not say who set a throttle, and `kafka-reassign-partitions` uses the same settings. Only what is recorded here
+//! is ever removed. The records are in the topic of the [claims](crate::claims), whose other readers skip unknown keys.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use crate::cluster::Line;
+use crate::plan::KEPT_CONFIG;
+use crate::setting::words;
+
+/// The version of the stored form. Earlier releases would take a field named `format_version` for that of a claim.
+const THROTTLE_FORMAT: u32 = 1;
+
+/// The throttles that this program has set and not yet removed.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Throttles {
+    pub(crate) topics: BTreeMap<String, TopicThrottle>,
+    pub(crate) brokers: BTreeMap<i32, BrokerThrottle>,
+}
+
+/// The entries that were added to a topic's lists of throttled replicas.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct TopicThrottle {
+    /// `partition:broker`, for the leader list and the follower list.
+    pub(crate) added: [BTreeSet<String>; 2],
+    /// The brokers whose rates it needs.
+    pub(crate) brokers: BTreeSet<i32>,
+}
+
+/// The rate that was set on a broker.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct BrokerThrottle {
+    /// In bytes per second.
+    pub(crate) rate: u64,
+    pub(crate) previous: Rates,
+}
+
+/// The leader rate and the follower rate that are set on a broker itself, as Kafka spells them.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Rates(pub(crate) [Option<String>; 2]);
+
+/// The key of a record. Its stored form never changes.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Key {
+    ThrottledTopic(String),
+    ThrottledBroker(i32),
+}
+
+#[derive(Serialize, Deserialize)]
+struct Stored<T> {
+    throttle_format: u32,
+    #[serde(flatten)]
+    content: T,
+}
+
+impl Throttles {
+    /// Skips other records, and those that are damaged or of a later release: their throttles are left alone.
+    pub(crate) fn read<'r>(records: impl Iterator<Item = (&'r [u8], &'r [u8])>) -> Self {
+        let mut throttles = Self::default();
+        for (key, value) in records {
+            match serde_json::from_slice(key) {
+                Ok(Key::ThrottledTopic(name)) => throttles.topics.extend(content(value).map(|topic| (name, topic))),
+                Ok(Key::ThrottledBroker(id)) => throttles.brokers.extend(content(value).map(|broker| (id, broker))),
+                Err(_) => {}
+            }
+        }
+        throttles
+    }
+
+    /// The records that store these throttles.
+    pub(crate) fn lines(&self) -> Vec<Line> {
+        let topics = self.topics.iter().map(|(name, topic)| line(&Key::ThrottledTopic(name.clone()), topic));
+        topics.chain(self.brokers.iter().map(|(id, broker)| line(&Key::ThrottledBroker(*id), broker))).collect()
+    }
+
+    /// The rates that a broker would have without this program. A rate that was changed since it was set is not its own.
+    pub(crate) fn original(&self, broker: i32, current: &Rates) -> Rates {
+        let Some(own) = self.brokers.get(&broker) else { return current.clone() };
+        let is_own = |side: usize| current.0[side] == Some(own.rate.to_string());
+        Rates([0, 1].map(|side| if is_own(side) { own.previous.0[side].clone() } else { current.0[side].clone() }))
+    }
+}
+
+impl TopicThrottle {
+    /// Whether a topic with these overrides still has any of the entries.
+    pub(crate) fn is_in_force(&self, config: &BTreeMap<String, String>) -> bool {
+        let lists = throttled_replicas(config);
+        self.added.iter().zip(&lists).any(|(added, list)| !added.is_disjoint(list))
+    }
+}
+
+impl Rates {
+    pub(crate) fn is_unset(&self) -> bool {
+        *self == Self::default()
+    }
+}
+
+/// The leader list and the follower list of a topic with these overrides.
+pub(crate) fn throttled_replicas(config: &BTreeMap<String, String>) -> [BTreeSet<String>; 2] {
+    KEPT_CONFIG.map(|key| config.get(key).into_iter().flat_map(|list| words(list)).map(str::to_owned).collect())
+}
+
+fn line(key: &Key, content: &impl Serialize) -> Line {
+    let value = serde_json::to_vec(&Stored { throttle_format: THROTTLE_FORMAT, content });
+    (serde_json::to_vec(key).expect("a key has a JSON form"), Some(value.expect("a throttle has a JSON form")))
+}
+
+fn content<T: DeserializeOwned>(value: &[u8]) -> Option<T> {
+    let stored: Stored<T> = serde_json::from_slice(value).ok()?;
+    (stored.throttle_format <= THROTTLE_FORMAT).then_some(stored.content)
+}
