@@ -9,9 +9,31 @@ use provision::registry::Client;
 use topology::ir::{Cluster, Environment, Registry, SaslMechanism};
 
 use crate::args::Endpoints as Overrides;
+use crate::command::Scope;
 use crate::failure::Failure;
 use crate::local::{Endpoints, running};
 use crate::project::Project;
+use crate::target::{Declared, Target};
+
+/// The [`connection`] with its target. Warns where a variable contradicts `--env`.
+pub(crate) fn target(
+    project: &Project,
+    environment: &Environment,
+    overrides: &Overrides,
+    scope: &Scope,
+) -> Result<(Connection, Target), Failure> {
+    let chosen = connection(project, environment, overrides)?;
+    let target = Target::new(Some(environment.name.as_str()), &chosen);
+    if scope.global.env.is_none() {
+        return Ok((chosen, target));
+    }
+    let own = connection(project, environment, &Overrides { bootstrap_servers: None, registry_url: None });
+    let declared = own.map(|own| Declared {
+        bootstrap_servers: own.bootstrap_servers,
+        registry_url: own.registry.map(|registry| registry.url),
+    });
+    Ok((chosen, target.checked_against(&declared.unwrap_or_default(), overrides, scope.terminal)))
+}
 
 /// The connection for `plan` and `apply`: the command line's, else the environment's, else that of the running `up`.
 pub(crate) fn connection(

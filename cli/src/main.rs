@@ -12,6 +12,7 @@
 //!   [`renamed`]: code of services that left the manifest or have another name.
 //! * [`connect`]: which cluster a command talks to; [`errand`]: on whose behalf; [`passwords`]: what its users get; [`local`]: the
 //!   environment on this machine.
+//! * [`target`]: how that cluster is named, and whether data may be deleted there.
 //! * [`site`]: a cluster whose records and positions are worked on, and what the manifest knows of them.
 //! * [`command`]: the commands.
 //!
@@ -34,6 +35,7 @@ mod patience;
 mod cargo;
 mod renamed;
 mod connect;
+mod target;
 mod passwords;
 mod errand;
 mod local;

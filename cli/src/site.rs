@@ -27,6 +27,8 @@ use crate::connect;
 use crate::failure::Failure;
 use crate::interrupt;
 use crate::project::{self, Project};
+use crate::target::Target;
+use crate::terminal::Terminal;
 
 pub(crate) use self::decoded::{Decoded, VALUE_TYPE};
 pub(crate) use self::encoders::{Encoders, simple_name};
@@ -38,6 +40,8 @@ pub(crate) use self::schemas::{RegistrySchemas, document};
 pub(crate) struct Site {
     project: Option<Project>,
     pub(crate) connection: Connection,
+    pub(crate) target: Target,
+    cluster_id: String,
     pub(crate) cluster: Cluster,
     /// For questions about topics.
     pub(crate) client: Partitions,
@@ -56,8 +60,12 @@ impl Site {
         check: impl FnOnce(&Project) -> Result<(), Failure>,
     ) -> Result<Self, Failure> {
         let has_manifest = scope.global.manifest.is_some() || project::root(&scope.global).is_some();
-        let (project, connection) = match &endpoints.bootstrap_servers {
-            Some(servers) if !has_manifest => (None, connect::named(servers, endpoints)),
+        let (project, (connection, target)) = match &endpoints.bootstrap_servers {
+            Some(servers) if !has_manifest => {
+                let connection = connect::named(servers, endpoints);
+                let target = Target::new(None, &connection);
+                (None, (connection, target))
+            }
             _ => {
                 let project = Project::load(&scope.global)?;
                 check(&project)?;
@@ -67,22 +75,29 @@ impl Site {
                     None => project.checked(scope.terminal)?,
                 };
                 let environment = project::environment(topology, &scope.global)?;
-                let connection = connect::connection(&project, environment, endpoints)?;
-                (Some(project), connection)
+                let chosen = connect::target(&project, environment, endpoints, scope)?;
+                (Some(project), chosen)
             }
         };
         // librdkafka tries for as long as it may, and does not say why it fails.
-        let reached = interrupt::block_on(async { Ok(provision::reach(&connection).await) })?;
-        reached.map_err(|error| connect::failed(&error))?;
+        let reached = interrupt::block_on(async { Ok(provision::cluster_id(&connection).await) })?;
+        let cluster_id = reached.map_err(|error| connect::failed(&error))?;
         let cluster = cluster(&connection);
         let client = Partitions::connect(&cluster, None)?;
-        Ok(Self { project, connection, cluster, client })
+        Ok(Self { project, connection, target, cluster_id, cluster, client })
+    }
+
+    /// Names the target of a command that deletes data, and fails if a variable contradicts `--env`.
+    pub(crate) fn permit_deletion(&self, terminal: Terminal) -> Result<(), Failure> {
+        terminal.report(&format!("Target: {}", self.target.describe(&self.cluster_id)));
+        self.target.permit_deletion()
     }
 
     /// The same cluster with another manifest.
     pub(crate) fn with(&self, project: Project) -> Result<Self, Failure> {
         let (connection, cluster) = (self.connection.clone(), cluster(&self.connection));
-        Ok(Self { project: Some(project), connection, client: Partitions::connect(&cluster, None)?, cluster })
+        let (target, cluster_id) = (self.target.clone(), self.cluster_id.clone());
+        Ok(Self { project: Some(project), connection, target, cluster_id, client: Partitions::connect(&cluster, None)?, cluster })
     }
 
     /// The project, where there is one.

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use provision::claims::{CLAIMS_TOPIC, Deletion};
-use provision::plan::Step;
+use provision::plan::{Step, Unreviewed};
 use provision::{Connection, Errand, Event, Outcome, Parallelism, Plan, Purpose, Report};
 
 use crate::args::{ApplyArgs, Execution, Format};
@@ -19,6 +19,7 @@ use crate::interrupt;
 use crate::passwords;
 use crate::patience;
 use crate::project::{self, Project};
+use crate::target::Target;
 use crate::terminal::Terminal;
 
 use copying::Copying;
@@ -28,7 +29,7 @@ pub(crate) fn run(args: &ApplyArgs, scope: &Scope) -> Result<ExitStatus, Failure
     let project = Project::load(&scope.global)?;
     let topology = project.checked(terminal)?;
     let environment = project::environment(topology, &scope.global)?;
-    let connection = connect::connection(&project, environment, &args.execution.endpoints)?;
+    let (connection, target) = connect::target(&project, environment, &args.execution.endpoints, scope)?;
     let saved = args.plan.as_deref().map(load).transpose()?;
     // A saved plan has been made with the same words, or nothing in it goes.
     let deletion = match &saved {
@@ -47,14 +48,14 @@ pub(crate) fn run(args: &ApplyArgs, scope: &Scope) -> Result<ExitStatus, Failure
         plan
     };
     let throttle = args.pace.rate().or_else(|| saved.as_ref()?.throttle());
-    let plan = plan.throttled(throttle);
+    let plan = plan::finish(plan.throttled(throttle), &connection, &target, terminal)?;
     let connection = connection.with_passwords(passwords::read(&project, &plan)?);
     // A saved plan has been reviewed: naming it is the consent.
     let consent =
         if args.plan.is_some() { Consent::Given } else { Consent::Asked("Apply this plan?", "topology apply") };
     let purpose = if plan.destroys { Purpose::Destroy } else { Purpose::Apply };
     let work = Work { plan: &plan, connection: &connection, errand: Some(errand(topology, purpose)) };
-    carry_out(&work, consent, &args.execution, terminal)
+    carry_out(&work, &target, consent, &args.execution, terminal)
 }
 
 /// A plan, where it is carried out, and on whose behalf.
@@ -77,6 +78,7 @@ pub(crate) enum Consent {
 /// Shows a plan, and does it if that is meant.
 pub(crate) fn carry_out(
     work: &Work<'_>,
+    target: &Target,
     consent: Consent,
     execution: &Execution,
     terminal: Terminal,
@@ -84,15 +86,22 @@ pub(crate) fn carry_out(
     let Work { plan, errand, .. } = work;
     if execution.format == Format::Human {
         plan::show(plan, Format::Human, terminal);
+    } else {
+        // stdout is for the report, but the target and the risks are never left unsaid.
+        terminal.report(&format!("Target: {}", target.describe(&plan.cluster_id)));
+        for step in &plan.steps {
+            step.risks.iter().for_each(|risk| terminal.report(&format!("risk: {}: {risk}", step.id)));
+        }
     }
     if plan.is_blocked() {
         return Err(plan::blocked(plan));
     }
+    target.permit(plan)?;
     if let Consent::Asked(question, command) = consent
         && !plan.steps.is_empty()
         && !execution.yes
         && !terminal.confirm(
-            question,
+            &format!("Target: {}\n{question}", target.describe(&plan.cluster_id)),
             &format!("review the plan above, then run `{} --yes`", errand.as_ref().map_or(command.to_owned(), again)),
         )?
     {
@@ -190,11 +199,15 @@ fn still_true(saved: &Plan, fresh: Plan) -> Result<Plan, Failure> {
     let reviewed: BTreeMap<&str, &Step> = saved.steps.iter().map(|step| (step.id.as_str(), step)).collect();
     let is_reviewed =
         |step: &Step| reviewed.get(step.id.as_str()).is_some_and(|reviewed| step.does_as_reviewed(reviewed));
-    match fresh.steps.iter().find(|step| !is_reviewed(step)) {
-        None => Ok(fresh),
-        Some(step) => Err(Failure::findings(format!("the plan is stale: `{}` is not what was reviewed", step.id))
-            .help("the manifest or the cluster has changed since; plan and review again")),
+    let stale = |what: String| {
+        Failure::findings(format!("the plan is stale: {what}"))
+            .help("the manifest or the cluster has changed since; plan and review again")
+    };
+    if let Some(step) = fresh.steps.iter().find(|step| !is_reviewed(step)) {
+        return Err(stale(format!("`{}` is not what was reviewed", step.id)));
     }
+    let more = |new: Unreviewed| stale(format!("`{}` puts more at stake than was reviewed: {}", new.step, new.why));
+    fresh.limited_to(saved).map_err(more)
 }
 
 fn load(path: &Path) -> Result<Plan, Failure> {

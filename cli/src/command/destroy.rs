@@ -16,10 +16,11 @@ pub(crate) fn run(args: &DestroyArgs, scope: &Scope) -> Result<ExitStatus, Failu
     let project = Project::load(&scope.global)?;
     let topology = project.checked(scope.terminal)?;
     let environment = project::environment(topology, &scope.global)?;
-    let connection = connect::connection(&project, environment, &args.execution.endpoints)?;
+    let (connection, target) = connect::target(&project, environment, &args.execution.endpoints, scope)?;
     let desired = Desired::nothing_of(topology, args.accept_loss.iter().cloned().collect());
     let (plan, _) = patience::block_on(&connection, scope.terminal, plan::compare(topology, desired, &connection))?;
+    let plan = target.label(plan);
     let consent = Consent::Asked("Delete all this?", "topology destroy");
     let work = Work { plan: &plan, connection: &connection, errand: Some(errand(topology, Purpose::Destroy)) };
-    apply::carry_out(&work, consent, &args.execution, scope.terminal)
+    apply::carry_out(&work, &target, consent, &args.execution, scope.terminal)
 }

@@ -39,13 +39,13 @@ fn hand_over(
     let project = Project::load(&scope.global)?;
     let topology = project.checked(scope.terminal)?;
     let environment = project::environment(topology, &scope.global)?;
-    let connection = connect::connection(&project, environment, &execution.endpoints)?;
+    let (connection, target) = connect::target(&project, environment, &execution.endpoints, scope)?;
     let desired = plan::desired(&project, topology, environment).claimed_by(topology);
     let seen = patience::block_on(&connection, scope.terminal, async {
         provision::observe_with_claims(&connection, &desired).await.map_err(|error| connect::failed(&error))
     });
     let (observed, claims) = seen?;
-    let plan = planned(&desired, &observed, &claims);
+    let plan = target.label(planned(&desired, &observed, &claims));
     let work = Work { plan: &plan, connection: &connection, errand: Some(errand(topology, purpose)) };
-    apply::carry_out(&work, consent, execution, scope.terminal)
+    apply::carry_out(&work, &target, consent, execution, scope.terminal)
 }

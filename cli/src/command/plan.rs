@@ -23,18 +23,19 @@ use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::patience;
 use crate::project::{self, Project};
+use crate::target::Target;
 use crate::terminal::Terminal;
 
 pub(crate) fn run(args: &PlanArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let project = Project::load(&scope.global)?;
     let topology = project.checked(scope.terminal)?;
     let environment = project::environment(topology, &scope.global)?;
-    let connection = connect::connection(&project, environment, &args.endpoints)?;
+    let (connection, target) = connect::target(&project, environment, &args.endpoints, scope)?;
     let deletion = (args.destroy || args.deletion.delete)
         .then(|| Deletion { accepted: args.deletion.accept_loss.iter().cloned().collect(), everything: args.destroy });
     let desired = goal(&project, topology, environment, deletion);
     let (plan, compared) = patience::block_on(&connection, scope.terminal, compare(topology, desired, &connection))?;
-    let plan = plan.throttled(args.pace.rate());
+    let plan = finish(plan.throttled(args.pace.rate()), &connection, &target, scope.terminal)?;
     show_broken(&project, &compared, scope.terminal);
     show(&plan, args.format, scope.terminal);
     if args.format == Format::Human
@@ -100,7 +101,24 @@ pub(crate) async fn compare(
         plan.notices.extend(keys::misplaced(topology, &observed, connection).await);
         Box::pin(abandoned::check(topology, (&desired, &observed), connection, &mut plan)).await;
     }
+    provision::measure(connection, &mut plan).await.map_err(|error| connect::failed(&error))?;
+    plan.target = Some(provision::Target::new(None, connection));
     Ok((plan, Compared { desired, observed }))
+}
+
+/// Adds what a plan needs before it is shown: its target, and the throttles of others that it replaces.
+pub(crate) fn finish(
+    mut plan: Plan,
+    connection: &Connection,
+    target: &Target,
+    terminal: Terminal,
+) -> Result<Plan, Failure> {
+    if plan.throttle().is_some() {
+        patience::block_on(connection, terminal, async {
+            provision::note_replaced_throttles(connection, &mut plan).await.map_err(|error| connect::failed(&error))
+        })?;
+    }
+    Ok(target.label(plan))
 }
 
 /// Shows which lines of the user's files break a contract with registered versions.

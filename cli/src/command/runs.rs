@@ -67,7 +67,7 @@ fn remembered(listing: &RunsListing, scope: &Scope) -> Result<Runs, Failure> {
     let project = Project::load(&scope.global)?;
     let topology = project.checked(scope.terminal)?;
     let environment = project::environment(topology, &scope.global)?;
-    let connection = connect::connection(&project, environment, &listing.endpoints)?;
+    let (connection, _) = connect::target(&project, environment, &listing.endpoints, scope)?;
     interrupt::block_on(async { provision::runs(&connection).await.map_err(|error| connect::failed(&error)) })
 }
 

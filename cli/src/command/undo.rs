@@ -4,7 +4,7 @@ use provision::{Desired, Errand, Purpose};
 
 use crate::args::UndoArgs;
 use crate::command::apply::{self, Consent, Work};
-use crate::command::{Scope, runs};
+use crate::command::{Scope, plan, runs};
 use crate::connect;
 use crate::errand::errand;
 use crate::exit::ExitStatus;
@@ -16,7 +16,7 @@ pub(crate) fn run(args: &UndoArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     let project = Project::load(&scope.global)?;
     let topology = project.checked(scope.terminal)?;
     let environment = project::environment(topology, &scope.global)?;
-    let connection = connect::connection(&project, environment, &args.execution.endpoints)?;
+    let (connection, target) = connect::target(&project, environment, &args.execution.endpoints, scope)?;
     let accepted = args.accept_loss.iter().cloned().collect();
     let desired = Desired::default().claimed_by(topology).deleting(accepted);
     let plan = patience::block_on(&connection, scope.terminal, async {
@@ -32,9 +32,12 @@ pub(crate) fn run(args: &UndoArgs, scope: &Scope) -> Result<ExitStatus, Failure>
         }
         let seen = provision::observe_run(&connection, run).await;
         let (observed, claims) = seen.map_err(|error| connect::failed(&error))?;
-        Ok(provision::plan::undo(run, &desired, &observed, &claims).throttled(args.pace.rate()))
+        let mut plan = provision::plan::undo(run, &desired, &observed, &claims);
+        provision::measure(&connection, &mut plan).await.map_err(|error| connect::failed(&error))?;
+        Ok(plan)
     })?;
+    let plan = plan::finish(plan.throttled(args.pace.rate()), &connection, &target, scope.terminal)?;
     let errand = Errand { undoes: plan.undoes.clone(), ..errand(topology, Purpose::Undo) };
     let work = Work { plan: &plan, connection: &connection, errand: Some(errand) };
-    apply::carry_out(&work, Consent::Asked("Undo this?", "topology undo"), &args.execution, scope.terminal)
+    apply::carry_out(&work, &target, Consent::Asked("Undo this?", "topology undo"), &args.execution, scope.terminal)
 }

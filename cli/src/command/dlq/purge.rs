@@ -24,6 +24,7 @@ pub(crate) fn run(args: &DlqPurgeArgs, scope: &Scope) -> Result<ExitStatus, Fail
         scope.terminal.result(&format!("{name} has no dead letters\n"));
         return Ok(ExitStatus::Clean);
     }
+    site.permit_deletion(scope.terminal)?;
     let question = format!("Delete {} of {name} for good? Not replayed: {waiting}.", counted(count));
     if !args.yes && !scope.terminal.confirm(&question, "`--yes` deletes without asking")? {
         scope.terminal.say("nothing was deleted");

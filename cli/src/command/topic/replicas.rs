@@ -13,13 +13,15 @@ use crate::failure::Failure;
 use crate::interrupt;
 use crate::site::Site;
 use crate::table::Table;
+use crate::target::Target;
 
 pub(super) fn elect(args: ElectArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let ElectArgs { topics, dry_run, execution } = args;
-    let connection = Site::find(scope, &execution.endpoints)?.connection;
+    let Site { connection, target, .. } = Site::find(scope, &execution.endpoints)?;
     let request = Request {
         plan: provision::plan::elect(&observed(&connection)?, &topics.into_iter().collect()),
         connection,
+        target,
         consent: Consent::Asked("Let these brokers lead?", "topology topic elect"),
         nothing: "every preferred leader that can lead does",
         dry_run,
@@ -30,13 +32,14 @@ pub(super) fn elect(args: ElectArgs, scope: &Scope) -> Result<ExitStatus, Failur
 pub(super) fn reassign(args: ReassignArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let ReassignArgs { topics, brokers, pace, dry_run, execution } = args;
     let (topics, brokers) = (topics.into_iter().collect(), brokers.into_iter().collect());
-    let connection = Site::find(scope, &execution.endpoints)?.connection;
+    let Site { connection, target, .. } = Site::find(scope, &execution.endpoints)?;
     let observed = interrupt::block_on(async {
         provision::observe::placement(&connection, &topics).await.map_err(|error| connect::failed(&error))
     })?;
     let request = Request {
         plan: provision::plan::reassign(&observed, &topics, &brokers).throttled(pace.rate()),
         connection,
+        target,
         consent: Consent::Asked("Let these partitions move?", "topology topic reassign"),
         nothing: "these brokers have about as much as each other already",
         dry_run,
@@ -48,10 +51,10 @@ pub(super) fn reassignments(args: ReassignmentsArgs, scope: &Scope) -> Result<Ex
     let ReassignmentsArgs { topics, cancel, dry_run, execution } = args;
     let nothing = "nothing is being reassigned";
     if cancel {
-        let connection = Site::find(scope, &execution.endpoints)?.connection;
+        let Site { connection, target, .. } = Site::find(scope, &execution.endpoints)?;
         let plan = provision::plan::cancel(&observed(&connection)?, &topics.into_iter().collect());
         let consent = Consent::Asked("Give these reassignments up?", "topology topic reassignments --cancel");
-        return Request { plan, connection, consent, nothing, dry_run }.carry_out(&execution, scope);
+        return Request { plan, connection, target, consent, nothing, dry_run }.carry_out(&execution, scope);
     }
     let observed = observed(&Site::find(scope, &execution.endpoints)?.connection)?;
     let partitions = observed
@@ -92,6 +95,7 @@ fn observed(connection: &Connection) -> Result<Observed, Failure> {
 struct Request {
     plan: Plan,
     connection: Connection,
+    target: Target,
     consent: Consent,
     /// What to say where there is nothing to do.
     nothing: &'static str,
@@ -100,7 +104,7 @@ struct Request {
 
 impl Request {
     fn carry_out(self, execution: &Execution, scope: &Scope) -> Result<ExitStatus, Failure> {
-        let Self { plan, connection, consent, nothing, dry_run } = self;
+        let Self { plan, connection, target, consent, nothing, dry_run } = self;
         if plan.is_empty() && execution.format == Format::Human {
             for notice in &plan.notices {
                 scope.terminal.result(&format!("{notice}\n"));
@@ -108,9 +112,10 @@ impl Request {
             scope.terminal.say(nothing);
             return Ok(ExitStatus::Clean);
         }
+        let plan = plan::finish(plan, &connection, &target, scope.terminal)?;
         if !dry_run {
             let work = Work { plan: &plan, connection: &connection, errand: None };
-            return apply::carry_out(&work, consent, execution, scope.terminal);
+            return apply::carry_out(&work, &target, consent, execution, scope.terminal);
         }
         plan::show(&plan, execution.format, scope.terminal);
         if plan.is_blocked() { Err(plan::blocked(&plan)) } else { Ok(ExitStatus::Clean) }

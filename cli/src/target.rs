@@ -1,0 +1,137 @@
+//! Names the cluster that a command works on, and guards against one that the shell selected by accident.
+//!
+//! Services read `TOPOLOGY_BOOTSTRAP_SERVERS` too, so it is often left exported. It overrides the environment. Where `--env`
+//! names another cluster, every command warns, and nothing is deleted until the flag confirms the target.
+
+use std::collections::BTreeSet;
+
+use provision::plan::Change;
+use provision::{Connection, Plan};
+
+use crate::args::Endpoints;
+use crate::failure::Failure;
+use crate::terminal::Terminal;
+
+const SERVERS: Override = Override { variable: "TOPOLOGY_BOOTSTRAP_SERVERS", flag: "--bootstrap-servers" };
+const REGISTRY: Override = Override { variable: "TOPOLOGY_SCHEMA_REGISTRY_URL", flag: "--registry-url" };
+
+/// The cluster of a command, and whether the way it was selected is in doubt.
+#[derive(Clone, Debug)]
+pub(crate) struct Target {
+    named: provision::Target,
+    cluster: Option<Conflict>,
+    registry: Option<Conflict>,
+}
+
+/// The addresses of an environment that was selected explicitly; empty where it is local and does not run.
+#[derive(Debug, Default)]
+pub(crate) struct Declared {
+    pub(crate) bootstrap_servers: Vec<String>,
+    pub(crate) registry_url: Option<String>,
+}
+
+/// A variable that overrides an environment, and its flag.
+#[derive(Clone, Copy, Debug)]
+struct Override {
+    variable: &'static str,
+    flag: &'static str,
+}
+
+/// A variable that contradicts the selected environment.
+#[derive(Clone, Debug)]
+struct Conflict {
+    source: Override,
+    value: String,
+    environment: String,
+    declared: Option<String>,
+}
+
+impl Target {
+    /// A target that nothing contradicts.
+    pub(crate) fn new(environment: Option<&str>, connection: &Connection) -> Self {
+        Self { named: provision::Target::new(environment, connection), cluster: None, registry: None }
+    }
+
+    /// Compares the variables with the environment that `--env` selects, and warns where they disagree.
+    pub(crate) fn checked_against(mut self, declared: &Declared, endpoints: &Endpoints, terminal: Terminal) -> Self {
+        let environment = self.named.environment.clone().unwrap_or_default();
+        let conflict = |source, value: &str, declared| Conflict {
+            source,
+            value: value.to_owned(),
+            environment: environment.clone(),
+            declared,
+        };
+        let servers = SERVERS.inherited(endpoints.bootstrap_servers.as_deref());
+        let is_declared = normalized(&self.named.bootstrap_servers).is_subset(&normalized(&declared.bootstrap_servers));
+        let declared_servers = Some(declared.bootstrap_servers.join(",")).filter(|servers| !servers.is_empty());
+        self.cluster = servers.filter(|_| !is_declared).map(|value| conflict(SERVERS, value, declared_servers));
+        // A flag that repeats the variable confirms the shell's other cluster, and with it the shell's registry.
+        let is_shell_confirmed =
+            servers.is_none() && !is_declared && endpoints.bootstrap_servers == std::env::var(SERVERS.variable).ok();
+        let urls = REGISTRY.inherited(endpoints.registry_url.as_deref()).zip(declared.registry_url.as_deref());
+        let differing = urls.filter(|(value, declared)| normalized(&[*value]) != normalized(&[*declared]));
+        self.registry = differing
+            .filter(|_| !is_shell_confirmed)
+            .map(|(value, declared)| conflict(REGISTRY, value, Some(declared.to_owned())));
+        for conflict in self.cluster.iter().chain(&self.registry) {
+            let (yellow, plain) = if terminal.color { ("\x1b[1;33m", "\x1b[0m") } else { ("", "") };
+            terminal.report(&format!("{yellow}warning{plain}: {}; this command uses the variable", conflict.phrase()));
+        }
+        self
+    }
+
+    /// The same plan, naming this target.
+    pub(crate) fn label(&self, plan: Plan) -> Plan {
+        Plan { target: Some(self.named.clone()), ..plan }
+    }
+
+    /// The environment, the bootstrap servers and the cluster id, as a phrase.
+    pub(crate) fn describe(&self, cluster_id: &str) -> String {
+        self.named.describe(cluster_id)
+    }
+
+    /// Fails if the cluster is in doubt.
+    pub(crate) fn permit_deletion(&self) -> Result<(), Failure> {
+        self.cluster.as_ref().map_or(Ok(()), |conflict| Err(conflict.refusal("this command deletes data")))
+    }
+
+    /// Fails if a step deletes data on a cluster or registry that is in doubt.
+    pub(crate) fn permit(&self, plan: &Plan) -> Result<(), Failure> {
+        for step in plan.destructive_steps() {
+            let is_of_registry = matches!(step.change, Change::DeleteSubject(_) | Change::DeleteVersion(_));
+            if let Some(conflict) = self.cluster.as_ref().or(self.registry.as_ref().filter(|_| is_of_registry)) {
+                return Err(conflict.refusal(&format!("step `{}` deletes data", step.id)));
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Override {
+    /// The value, if it comes from the variable. The parsed arguments do not tell, and the flag may repeat the variable.
+    fn inherited(self, value: Option<&str>) -> Option<&str> {
+        let mut options = std::env::args_os().take_while(|word| word != "--");
+        let is_typed = options.any(|word| word.to_string_lossy().split('=').next() == Some(self.flag));
+        value.filter(|value| !is_typed && !value.is_empty())
+    }
+}
+
+impl Conflict {
+    fn phrase(&self) -> String {
+        let Self { source, value, environment, declared } = self;
+        let declared = declared.as_ref().map_or_else(|| "is local and does not run".to_owned(), |at| format!("is at {at}"));
+        format!("{} is {value}, but environment `{environment}` {declared}", source.variable)
+    }
+
+    fn refusal(&self, what: &str) -> Failure {
+        let Self { source: Override { variable, flag }, value, environment, .. } = self;
+        Failure::usage(format!("{what}, and its target is ambiguous: {}; nothing was changed", self.phrase()))
+            .help(format!("unset {variable} to use environment `{environment}`, or confirm the target with `{flag} {value}`"))
+    }
+}
+
+/// Addresses without differences of spelling.
+fn normalized(addresses: &[impl AsRef<str>]) -> BTreeSet<String> {
+    let normalize = |address: &str| address.trim_end_matches('/').to_lowercase().replace("localhost:", "127.0.0.1:");
+    addresses.iter().map(|address| normalize(address.as_ref())).collect()
+}
