@@ -61,9 +61,12 @@ pub struct Claim {
     /// The user or the quota as it was applied last.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub applied: Option<Applied>,
-    /// The other manifests that need this right too. It becomes one of theirs when this one gives it up.
+    /// The other manifests that declare it too. It becomes one of theirs when this one gives it up.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub needed_by: BTreeSet<String>,
+    /// Tells manifests of the same name apart; see [`Origin`](crate::plan::Origin). Absent in claims of earlier releases.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub origin: Option<String>,
 }
 
 /// What a cluster says of claims.

@@ -61,6 +61,9 @@ pub struct Desired {
     /// The `profile` of the environment; no part of the digest.
     #[serde(skip)]
     pub platform: Option<Platform>,
+    /// Where the manifest is applied from, if manifests of the same name are to be told apart.
+    #[serde(skip)]
+    pub origin: Option<crate::plan::Origin>,
 }
 
 /// A service whose consumer group is called after it.

@@ -29,7 +29,8 @@
 //! * `access`: what principals may do; `users`: who can log in; `quotas`: how much clients may use.
 //! * `lockout`: who gains or loses access by changed ACLs; `visibility`: what could not be read.
 //! * `claims`: what left the manifest, and what others have made; `handover`: what it takes over, and gives up.
-//! * `sharing`: rights that several manifests need; `mending`: what is remembered wrongly, after a run that was cut off.
+//! * `sharing`: what several manifests declare; `origin`: manifests that share a name.
+//! * `mending`: what is remembered wrongly, after a run that was cut off.
 //! * `progress`: services that would begin anew; `interrupted`: runs that have not come to their end.
 //! * `reversal`: what undoes each kind of change; `undo`: the steps that undo a run.
 
@@ -67,6 +68,7 @@ mod users;
 mod quotas;
 mod claims;
 mod sharing;
+mod origin;
 mod mending;
 mod handover;
 mod progress;
@@ -93,6 +95,7 @@ pub use handover::{Adoption, adopt, release};
 pub use leaders::{ElectLeaders, ElectedLeader, elect};
 pub(crate) use lockout::{AclIndex, AclTransition};
 pub use mending::MendedClaim;
+pub use origin::Origin;
 pub use reassign::reassign;
 pub use replicas::{LiftThrottle, Reassign, ReassignedPartition, ReplicaChange};
 pub(crate) use replicas::{MIN_IN_SYNC, held_back};

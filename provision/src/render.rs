@@ -234,6 +234,9 @@ fn write_step(text: &mut String, step: &Step, paint: Paint) {
             line(text, 0, format!("{} {claimed}", paint.change("~")));
             let shown = |manifest: &Option<String>| manifest.clone().unwrap_or_else(|| "(none)".into());
             attributes(text, [("manifest", arrow(&shown(before), &shown(after)))]);
+            if before.is_some() && after.is_some() {
+                line(text, 4, &step.reason);
+            }
         }
         Change::DeleteTopic(DeleteTopic { topic, .. }) => {
             line(text, 0, format!("{} topic {topic}", paint.remove("-")));

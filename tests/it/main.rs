@@ -23,10 +23,13 @@ mod promises;
 mod registered;
 mod rename;
 mod replicas;
+mod risks;
 mod schema;
 mod silence;
 mod sql;
 mod state;
+mod target;
+mod throttles;
 mod up;
 mod users;
 

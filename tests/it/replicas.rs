@@ -5,7 +5,7 @@ use std::fs;
 use std::process::Stdio;
 use std::time::Duration;
 
-use rdkafka::admin::{AdminClient, AdminOptions, AlterConfig, ConfigResource, ResourceSpecifier};
+use rdkafka::admin::{AdminClient, AdminOptions, ConfigResource, ResourceSpecifier};
 use rdkafka::client::DefaultClientContext;
 use rdkafka::config::ClientConfig;
 use rustix::process::{Pid, Signal, kill_process};
@@ -195,20 +195,6 @@ fn a_run_that_was_cut_off_is_followed_or_given_up() {
 
     user.run(&["cluster", "fault", "thaw", frozen]).expect_code(0);
     user.apply(3, &[]);
-}
-
-#[test]
-fn what_a_killed_run_has_left_behind_is_found_and_removed() {
-    let user = User::new();
-    let runtime = tokio::runtime::Runtime::new().expect("threads can be started");
-    let held = AlterConfig::new(ResourceSpecifier::Topic("orders")).set(HELD, "0:1,1:2");
-    let client = user.client();
-    let done = runtime.block_on(client.alter_configs([&held], &AdminOptions::new()));
-    done.expect("the cluster answers").remove(0).expect("it takes the setting");
-    assert!(user.is_held_back());
-    says(&user.run(&["plan"]).expect_code(0), &["throttle", "brokers 1, 2 -> (none)"]);
-    user.apply(1, &[]);
-    assert!(!user.is_held_back());
 }
 
 #[test]

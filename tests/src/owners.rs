@@ -99,15 +99,12 @@ pub fn come_and_go(servers: &str) {
     books.says(&["adopt", "--yes"], 0, &["(none) -> books"]);
     books.says(&["apply", "--yes"], 0, &["172800000 -> 86400000"]);
 
-    // A right that both need outlives the one that has granted it.
+    // What both declare outlives the manifest that created it.
     audit.declare(&format!("{LEDGER}{GRANT}"));
     audit.says(&["apply", "--yes"], 0, &["No changes"]);
-    books.says(
-        &["destroy", "--yes"],
-        0,
-        &["- topic ledger", "- user audit", "- quota of user audit", "books -> audit"],
-    );
-    audit.says(&["drift", "--detailed-exitcode"], 0, &["No drift: 1 of 1"]);
-    audit.says(&["destroy", "--yes"], 0, &["- User:audit may read topic ledger"]);
+    let said = ["~ topic ledger", "- user audit", "- quota of user audit", "books -> audit"];
+    books.says(&["destroy", "--yes"], 0, &said);
+    audit.says(&["drift", "--detailed-exitcode"], 0, &["No drift: 2 of 2"]);
+    audit.says(&["destroy", "--yes"], 0, &["- topic ledger", "- User:audit may read topic ledger"]);
     books.comes_to_say(&["plan"], "4 to add");
 }

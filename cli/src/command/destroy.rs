@@ -1,6 +1,7 @@
 //! `destroy`: deletes what the manifest has made, as a plan like any other.
 
-use provision::{Desired, Purpose};
+use provision::Purpose;
+use provision::claims::Deletion;
 
 use crate::args::DestroyArgs;
 use crate::command::apply::{self, Consent, Work};
@@ -17,7 +18,8 @@ pub(crate) fn run(args: &DestroyArgs, scope: &Scope) -> Result<ExitStatus, Failu
     let topology = project.checked(scope.terminal)?;
     let environment = project::environment(topology, &scope.global)?;
     let (connection, target) = connect::target(&project, environment, &args.execution.endpoints, scope)?;
-    let desired = Desired::nothing_of(topology, args.accept_loss.iter().cloned().collect());
+    let deletion = Deletion { accepted: args.accept_loss.iter().cloned().collect(), everything: true };
+    let desired = plan::goal(&project, topology, environment, Some(deletion));
     let (plan, _) = patience::block_on(&connection, scope.terminal, plan::compare(topology, desired, &connection))?;
     let plan = target.label(plan);
     let consent = Consent::Asked("Delete all this?", "topology destroy");

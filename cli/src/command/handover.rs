@@ -40,7 +40,7 @@ fn hand_over(
     let topology = project.checked(scope.terminal)?;
     let environment = project::environment(topology, &scope.global)?;
     let (connection, target) = connect::target(&project, environment, &execution.endpoints, scope)?;
-    let desired = plan::desired(&project, topology, environment).claimed_by(topology);
+    let desired = plan::goal(&project, topology, environment, None);
     let seen = patience::block_on(&connection, scope.terminal, async {
         provision::observe_with_claims(&connection, &desired).await.map_err(|error| connect::failed(&error))
     });

@@ -11,6 +11,7 @@ mod latest;
 mod price;
 
 use provision::claims::Deletion;
+use provision::plan::Origin;
 use provision::{Connection, Desired, Observed, Plan};
 use topology::Topology;
 use topology::ir::Environment;
@@ -73,11 +74,18 @@ pub(crate) fn goal(
     deletion: Option<Deletion>,
 ) -> Desired {
     let declared = || desired(project, topology, environment).claimed_by(topology);
-    match deletion {
-        None => declared(),
-        Some(Deletion { accepted, everything: false }) => declared().deleting(accepted),
-        Some(Deletion { accepted, everything: true }) => Desired::nothing_of(topology, accepted),
-    }
+    let origin = origin(project);
+    let (goal, origin) = match deletion {
+        None => (declared(), origin),
+        Some(Deletion { accepted, everything: false }) => (declared().deleting(accepted), origin),
+        Some(Deletion { accepted, everything: true }) => (Desired::nothing_of(topology, accepted), origin.destroying(declared())),
+    };
+    Desired { origin: Some(origin), ..goal }
+}
+
+/// The host and the directory of a project.
+fn origin(project: &Project) -> Origin {
+    Origin::at(&format!("{}:{}", rustix::system::uname().nodename().to_string_lossy(), project.root.display()))
 }
 
 /// What was compared, for showing where a contract breaks.

@@ -11,6 +11,7 @@ use topology::name::TopicName;
 use super::change::{Change, DeleteSubject, DeleteTopic, ProtectTopic, RegisterSchema};
 use super::findings::{Findings, Notice, Problem, Step};
 use super::handover::not_known;
+use super::origin::{Lineage, name_shared};
 use super::{quotas, renames, users};
 use crate::claims::{Applied, Claim, ClaimLog, Claimant, Claimed, Claims, Deletion, TopicUse};
 use crate::desired::{Desired, DesiredAccess, DesiredTopic, Subject};
@@ -41,6 +42,7 @@ pub(super) struct View<'a> {
     pub(super) claims: &'a Claims,
     pub(super) claimant: &'a Claimant,
     pub(super) claimed: &'a BTreeMap<Claimed, Claim>,
+    lineage: Lineage,
 }
 
 /// Adds what claims say to what was found without them.
@@ -75,7 +77,8 @@ impl<'a> View<'a> {
     /// None where nobody has asked for claims, or the cluster does not tell them.
     pub(super) fn of(desired: &'a Desired, observed: &'a Observed, claims: &'a Claims) -> Option<Self> {
         let ClaimLog::Told(claimed) = &claims.log else { return None };
-        Some(Self { desired, observed, claims, claimant: desired.claimant.as_ref()?, claimed })
+        let claimant = desired.claimant.as_ref()?;
+        Some(Self { desired, observed, claims, claimant, claimed, lineage: Lineage::of(desired, claimant, claimed) })
     }
 }
 
@@ -152,6 +155,12 @@ impl View<'_> {
         self.claimed.get(claimed).filter(|_| self.manifest(claimed) == Some(&self.claimant.manifest))
     }
 
+    /// What is owned under this manifest's name by another manifest.
+    pub(super) fn of_namesake(&self) -> impl Iterator<Item = &Claimed> {
+        let left = self.claims.log.left(self.desired).map(|(claimed, _)| claimed);
+        left.filter(|claimed| self.ours(claimed).is_some_and(|claim| self.lineage.is_foreign(claim)))
+    }
+
     fn protect(&self, findings: &mut Findings) {
         let present = self.desired.topics.keys().filter(|name| self.observed.topics.contains_key(name.as_str()));
         for name in present {
@@ -179,16 +188,28 @@ impl View<'_> {
             .notices
             .retain(|notice| !matches!(notice, Notice::TopicsNotInManifest { topics } if is_left_out(topics)));
         findings.notices.extend(self.withheld_subjects());
+        let (manifest, foreign) = (&self.claimant.manifest, self.of_namesake().map(ToString::to_string));
+        let foreign: Vec<String> = foreign.collect();
         let Some(deletion) = &self.claimant.deletion else {
             let topics = topics.iter().map(|(name, _)| format!("topic {name}"));
             let subjects = self.left_subjects().map(|name| format!("subject {name}"));
             let rights = self.left_rights().filter(|right| self.heir(&Claimed::Right((*right).clone())).is_none());
             let things: Vec<String> = topics.chain(subjects).chain(rights.map(ToString::to_string)).collect();
             let clients = self.left_clients().map(|step| step.change.subject_matter().to_string());
-            let things: Vec<String> = things.into_iter().chain(clients).collect();
+            let left = self.claims.log.left(self.desired).map(|(claimed, _)| claimed);
+            let shared = left.filter(|claimed| self.heir(claimed).is_some()).map(ToString::to_string);
+            let staying: BTreeSet<String> = shared.chain(foreign.iter().cloned()).collect();
+            let things: Vec<String> = things.into_iter().chain(clients).filter(|thing| !staying.contains(thing)).collect();
+            if !foreign.is_empty() {
+                findings.notices.push(Notice::NameShared { manifest: manifest.clone(), things: foreign });
+            }
             findings.notices.extend((!things.is_empty()).then_some(Notice::LeftManifest { things }));
             return;
         };
+        if !foreign.is_empty() {
+            findings.problems.push(name_shared(manifest, foreign));
+            return;
+        }
         let (copied, topics): (Vec<_>, Vec<_>) = topics.into_iter().partition(|(name, _)| self.is_to_be_copied(name));
         let things: Vec<String> =
             copied.iter().map(|(name, _)| format!("topic {name}, once it has been copied")).collect();
@@ -253,6 +274,9 @@ impl View<'_> {
             let loss = seen.loss();
             if claim.protected {
                 findings.problems.push(protected(name));
+            } else if !claim.needed_by.is_empty() {
+                // `hand_on` turns this step into a change of owner, so nothing in the topic is at stake.
+                findings.steps.push(delete_topic(name, 0, None));
             } else if seen.reading().next().is_some() {
                 findings.problems.push(still_read(name, "go", &seen));
             } else if !seen.hidden_groups.is_empty() {
@@ -279,12 +303,20 @@ impl View<'_> {
         let claimed = step.change.subject_matter();
         let before = self.claimed.get(&claimed);
         let ours = self.ours(&claimed);
-        let new = || Claim { manifest: self.claimant.manifest.clone(), ..Claim::default() };
+        let new = || Claim {
+            manifest: self.claimant.manifest.clone(),
+            needed_by: ours.map(|claim| claim.needed_by.clone()).unwrap_or_default(),
+            origin: self.lineage.current.clone(),
+            ..Claim::default()
+        };
         if let Change::HandOver(change) = &step.change {
             let after = change.after.as_ref().map(|manifest| {
                 let others = before.iter().flat_map(|claim| &claim.needed_by).filter(|other| *other != manifest);
                 let claim = Claim { manifest: manifest.clone(), needed_by: others.cloned().collect(), ..new() };
-                self.as_it_is(&claimed, claim)
+                let Some(ours) = ours else { return self.as_it_is(&claimed, claim) };
+                // This manifest no longer declares it, so the claim is the only record of its settings.
+                let origin = claim.origin.filter(|_| *manifest == self.claimant.manifest);
+                Claim { manifest: claim.manifest, needed_by: claim.needed_by, origin, ..ours.clone() }
             });
             return Some(PlannedClaim { step: step.id.clone(), claimed, before: before.cloned(), after });
         }

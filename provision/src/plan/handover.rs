@@ -29,6 +29,14 @@ pub fn adopt(desired: &Desired, observed: &Observed, claims: &Claims, adoption: 
                 findings.problems.push(unknown(name, "is not both declared here and on the cluster"));
             }
         }
+        let manifest = Some(view.claimant.manifest.clone());
+        if adoption.from == manifest {
+            let foreign = view.of_namesake().filter(|claimed| is_named(claimed));
+            findings.steps.extend(foreign.map(|claimed| Step {
+                reason: "it was applied from another directory".into(),
+                ..hand_over(claimed.clone(), manifest.clone(), manifest.clone())
+            }));
+        }
         for claimed in present {
             let before = view.manifest(&claimed).map(str::to_owned);
             if before.as_ref() == Some(&view.claimant.manifest) {

@@ -1,23 +1,22 @@
-//! Keeps a right for as long as any manifest needs it.
+//! Keeps a resource for as long as any manifest declares it.
 //!
-//! A cluster has a right once, and its claim is that of the manifest that has granted it. Others that need it write their
+//! A resource has one claim, that of the manifest that created it. Others that declare it write their
 //! names into that claim, and one of them gets it when the first gives it up.
 
-use super::change::Change;
 use super::claims::View;
 use super::findings::{Findings, Step};
 use super::handover::hand_over;
 use crate::claims::{Claim, Claimed};
 
 impl View<'_> {
-    /// The manifest that gets a right of this one when this one gives it up.
+    /// The manifest that gets a resource of this one when this one gives it up.
     pub(super) fn heir(&self, claimed: &Claimed) -> Option<&String> {
         self.ours(claimed)?.needed_by.first()
     }
 
-    /// Rights that are to be revoked go to another manifest instead, where one needs them.
+    /// Resources that are to be deleted go to another manifest instead, where one declares them.
     pub(super) fn hand_on(&self, findings: &mut Findings) {
-        for step in findings.steps.iter_mut().filter(|step| matches!(step.change, Change::RevokeRight(_))) {
+        for step in findings.steps.iter_mut().filter(|step| step.change.destroys()) {
             let claimed = step.change.subject_matter();
             let Some(heir) = self.heir(&claimed).cloned() else { continue };
             let reason = format!("manifest `{heir}` still needs it");
@@ -25,7 +24,7 @@ impl View<'_> {
         }
     }
 
-    /// A claim on a right, which says that this manifest needs it.
+    /// A claim which says that this manifest needs it.
     pub(super) fn needed_here(&self, claim: &Claim) -> Claim {
         let mut claim = claim.clone();
         if claim.manifest != self.claimant.manifest {
@@ -34,9 +33,8 @@ impl View<'_> {
         claim
     }
 
-    /// Another manifest's claim as it has to be, where it is wrong about whether this one needs the right.
+    /// Another manifest's claim as it has to be, where it is wrong about whether this one declares the resource.
     pub(super) fn shared(&self, claimed: &Claimed, claim: &Claim) -> Option<Claim> {
-        let Claimed::Right(_) = claimed else { return None };
         match (claimed.is_declared(self.desired), claim.needed_by.contains(&self.claimant.manifest)) {
             (true, false) => Some(self.needed_here(claim)),
             (false, true) => {

@@ -84,7 +84,7 @@ impl Undo<'_> {
             self.left.push(format!("{claimed}: it is manifest {manifest}'s now"));
             return;
         }
-        if let Some(manifest) = self.view.heir(&claimed).filter(|_| matches!(change, Change::RevokeRight(_))) {
+        if let Some(manifest) = self.view.heir(&claimed).filter(|_| change.destroys()) {
             self.left.push(format!("{claimed}: manifest {manifest} needs it too"));
             return;
         }

@@ -1,0 +1,95 @@
+//! Tells apart two manifests that share a name on one cluster.
+//!
+//! Ownership goes by name, and two teams can choose the same one. Each claim therefore records an origin, which a manifest
+//! inherits from the resources that it still declares. A manifest that shares neither a topic nor its directory with earlier
+//! claims starts an origin of its own, and does not delete what belongs to the other.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use sha2::{Digest as _, Sha256};
+
+use super::findings::Problem;
+use crate::claims::{Claim, Claimant, Claimed};
+use crate::desired::Desired;
+
+/// Where a manifest is applied from.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Origin {
+    id: String,
+    /// What the manifest declares, where the plan is for nothing at all.
+    destroyed: Option<Box<Desired>>,
+}
+
+/// The origins that are this manifest's.
+#[derive(Debug, Default)]
+pub(super) struct Lineage {
+    /// The origin of new claims.
+    pub(super) current: Option<String>,
+    foreign: BTreeSet<String>,
+}
+
+/// What the claims of one origin have to do with a manifest.
+#[derive(Default)]
+struct Overlap {
+    has_topics: bool,
+    shares_topic: bool,
+    shares_any: bool,
+}
+
+impl Origin {
+    /// The origin of a location, such as a host and a directory. The cluster stores only a hash of it.
+    pub fn at(location: &str) -> Self {
+        let hash = Sha256::digest(location);
+        Self { id: hash[..8].iter().fold(String::new(), |hex, byte| hex + &format!("{byte:02x}")), destroyed: None }
+    }
+
+    /// The same for a plan that destroys a manifest with these declarations.
+    #[must_use]
+    pub fn destroying(self, declared: Desired) -> Self {
+        Self { destroyed: Some(Box::new(declared)), ..self }
+    }
+}
+
+impl Lineage {
+    pub(super) fn of(desired: &Desired, claimant: &Claimant, claims: &BTreeMap<Claimed, Claim>) -> Self {
+        let Some(origin) = &desired.origin else { return Self::default() };
+        let declared = origin.destroyed.as_deref().unwrap_or(desired);
+        let accepted = claimant.deletion.iter().flat_map(|deletion| &deletion.accepted).map(String::as_str);
+        let named: BTreeSet<&str> = accepted.chain(declared.renamed.values().map(|old| old.as_str())).collect();
+        let mut origins: BTreeMap<Option<&String>, Overlap> = BTreeMap::new();
+        for (claimed, claim) in claims.iter().filter(|(_, claim)| claim.manifest == claimant.manifest) {
+            let overlap = origins.entry(claim.origin.as_ref()).or_default();
+            let is_declared = claimed.is_declared(declared);
+            overlap.shares_any |= is_declared;
+            if let Claimed::Topic(name) = claimed {
+                overlap.has_topics = true;
+                overlap.shares_topic |= is_declared || named.contains(name.as_str());
+            }
+        }
+        // Unrelated manifests often grant the same ACL, so topics decide where there are any.
+        let is_own = |overlap: &Overlap| if overlap.has_topics { overlap.shares_topic } else { overlap.shares_any };
+        let (own, others): (Vec<_>, Vec<_>) = origins.into_iter().partition(|(_, overlap)| is_own(overlap));
+        Self {
+            current: own.last().map_or_else(|| Some(origin.id.clone()), |(inherited, _)| inherited.cloned()),
+            foreign: others.into_iter().filter_map(|(id, _)| id.filter(|id| **id != origin.id).cloned()).collect(),
+        }
+    }
+
+    /// Whether a claim under this manifest's name is another manifest's. One without an origin never is.
+    pub(super) fn is_foreign(&self, claim: &Claim) -> bool {
+        claim.origin.as_ref().is_some_and(|origin| self.foreign.contains(origin))
+    }
+}
+
+pub(super) fn name_shared(manifest: &str, things: Vec<String>) -> Problem {
+    Problem {
+        about: "topology".into(),
+        what: format!("another manifest appears to be named `{manifest}` too, and this plan would delete what it owns"),
+        why: "These were applied from another directory, by a manifest that has no topic in common with this one:".into(),
+        help: format!(
+            "give this manifest another name and run `topology adopt --from {manifest}`; if these are its own, run that command \
+             without renaming it"
+        ),
+        details: things,
+    }
+}
