@@ -216,7 +216,9 @@ impl Plan {
             _ => None,
         };
         let accepted = self.steps.iter().filter_map(accepted).collect();
-        (self.destroys || self.counts().destroy > 0).then_some(Deletion { accepted, everything: self.destroys })
+        // What another manifest declares is handed to it instead of being deleted.
+        let deletes = self.steps.iter().any(|step| step.change.destroys() || matches!(step.change, Change::HandOver(_)));
+        (self.destroys || deletes).then_some(Deletion { accepted, everything: self.destroys })
     }
 
     /// The plan as JSON, for `--format json` and for saving.

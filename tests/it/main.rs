@@ -25,6 +25,7 @@ mod rename;
 mod replicas;
 mod risks;
 mod schema;
+mod sequences;
 mod silence;
 mod sql;
 mod state;

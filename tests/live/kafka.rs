@@ -4,7 +4,7 @@ use std::path::Path;
 
 use topology_tests::kafka::Kafka;
 use topology_tests::project::edit;
-use topology_tests::{binary, owners, project, renames, users};
+use topology_tests::{binary, owners, project, renames, stakes, users};
 
 use crate::audit::nothing_is_lost;
 use crate::console::the_console_shows_it;
@@ -102,4 +102,6 @@ pub(crate) fn a_user_comes_and_goes_on_apache_kafka(_: &mut Story) {
     owners::come_and_go(&kafka.addresses()[0]);
     topology_tests::acls::every_kind_is_applied_and_imported(&kafka.addresses()[0]);
     renames::records_and_positions_follow(&kafka.addresses()[0]);
+    stakes::a_shorter_retention_takes_only_what_was_reviewed(&kafka.addresses()[0]);
+    stakes::a_compressed_record_follows_a_rename(&kafka.addresses()[0]);
 }

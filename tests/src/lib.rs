@@ -11,6 +11,7 @@
 //! * [`permissions`]: what `plan`, `apply` and `drift` do with limited ACLs, on any cluster.
 //! * [`acls`]: every kind of ACL, on any cluster.
 //! * [`renames`]: what becomes of a topic that gets another name, on any cluster.
+//! * [`stakes`]: steps that can delete records or replace a throttle, on any cluster.
 //! * [`ports`]: ports that nothing listens on.
 //! * [`poll`]: waiting for a condition with a deadline; nothing here sleeps for a fixed time and hopes.
 
@@ -25,5 +26,6 @@ pub mod poll;
 pub mod ports;
 pub mod project;
 pub mod renames;
+pub mod stakes;
 pub mod up;
 pub mod users;

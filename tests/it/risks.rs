@@ -1,0 +1,152 @@
+//! Steps that can delete records or lock a client out say so, and stop where more is at stake than was reviewed.
+
+use std::fs;
+
+use broker::Cluster;
+use provision::{Connection, Parallelism, Plan};
+use rdkafka::admin::ResourceSpecifier;
+use serde_json::Value;
+use topology_tests::binary;
+use topology_tests::owners::Team;
+use topology_tests::stakes::{self, ANCIENT, Operator};
+
+const NOTES: &str = "topics: { notes: { value: string } }\n";
+const CARTS: &str = "topics: { carts: { value: string } }\n";
+
+fn cluster() -> (Cluster, String) {
+    let cluster = Cluster::builder().brokers(1).start().expect("a cluster starts");
+    let servers = cluster.bootstrap_servers();
+    (cluster, servers)
+}
+
+fn ledger(settings: &str) -> String {
+    format!("topics: {{ ledger: {{ key: string, value: string, {settings} }} }}\n")
+}
+
+/// Runs a saved plan without planning again, as `apply` does after its question.
+fn run_unplanned(team: &Team<'_>, servers: &str, file: &str) -> String {
+    let plan = Plan::from_json(&fs::read_to_string(team.folder().join(file)).expect("it was saved")).expect("it is a plan");
+    let connection = Connection::local(vec![servers.to_owned()], None);
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime can be made");
+    let report = runtime.block_on(provision::apply(&connection, &plan, Parallelism::default(), |_| {}));
+    report.expect("the cluster answers").to_text(false)
+}
+
+fn last_run(team: &Team<'_>) -> String {
+    let runs = binary::run(team.folder(), &["runs", "--format", "json"]).expect_code(0).stdout;
+    let runs: Value = serde_json::from_str(&runs).expect("it is JSON");
+    runs["runs"][0]["id"].as_str().expect("runs have ids").to_owned()
+}
+
+#[test]
+fn a_shorter_retention_takes_only_what_was_reviewed() {
+    stakes::a_shorter_retention_takes_only_what_was_reviewed(&cluster().1);
+}
+
+#[test]
+fn a_compressed_record_follows_a_rename() {
+    stakes::a_compressed_record_follows_a_rename(&cluster().1);
+}
+
+#[test]
+fn a_reviewed_deletion_does_not_take_later_records() {
+    let (cluster, servers) = cluster();
+    let team = Team::new("desk", &servers, NOTES);
+    team.says(&["apply", "--yes"], 0, &[]);
+    team.says(&[&["topic", "produce", "notes", "one"], &ANCIENT[..]].concat(), 0, &[]);
+    team.says(&["plan", "--destroy", "--accept-loss", "notes", "--output", "one.json"], 0, &["it has 1 record"]);
+    // Retention keeps the count level, although the record is another one.
+    cluster.clean().expect("the logs can be cleaned");
+    team.says(&["topic", "produce", "notes", "two"], 0, &[]);
+    team.says(&["apply", "one.json"], 3, &["the topic stays", "it was written to since"]);
+    team.says(&["topic", "produce", "notes", "three"], 0, &[]);
+    team.says(&["apply", "one.json"], 1, &["it has about 2 records, and the plan counted 1"]);
+
+    // Earlier releases saved the count alone.
+    let path = team.folder().join("one.json");
+    let mut plan: Value = serde_json::from_str(&fs::read_to_string(&path).expect("it was saved")).expect("it is JSON");
+    plan.as_object_mut().expect("it is an object").retain(|field, _| field != "stakes" && field != "target");
+    fs::write(path, plan.to_string()).expect("the folder is writable");
+    team.says(&["apply", "one.json"], 1, &["the plan counted 1"]);
+    team.says(&["plan", "--detailed-exitcode"], 0, &["No changes"]);
+}
+
+#[test]
+fn a_harmless_change_stops_once_the_topic_has_changed_under_it() {
+    let (_cluster, servers) = cluster();
+    let team = Team::new("books", &servers, &ledger("retention: 1d"));
+    team.says(&["apply", "--yes"], 0, &[]);
+    team.declare(&ledger("retention: 2d"));
+    team.says(&["plan", "--output", "longer.json"], 0, &[]);
+    Operator(&servers).set(ResourceSpecifier::Topic("ledger"), "retention.ms", "-1");
+    let said = run_unplanned(&team, &servers, "longer.json");
+    assert!(said.contains("more is at stake than was reviewed: `retention.ms` changes from -1 to 172800000"), "{said}");
+    Operator(&servers).comes_to_see(ResourceSpecifier::Topic("ledger"), "retention.ms", Some("-1"));
+}
+
+#[test]
+fn undo_has_the_risks_of_the_same_change_in_a_plan() {
+    let (_cluster, servers) = cluster();
+    let team = Team::new("books", &servers, &ledger("retention: 1d, config: { max.message.bytes: 1000 }"));
+    team.says(&["apply", "--yes"], 0, &[]);
+    let user = "access: { users: { audit: { password: \"${AUDIT_PASSWORD}\" } } }\n";
+    team.declare(&(ledger("retention: forever") + user));
+    team.says(&["apply", "--yes"], 0, &[]);
+    team.says(&[&["topic", "produce", "ledger", "--key", "a", "one", "two"], &ANCIENT[..]].concat(), 0, &[]);
+    let risks = ["cannot be brought back", "now: about 2 records", "larger batches", "logs in as `audit` is refused"];
+    team.says(&["undo", &last_run(&team), "--yes", "--format", "json"], 0, &risks);
+}
+
+#[test]
+fn a_rename_to_a_shorter_retention_says_so_and_spares_the_only_copy() {
+    let (cluster, servers) = cluster();
+    let team = Team::new("books", &servers, &ledger("retention: forever"));
+    team.says(&["apply", "--yes"], 0, &[]);
+    team.says(&[&["topic", "produce", "ledger", "--key", "a", "one", "two"], &ANCIENT[..]].concat(), 0, &[]);
+    let books = |settings: &str| format!("topics: {{ books: {{ key: string, value: string, {settings} }} }}\n");
+    team.declare(&books("was: ledger, retention: forever, config: { retention.bytes: 1 }"));
+    team.says(&["plan"], 0, &["differ from those of `ledger`. Records beyond the new `retention.bytes`"]);
+    team.declare(&books("was: ledger"));
+    team.says(&["apply", "--yes"], 0, &["Records beyond the new `retention.ms`", "now: about 2 records"]);
+    let delete = ["plan", "--delete", "--accept-loss", "ledger", "--output", "delete.json"];
+    team.says(&delete, 0, &["Topic books may lack records", "This can be the only copy"]);
+
+    cluster.clean().expect("the logs can be cleaned");
+    let said = run_unplanned(&team, &servers, "delete.json");
+    assert!(said.contains("the topic stays") && said.contains("`books` lacks some of its records"), "{said}");
+    team.says(&delete, 1, &["topic `ledger` has the only copy of about 2 records"]);
+    team.declare(&books("partitions: 1"));
+    team.says(&["apply", "--yes", "--delete", "--accept-loss", "ledger"], 0, &["- topic ledger"]);
+}
+
+#[test]
+fn what_another_manifest_declares_is_handed_to_it() {
+    let (_cluster, servers) = cluster();
+    let shared = format!("{NOTES}access: {{ users: {{ audit: {{ password: \"${{AUDIT_PASSWORD}}\" }} }} }}\n");
+    let (sales, billing) = (Team::new("sales", &servers, &shared), Team::new("billing", &servers, &shared));
+    sales.says(&["apply", "--yes"], 0, &[]);
+    billing.says(&["apply", "--yes"], 0, &["No changes"]);
+    sales.declare(CARTS);
+    sales.says(&["plan", "--delete", "--output", "go.json"], 0, &["~ topic notes", "~ user audit", "0 to destroy"]);
+    sales.says(&["apply", "go.json"], 0, &["sales -> billing", "manifest `billing` still needs it"]);
+    billing.says(&["drift", "--detailed-exitcode"], 0, &["No drift: 2 of 2"]);
+    billing.says(&["destroy", "--yes"], 0, &["- topic notes", "- user audit"]);
+}
+
+#[test]
+fn manifests_that_share_a_name_do_not_delete_each_others_topics() {
+    let (_cluster, servers) = cluster();
+    let (pay, crm) = (Team::new("kafka", &servers, NOTES), Team::new("kafka", &servers, CARTS));
+    let refusal = "another manifest appears to be named `kafka` too";
+    pay.says(&["apply", "--yes"], 0, &[]);
+    crm.says(&["apply", "--yes", "--delete"], 1, &[refusal, "topic notes"]);
+    crm.says(&["apply", "--yes"], 0, &["these are not its own: topic notes"]);
+    crm.says(&["destroy", "--yes"], 1, &[refusal]);
+    pay.says(&["apply", "--yes", "--delete"], 1, &[refusal, "topic carts"]);
+    crm.says(&["adopt", "--from", "kafka", "--yes"], 0, &["topic/notes/manifest"]);
+
+    // Another checkout of a manifest is recognised by the topics that it declares.
+    let checkout = Team::new("kafka", &servers, CARTS);
+    checkout.says(&["apply", "--yes", "--delete"], 0, &["- topic notes"]);
+    checkout.says(&["destroy", "--yes"], 0, &["- topic carts"]);
+}

@@ -1,0 +1,64 @@
+//! Replication throttles: only those of this program are removed, also after a kill and without a broker.
+
+use std::process::Stdio;
+
+use broker::{Cluster, Fault, Mishap, RequestFault};
+use rdkafka::admin::ResourceSpecifier::{Broker, Topic};
+use topology_tests::owners::Team;
+use topology_tests::stakes::{self, Operator, RATE, THROTTLED};
+use topology_tests::{binary, poll, project};
+
+const ORDERS: &str = "topics: { orders: { value: string } }\n";
+
+fn cluster(brokers: u16) -> Cluster {
+    Cluster::builder().brokers(brokers).start().expect("a cluster starts")
+}
+
+#[test]
+fn an_operators_throttle_survives_apply_and_a_reassignment() {
+    stakes::an_operators_throttle_survives(&cluster(3).bootstrap_servers());
+}
+
+#[test]
+fn the_throttle_of_a_killed_run_is_removed_and_the_earlier_rate_restored() {
+    let cluster = cluster(2);
+    let servers = cluster.bootstrap_servers();
+    let (team, operator) = (Team::new("shop", &servers, ORDERS), Operator(&servers));
+    team.says(&["apply", "--yes"], 0, &[]);
+    team.says(&["topic", "reassign", "orders", "--brokers", "1", "--yes"], 0, &[]);
+    operator.set(Broker(1), RATE, "7000");
+    let fault = RequestFault::api("AlterPartitionReassignments", Mishap::Disconnect);
+    cluster.inject(Fault::Requests(fault)).expect("it is a fault");
+    let mut command = binary::command();
+    command.args(["topic", "reassign", "orders", "--brokers", "2", "--throttle", "50MB", "--yes"]);
+    let mut run = command.current_dir(team.folder()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("it starts");
+    poll::until("the throttle is set", 30, || match cluster.faults().as_slice() {
+        [fault] if fault.hits > 0 => Ok(()),
+        faults => Err(format!("{faults:?}")),
+    });
+    run.kill().expect("it can be killed");
+    run.wait().expect("it has ended");
+    cluster.lift_all().expect("faults can be lifted");
+    operator.comes_to_see(Broker(1), RATE, Some("50000000"));
+
+    team.says(&["apply", "--yes"], 0, &["throttle", "-> (none)"]);
+    operator.comes_to_see(Topic("orders"), THROTTLED, None);
+    operator.comes_to_see(Broker(1), RATE, Some("7000"));
+    operator.comes_to_see(Broker(2), RATE, None);
+    team.says(&["plan", "--detailed-exitcode"], 0, &["No changes"]);
+}
+
+#[test]
+fn a_dead_broker_is_emptied_with_a_throttle() {
+    let cluster = cluster(4);
+    let servers = cluster.addresses()[&1].clone();
+    let team = Team::new("shop", &servers, "topics: { orders: { value: string, partitions: 4, replication_factor: 2 } }\n");
+    project::edit(&team.folder().join("topology.yaml"), "brokers: 1", "brokers: 4");
+    team.says(&["apply", "--yes"], 0, &[]);
+    cluster.inject(Fault::BrokerStopped { broker: 4 }).expect("it is a fault");
+    team.says(&["topic", "reassign", "orders", "--brokers", "1,2,3", "--throttle", "50MB", "--yes"], 0, &["1 of 1"]);
+    let operator = Operator(&servers);
+    operator.comes_to_see(Topic("orders"), THROTTLED, None);
+    (1..=3).for_each(|id| operator.comes_to_see(Broker(id), RATE, None));
+    team.says(&["apply", "--yes"], 0, &["No changes"]);
+}
