@@ -97,7 +97,14 @@ impl Site {
     pub(crate) fn with(&self, project: Project) -> Result<Self, Failure> {
         let (connection, cluster) = (self.connection.clone(), cluster(&self.connection));
         let (target, cluster_id) = (self.target.clone(), self.cluster_id.clone());
-        Ok(Self { project: Some(project), connection, target, cluster_id, client: Partitions::connect(&cluster, None)?, cluster })
+        Ok(Self {
+            project: Some(project),
+            connection,
+            target,
+            cluster_id,
+            client: Partitions::connect(&cluster, None)?,
+            cluster,
+        })
     }
 
     /// The project, where there is one.

@@ -119,14 +119,16 @@ impl Override {
 impl Conflict {
     fn phrase(&self) -> String {
         let Self { source, value, environment, declared } = self;
-        let declared = declared.as_ref().map_or_else(|| "is local and does not run".to_owned(), |at| format!("is at {at}"));
+        let declared =
+            declared.as_ref().map_or_else(|| "is local and does not run".to_owned(), |at| format!("is at {at}"));
         format!("{} is {value}, but environment `{environment}` {declared}", source.variable)
     }
 
     fn refusal(&self, what: &str) -> Failure {
         let Self { source: Override { variable, flag }, value, environment, .. } = self;
-        Failure::usage(format!("{what}, and its target is ambiguous: {}; nothing was changed", self.phrase()))
-            .help(format!("unset {variable} to use environment `{environment}`, or confirm the target with `{flag} {value}`"))
+        Failure::usage(format!("{what}, and its target is ambiguous: {}; nothing was changed", self.phrase())).help(
+            format!("unset {variable} to use environment `{environment}`, or confirm the target with `{flag} {value}`"),
+        )
     }
 }
 

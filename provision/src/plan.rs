@@ -217,7 +217,8 @@ impl Plan {
         };
         let accepted = self.steps.iter().filter_map(accepted).collect();
         // What another manifest declares is handed to it instead of being deleted.
-        let deletes = self.steps.iter().any(|step| step.change.destroys() || matches!(step.change, Change::HandOver(_)));
+        let deletes =
+            self.steps.iter().any(|step| step.change.destroys() || matches!(step.change, Change::HandOver(_)));
         (self.destroys || deletes).then_some(Deletion { accepted, everything: self.destroys })
     }
 

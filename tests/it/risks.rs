@@ -25,7 +25,8 @@ fn ledger(settings: &str) -> String {
 
 /// Runs a saved plan without planning again, as `apply` does after its question.
 fn run_unplanned(team: &Team<'_>, servers: &str, file: &str) -> String {
-    let plan = Plan::from_json(&fs::read_to_string(team.folder().join(file)).expect("it was saved")).expect("it is a plan");
+    let plan =
+        Plan::from_json(&fs::read_to_string(team.folder().join(file)).expect("it was saved")).expect("it is a plan");
     let connection = Connection::local(vec![servers.to_owned()], None);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime can be made");
     let report = runtime.block_on(provision::apply(&connection, &plan, Parallelism::default(), |_| {}));

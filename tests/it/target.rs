@@ -29,7 +29,9 @@ impl Shell {
 
     fn declare(&self, retention: &str) {
         let environment = |servers: &str| {
-            format!("{{ cluster: {{ provider: external, bootstrap_servers: [\"{servers}\"], brokers: 1 }}, registry: none }}")
+            format!(
+                "{{ cluster: {{ provider: external, bootstrap_servers: [\"{servers}\"], brokers: 1 }}, registry: none }}"
+            )
         };
         let text = format!(
             "topology: shop\nversion: 1\nenvironments: {{ prod: {}, staging: {} }}\n\
@@ -63,7 +65,9 @@ fn a_plan_names_its_environment_servers_and_cluster() {
     assert_eq!(plan["target"], serde_json::json!({ "environment": "prod", "bootstrap_servers": [shell.prod] }));
     let id = plan["cluster_id"].as_str().expect("it has an id");
     let target = format!("Target: environment prod, bootstrap servers {}, cluster id {id}\n", shell.prod);
-    for words in [&["plan"][..], &["apply", "--yes", "--format", "json"], &["release", "orders", "--yes"], &["destroy", "--yes"]] {
+    for words in
+        [&["plan"][..], &["apply", "--yes", "--format", "json"], &["release", "orders", "--yes"], &["destroy", "--yes"]]
+    {
         let said = shell.run(words).expect_code(0).transcript();
         assert!(said.contains(&target) && !said.contains(WARNING), "{said}");
     }
@@ -74,9 +78,8 @@ fn nothing_is_deleted_until_the_flag_confirms_a_contradicted_environment() {
     let shell = Shell::new();
     let created = shell.run(&["apply", "--yes", "--env", "staging", "--quiet"]).expect_code(0);
     assert!(created.stderr.contains(WARNING), "{}", created.transcript());
-    shell.run(&["topic", "produce", "shop-billing-dead-letters", "lost"]).expect_code(0);
     shell.refuses(&["dlq", "purge", "billing", "--yes"]);
-    shell.refuses(&["destroy", "--yes", "--accept-loss", "shop-billing-dead-letters"]);
+    shell.refuses(&["destroy", "--yes"]);
     shell.declare("1d");
     shell.refuses(&["apply", "--yes"]);
     shell.run(&["plan", "--env", "staging", "--output", "shorter.json"]).expect_code(0);

@@ -31,7 +31,8 @@ fn the_throttle_of_a_killed_run_is_removed_and_the_earlier_rate_restored() {
     cluster.inject(Fault::Requests(fault)).expect("it is a fault");
     let mut command = binary::command();
     command.args(["topic", "reassign", "orders", "--brokers", "2", "--throttle", "50MB", "--yes"]);
-    let mut run = command.current_dir(team.folder()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("it starts");
+    let mut run =
+        command.current_dir(team.folder()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("it starts");
     poll::until("the throttle is set", 30, || match cluster.faults().as_slice() {
         [fault] if fault.hits > 0 => Ok(()),
         faults => Err(format!("{faults:?}")),
@@ -52,7 +53,8 @@ fn the_throttle_of_a_killed_run_is_removed_and_the_earlier_rate_restored() {
 fn a_dead_broker_is_emptied_with_a_throttle() {
     let cluster = cluster(4);
     let servers = cluster.addresses()[&1].clone();
-    let team = Team::new("shop", &servers, "topics: { orders: { value: string, partitions: 4, replication_factor: 2 } }\n");
+    let team =
+        Team::new("shop", &servers, "topics: { orders: { value: string, partitions: 4, replication_factor: 2 } }\n");
     project::edit(&team.folder().join("topology.yaml"), "brokers: 1", "brokers: 4");
     team.says(&["apply", "--yes"], 0, &[]);
     cluster.inject(Fault::BrokerStopped { broker: 4 }).expect("it is a fault");

@@ -48,7 +48,8 @@ impl Operator<'_> {
             let answer = block_on(client.describe_configs([&resource], &AdminOptions::new()));
             let entries = answer.expect("the cluster answers").remove(0).expect("it tells").entries;
             let mut set = entries.into_iter().filter(|entry| entry.name == key);
-            let set = set.find(|entry| matches!(entry.source, ConfigSource::DynamicTopic | ConfigSource::DynamicBroker));
+            let set =
+                set.find(|entry| matches!(entry.source, ConfigSource::DynamicTopic | ConfigSource::DynamicBroker));
             let value = set.and_then(|entry| entry.value);
             if value.as_deref() == expected { Ok(()) } else { Err(format!("{resource:?} has {value:?}")) }
         });
@@ -63,7 +64,8 @@ impl Operator<'_> {
 pub fn a_shorter_retention_takes_only_what_was_reviewed(servers: &str) {
     let topic = |retention: &str| format!("topics: {{ journal: {{ value: string, retention: {retention} }} }}\n");
     let team = Team::new("journals", servers, &topic("forever"));
-    let backfill = |values: &[&str]| team.says(&[&["topic", "produce", "journal"], &ANCIENT[..], values].concat(), 0, &[]);
+    let backfill =
+        |values: &[&str]| team.says(&[&["topic", "produce", "journal"], &ANCIENT[..], values].concat(), 0, &[]);
     team.says(&["apply", "--yes"], 0, &[]);
     backfill(&["one"]);
     team.declare(&topic("1d"));
@@ -88,7 +90,10 @@ pub fn a_compressed_record_follows_a_rename(servers: &str) {
     let writer: BaseProducer = config.set("enable.idempotence", "true").create().expect("a client can be made");
     let large = "x".repeat(1_500_000);
     for value in ["first", &large, "last"] {
-        writer.send(BaseRecord::<(), _>::to("images").payload(value)).map_err(|(error, _)| error).expect("there is room");
+        writer
+            .send(BaseRecord::<(), _>::to("images").payload(value))
+            .map_err(|(error, _)| error)
+            .expect("there is room");
     }
     writer.flush(TIMEOUT).expect("the cluster takes them");
     let renamed = |limit: u32| {

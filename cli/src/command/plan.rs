@@ -78,7 +78,9 @@ pub(crate) fn goal(
     let (goal, origin) = match deletion {
         None => (declared(), origin),
         Some(Deletion { accepted, everything: false }) => (declared().deleting(accepted), origin),
-        Some(Deletion { accepted, everything: true }) => (Desired::nothing_of(topology, accepted), origin.destroying(declared())),
+        Some(Deletion { accepted, everything: true }) => {
+            (Desired::nothing_of(topology, accepted), origin.destroying(declared()))
+        }
     };
     Desired { origin: Some(origin), ..goal }
 }

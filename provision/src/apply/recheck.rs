@@ -79,7 +79,9 @@ async fn excess<'a>(cluster: &Cluster, steps: &[&'a Step], plan: &Plan) -> Resul
         }
         plan.unreviewed(step, &assessor.stake(step)?, records).or_else(|| {
             let reviewed = plan.stake(step).filter(|stake| stake.measured.is_some())?;
-            measured.get(&step.id).map_or_else(|| Some("its offsets cannot be read".to_owned()), |now| reviewed.growth(now))
+            measured
+                .get(&step.id)
+                .map_or_else(|| Some("its offsets cannot be read".to_owned()), |now| reviewed.growth(now))
         })
     };
     Ok(steps.iter().filter_map(|step| Some((step.id.as_str(), excess(step)?))).collect())

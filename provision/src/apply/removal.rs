@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-use super::{Outcome, recheck};
 use super::batch::batches;
 use super::journal::Journal;
 use super::subjects::{REFERRED_TO, refused};
+use super::{Outcome, recheck};
 use crate::cluster::{Answer, Cluster};
 use crate::desired::Subject;
 use crate::plan::{DeleteTopic, Step};

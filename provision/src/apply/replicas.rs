@@ -86,7 +86,12 @@ async fn prepare(cluster: &Cluster, throttler: &mut Throttler<'_>, steps: &Steps
 }
 
 /// Asks for those reassignments that do not run already.
-async fn send<'a>(cluster: &Cluster, throttler: &mut Throttler<'_>, steps: Steps<'a, Reassign>, journal: &mut Journal<'a>) -> Steps<'a, Reassign> {
+async fn send<'a>(
+    cluster: &Cluster,
+    throttler: &mut Throttler<'_>,
+    steps: Steps<'a, Reassign>,
+    journal: &mut Journal<'a>,
+) -> Steps<'a, Reassign> {
     if steps.is_empty() {
         return steps;
     }
@@ -115,7 +120,12 @@ async fn send<'a>(cluster: &Cluster, throttler: &mut Throttler<'_>, steps: Steps
 }
 
 /// Waits until all have arrived, and takes back what held while they copied.
-pub(super) async fn finish<'a>(cluster: &Cluster, throttler: &mut Throttler<'_>, steps: Steps<'a, Reassign>, journal: &mut Journal<'a>) {
+pub(super) async fn finish<'a>(
+    cluster: &Cluster,
+    throttler: &mut Throttler<'_>,
+    steps: Steps<'a, Reassign>,
+    journal: &mut Journal<'a>,
+) {
     let topics = topics(&steps);
     let mut left = steps;
     let (mut pause, mut heard) = (FIRST_PAUSE, Instant::now());

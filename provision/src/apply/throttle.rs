@@ -79,7 +79,9 @@ impl<'c> Throttler<'c> {
         }
         topics.extend(self.topics(&others.keys().map(String::as_str).collect::<Vec<_>>()).await?);
         for (name, other) in &others {
-            if self.own.topics.contains_key(name) || topics.get(name).is_some_and(|topic| other.is_in_force(&topic.config)) {
+            if self.own.topics.contains_key(name)
+                || topics.get(name).is_some_and(|topic| other.is_in_force(&topic.config))
+            {
                 recorded.brokers.retain(|broker, _| !other.brokers.contains(broker));
             }
         }
@@ -118,7 +120,8 @@ impl<'c> Throttler<'c> {
         let names: BTreeSet<&str> = running.keys().map(|place| place.topic.as_str()).collect();
         let names: Vec<&str> = names.into_iter().filter(|name| !lifted.contains(name)).collect();
         let topics = self.topics(&names).await?;
-        let is_throttled = |topic: &ObservedTopic| throttled_replicas(&topic.config).iter().any(|list| !list.is_empty());
+        let is_throttled =
+            |topic: &ObservedTopic| throttled_replicas(&topic.config).iter().any(|list| !list.is_empty());
         let throttled = running.iter().filter(|(place, _)| topics.get(&place.topic).is_some_and(is_throttled));
         Ok(throttled.flat_map(|(_, reassignment)| reassignment.replicas.iter().copied()).collect())
     }

@@ -110,10 +110,18 @@ impl Cluster {
         producer.close().await.map_err(fail)
     }
 
-    async fn copy_large(&self, gzip: &Producer, record: ConsumerRecord, destination: Destination<'_>) -> Result<(), Error> {
+    async fn copy_large(
+        &self,
+        gzip: &Producer,
+        record: ConsumerRecord,
+        destination: Destination<'_>,
+    ) -> Result<(), Error> {
         let (offset, partition, bytes, topic) = (record.offset, record.partition, size(&record), destination.topic);
         let is_too_large = |error: &KrafkaError| {
-            matches!(error, KrafkaError::Broker { code: ErrorCode::MessageTooLarge | ErrorCode::RecordListTooLarge, .. })
+            matches!(
+                error,
+                KrafkaError::Broker { code: ErrorCode::MessageTooLarge | ErrorCode::RecordListTooLarge, .. }
+            )
         };
         let mut written = async { gzip.enqueue(copy_of(record.clone(), topic)).await?.await }.await;
         if written.as_ref().is_err_and(is_too_large) {
@@ -136,7 +144,8 @@ impl Cluster {
 
     async fn copier(&self, destination: Destination<'_>, compression: Compression) -> Result<Producer, Error> {
         let producer = self.kafka.producer().idempotent(true).metrics_push(false).delivery_timeout(self.timeouts.call);
-        let producer = producer.compression(compression).batch_size(destination.batch_bytes).buffer_memory(BUFFER_BYTES);
+        let producer =
+            producer.compression(compression).batch_size(destination.batch_bytes).buffer_memory(BUFFER_BYTES);
         producer.build().await.map_err(|error| failed(WRITE, error))
     }
 }

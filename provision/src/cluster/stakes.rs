@@ -2,7 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use krafka::admin::{ListOffsetsOptions, OffsetSpec, TopicPartition};
+use krafka::__private::protocol::{
+    ApiKey, ListOffsetsRequest, ListOffsetsRequestPartition, ListOffsetsRequestTopic, ListOffsetsResponse,
+    VersionedDecode, VersionedEncode, versions,
+};
+use krafka::admin::OffsetSpec;
 
 use super::{Cluster, Place};
 use crate::plan::{Change, Measurement, Scope, Step};
@@ -15,18 +19,28 @@ impl Cluster {
             .into_iter()
             .filter_map(|(step, scope, at)| {
                 let (name, topic) = topics.get_key_value(source(step)?)?;
-                let places: Vec<Place> = (0..topic.partitions).map(|number| (name.clone(), number.cast_signed())).collect();
+                let places: Vec<Place> =
+                    (0..topic.partitions).map(|number| (name.clone(), number.cast_signed())).collect();
                 let cutoff = if let Scope::OlderThan(age) = scope { Some(at.saturating_sub(age).max(0)) } else { None };
                 Some((step, topic, places, cutoff, at))
             })
             .collect();
-        let places = || asked.iter().flat_map(|(_, _, places, ..)| places);
-        let begins = self.listed(places().map(|place| (place, OffsetSpec::Earliest)).collect()).await;
-        let ends = self.listed(places().map(|place| (place, OffsetSpec::Latest)).collect()).await;
-        let by_time = asked.iter().flat_map(|(_, _, places, cutoff, _)| {
-            places.iter().filter_map(|place| Some((place, OffsetSpec::Timestamp((*cutoff)?))))
-        });
-        let retained = self.listed(by_time.collect()).await;
+        let places = asked.iter().flat_map(|(_, _, places, ..)| places).map(|place| (place.clone(), 0)).collect();
+        let begins = self.offsets(&places, OffsetSpec::Earliest).await.unwrap_or_default();
+        let ends = self.offsets(&places, OffsetSpec::Latest).await.unwrap_or_default();
+        let metadata = krafka::__private::kafka_metadata(&self.kafka);
+        let mut by_leader: BTreeMap<i32, BTreeMap<&Place, i64>> = BTreeMap::new();
+        for (_, _, places, cutoff, _) in &asked {
+            for place in places {
+                if let Some((leader, cutoff)) = metadata.leader(&place.0, place.1).zip(*cutoff) {
+                    by_leader.entry(leader).or_default().insert(place, cutoff);
+                }
+            }
+        }
+        let mut retained = BTreeMap::new();
+        for (leader, cutoffs) in by_leader {
+            retained.extend(self.offsets_for_times(leader, cutoffs).await.unwrap_or_default());
+        }
         let measured = asked.iter().filter_map(|(step, topic, places, cutoff, at)| {
             let mut measurement = Measurement { at: *at, records: 0, written: 0, topic_id: topic.id.clone() };
             for place in places {
@@ -42,14 +56,30 @@ impl Cluster {
         measured.collect()
     }
 
-    async fn listed(&self, specs: BTreeMap<&Place, OffsetSpec>) -> BTreeMap<Place, i64> {
-        if specs.is_empty() {
-            return BTreeMap::new();
+    /// Asks a leader directly: the client takes "no such record" for a transient error, and retries it until its deadline.
+    async fn offsets_for_times(&self, leader: i32, times: BTreeMap<&Place, i64>) -> Option<BTreeMap<Place, i64>> {
+        let broker = krafka::__private::kafka_metadata(&self.kafka).broker(leader)?;
+        let connection = krafka::__private::kafka_pool(&self.kafka).get_connection(broker.address()).await.ok()?;
+        let api = ApiKey::ListOffsets;
+        let version = connection.negotiate_api_version(api, versions::LIST_OFFSETS_MAX, versions::LIST_OFFSETS_MIN)?;
+        let mut topics: BTreeMap<String, Vec<ListOffsetsRequestPartition>> = BTreeMap::new();
+        for ((topic, number), timestamp) in times {
+            let partition =
+                ListOffsetsRequestPartition { partition_index: *number, current_leader_epoch: -1, timestamp };
+            topics.entry(topic.clone()).or_default().push(partition);
         }
-        let specs: Vec<_> =
-            specs.into_iter().map(|((topic, number), spec)| (TopicPartition::new(topic.clone(), *number), spec)).collect();
-        let answers = self.admin.list_offsets(specs, ListOffsetsOptions::default()).await.unwrap_or_default();
-        answers.into_iter().filter_map(|(place, answer)| Some(((place.topic, place.partition), answer.ok()?.offset))).collect()
+        let topics =
+            topics.into_iter().map(|(name, partitions)| ListOffsetsRequestTopic { name, partitions }).collect();
+        let request = ListOffsetsRequest { replica_id: -1, isolation_level: 0, topics, timeout_ms: None };
+        let mut answer =
+            connection.send_request(api, version, |buffer| request.encode_versioned(version, buffer)).await.ok()?;
+        let mut offsets = BTreeMap::new();
+        for topic in ListOffsetsResponse::decode_versioned(version, &mut answer).ok()?.topics {
+            let answered = topic.partitions.iter().filter(|partition| partition.error_code.is_ok());
+            offsets
+                .extend(answered.map(|partition| ((topic.name.clone(), partition.partition_index), partition.offset)));
+        }
+        Some(offsets)
     }
 }
 

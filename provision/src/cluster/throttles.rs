@@ -58,10 +58,13 @@ impl Cluster {
         }
         let fail = |error| failed("return the throttle rates of its brokers", error);
         let resources: Vec<_> = live.iter().map(|id| ConfigResource::broker(*id)).collect();
-        let mut answers = self.admin.describe_configs(resources, DescribeConfigsOptions::default()).await.map_err(fail)?;
+        let mut answers =
+            self.admin.describe_configs(resources, DescribeConfigsOptions::default()).await.map_err(fail)?;
         let mut rates = BTreeMap::new();
         for id in live {
-            let Some(entries) = answers.remove(&ConfigResource::broker(id)).transpose().map_err(fail)? else { continue };
+            let Some(entries) = answers.remove(&ConfigResource::broker(id)).transpose().map_err(fail)? else {
+                continue;
+            };
             let is_set = |entry: &ConfigEntry, key| entry.name == key && entry.config_source == DYNAMIC_BROKER_CONFIG;
             let set = RATES.map(|key| entries.iter().find(|entry| is_set(entry, key)));
             if set.iter().flatten().all(|entry| entry.value.is_some()) {

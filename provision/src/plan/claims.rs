@@ -199,7 +199,8 @@ impl View<'_> {
             let left = self.claims.log.left(self.desired).map(|(claimed, _)| claimed);
             let shared = left.filter(|claimed| self.heir(claimed).is_some()).map(ToString::to_string);
             let staying: BTreeSet<String> = shared.chain(foreign.iter().cloned()).collect();
-            let things: Vec<String> = things.into_iter().chain(clients).filter(|thing| !staying.contains(thing)).collect();
+            let things: Vec<String> =
+                things.into_iter().chain(clients).filter(|thing| !staying.contains(thing)).collect();
             if !foreign.is_empty() {
                 findings.notices.push(Notice::NameShared { manifest: manifest.clone(), things: foreign });
             }

@@ -85,7 +85,8 @@ pub(super) fn name_shared(manifest: &str, things: Vec<String>) -> Problem {
     Problem {
         about: "topology".into(),
         what: format!("another manifest appears to be named `{manifest}` too, and this plan would delete what it owns"),
-        why: "These were applied from another directory, by a manifest that has no topic in common with this one:".into(),
+        why: "These were applied from another directory, by a manifest that has no topic in common with this one:"
+            .into(),
         help: format!(
             "give this manifest another name and run `topology adopt --from {manifest}`; if these are its own, run that command \
              without renaming it"

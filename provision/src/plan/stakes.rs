@@ -152,7 +152,8 @@ impl Plan {
         let mut causes = now.data_loss.iter().chain(&now.lockout);
         if self.stakes.is_some() {
             let known = self.stake(step);
-            let is_known = |cause| known.is_some_and(|known| known.data_loss.contains(cause) || known.lockout.contains(cause));
+            let is_known =
+                |cause| known.is_some_and(|known| known.data_loss.contains(cause) || known.lockout.contains(cause));
             return causes.find(|cause| !is_known(*cause)).cloned();
         }
         // Earlier releases saved only sentences, in other words, and did not compare the settings of a rename.

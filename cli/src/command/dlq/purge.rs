@@ -13,6 +13,7 @@ use crate::site::Site;
 pub(crate) fn run(args: &DlqPurgeArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let site = Site::find(scope, &args.endpoints)?;
     let post = Post::of(&site, &args.service)?;
+    site.permit_deletion(scope.terminal)?;
     let (mut count, mut waiting) = (0, 0);
     post.read(&site, &Chosen { records: Vec::new(), kind: Vec::new() }, |record, _| {
         count += 1;
@@ -24,7 +25,6 @@ pub(crate) fn run(args: &DlqPurgeArgs, scope: &Scope) -> Result<ExitStatus, Fail
         scope.terminal.result(&format!("{name} has no dead letters\n"));
         return Ok(ExitStatus::Clean);
     }
-    site.permit_deletion(scope.terminal)?;
     let question = format!("Delete {} of {name} for good? Not replayed: {waiting}.", counted(count));
     if !args.yes && !scope.terminal.confirm(&question, "`--yes` deletes without asking")? {
         scope.terminal.say("nothing was deleted");

@@ -31,7 +31,9 @@ fn risk(key: &str, values: &Values<'_>) -> Option<Risk> {
         "cleanup.policy" => return policy(values),
         "min.insync.replicas" => refuses(&in_sync(values)?),
         "max.message.bytes" if values.shrinks(key) => refuses("Producers of larger batches are refused from then on."),
-        "message.timestamp.before.max.ms" | "message.timestamp.after.max.ms" | "message.timestamp.difference.max.ms"
+        "message.timestamp.before.max.ms"
+        | "message.timestamp.after.max.ms"
+        | "message.timestamp.difference.max.ms"
             if values.shrinks(key) =>
         {
             refuses("Producers of records whose time is further away than this are refused from then on.")
@@ -49,9 +51,9 @@ fn risk(key: &str, values: &Values<'_>) -> Option<Risk> {
             Scope::Unmeasured,
             "Records keep the time of their producer from then on: those with an old one are deleted at once.",
         ),
-        "unclean.leader.election.enable" if values.becomes(key, "true") => {
-            Risk::disruption("Records that were acknowledged are lost when a replica that lacks them becomes the leader.")
-        }
+        "unclean.leader.election.enable" if values.becomes(key, "true") => Risk::disruption(
+            "Records that were acknowledged are lost when a replica that lacks them becomes the leader.",
+        ),
         "remote.storage.enable" if values.becomes(key, "false") => {
             deletes(Scope::Any, "Records that are in remote storage only are deleted, and cannot be brought back.")
         }
@@ -76,7 +78,8 @@ fn policy(values: &Values<'_>) -> Option<Risk> {
             limits.join("` or `")
         ));
     }
-    let scope = if limits == ["retention.ms"] && !is_new("compact") { values.scope("retention.ms") } else { Scope::Any };
+    let scope =
+        if limits == ["retention.ms"] && !is_new("compact") { values.scope("retention.ms") } else { Scope::Any };
     // The limits decide how much a new `delete` policy takes, so they are part of what was reviewed.
     let limits = limits.iter().filter(|_| is_new("delete"));
     let limits = limits.map(|key| format!(", with `{key}` at {}", values.after(key).unwrap_or(UNKNOWN)));

@@ -62,7 +62,8 @@ pub(in crate::plan) fn shorter_retention(old: &ObservedTopic, config: &BTreeMap<
 
 fn setting_risks(old: &ObservedTopic, config: &BTreeMap<String, String>) -> Vec<Risk> {
     if old.withheld {
-        let text = "This principal lacks DescribeConfigs on the old topic, so the new one may delete records that it retains.";
+        let text =
+            "This principal lacks DescribeConfigs on the old topic, so the new one may delete records that it retains.";
         return vec![Risk::data_loss("the settings of the old topic cannot be read".into(), Scope::Any, text)];
     }
     let ObservedTopic { partitions, replication_factor, .. } = *old;
