@@ -140,7 +140,8 @@ impl Site {
 
     /// A run as a snapshot has it.
     pub(crate) fn transcript(&self, words: &[&str]) -> String {
-        self.run(words).transcript()
+        // The target has this run's ports and cluster id.
+        self.run(words).transcript().split_inclusive('\n').filter(|line| !line.starts_with("Target: ")).collect()
     }
 
     pub(crate) fn path(&self) -> &Path {
