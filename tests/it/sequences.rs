@@ -56,7 +56,14 @@ fn no_record_disappears_unless_a_plan_said_so() {
     let seeds = std::env::var("TOPOLOGY_SEQUENCES").unwrap_or_else(|_| SEEDS.to_owned());
     let (first, end) = seeds.split_once("..").expect("seeds are a range");
     let [first, end] = [first, end].map(|seed| seed.parse::<u64>().expect("a seed is a number"));
-    let losses: usize = (first..end).map(play).sum();
+    let mut losses = 0;
+    // A sequence mostly waits for the cluster, so a few run side by side.
+    for seeds in Vec::from_iter(first..end).chunks(4) {
+        losses += std::thread::scope(|threads| {
+            let running: Vec<_> = seeds.iter().map(|seed| threads.spawn(|| play(*seed))).collect();
+            running.into_iter().map(|thread| thread.join().expect("the sequence holds")).sum::<usize>()
+        });
+    }
     assert!(losses > 0 || seeds != SEEDS, "no sequence deleted a record, so nothing was checked");
 }
 
