@@ -10,6 +10,14 @@ use topology_tests::project;
 
 const WARNING: &str = "warning: TOPOLOGY_BOOTSTRAP_SERVERS is";
 
+const COUNTER: &str = "processors:
+  counter:
+    flow:
+      orders: { source: orders }
+      count: { from: orders, aggregate: count(), into: long }
+      out: { from: count, sink: counts }
+";
+
 /// A manifest with the environments `prod` and `staging`, in a shell whose variable names `prod`.
 struct Shell {
     folder: TempDir,
@@ -36,8 +44,8 @@ impl Shell {
         let text = format!(
             "topology: shop\nversion: 1\nenvironments: {{ prod: {}, staging: {} }}\n\
              defaults: {{ topics: {{ replication_factor: 1 }} }}\n\
-             topics: {{ orders: {{ key: string, value: string, retention: {retention} }} }}\n\
-             consumers: {{ billing: {{ topics: [orders], on_error: {{ then: dead_letter }} }} }}\n",
+             topics: {{ orders: {{ key: string, value: string, retention: {retention} }}, counts: {{ key: string, value: long }} }}\n\
+             consumers: {{ billing: {{ topics: [orders], on_error: {{ then: dead_letter }} }} }}\n{COUNTER}",
             environment(&self.prod),
             environment(&self.staging)
         );
@@ -80,6 +88,8 @@ fn nothing_is_deleted_until_the_flag_confirms_a_contradicted_environment() {
     assert!(created.stderr.contains(WARNING), "{}", created.transcript());
     shell.refuses(&["dlq", "purge", "billing", "--yes"]);
     shell.refuses(&["destroy", "--yes"]);
+    shell.refuses(&["processors", "reset", "counter", "--yes"]);
+    shell.refuses(&["replay", "counter", "--yes"]);
     shell.declare("1d");
     shell.refuses(&["apply", "--yes"]);
     shell.run(&["plan", "--env", "staging", "--output", "shorter.json"]).expect_code(0);

@@ -12,6 +12,7 @@ use crate::failure::Failure;
 
 pub(crate) fn run(args: &AggregatesRebuildArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let site = site(scope, &args.endpoints, &args.aggregate)?;
+    site.permit_deletion(scope.terminal)?;
     let beside = Beside::of(&site, scope, |topology| find(topology, &args.aggregate))?;
     let group = site.group(&args.aggregate)?;
     let sum = at_rest(&site, &group, args.restart, scope.terminal, || {

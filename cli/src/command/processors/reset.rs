@@ -32,6 +32,7 @@ pub(crate) fn run(args: &ProcessorsResetArgs, scope: &Scope) -> Result<ExitStatu
         scope.terminal.result(&report(&group, &planned, &topics, args));
         return Ok(ExitStatus::Clean);
     }
+    site.permit_deletion(scope.terminal)?;
     let question = format!("Delete all that `{}` keeps ({} topics)?", args.processor, topics.len());
     if !topics.is_empty() && !args.yes && !scope.terminal.confirm(&question, "`--yes` deletes without asking")? {
         scope.terminal.say("nothing was changed");

@@ -32,6 +32,7 @@ pub(super) fn run(site: &Site, args: &ReplayArgs, scope: &Scope) -> Result<ExitS
         scope.terminal.say(&format!("attention: {caution}"));
     }
     if !is_dry_run {
+        site.permit_deletion(scope.terminal)?;
         rest::check(site, &group, args.moving.restart)?;
         let question = format!("Make what `{}` keeps anew all the same?", args.service);
         if !cautions.is_empty() && !args.yes && !scope.terminal.confirm(&question, "`--yes` does not ask")? {
