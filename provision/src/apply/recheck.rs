@@ -70,7 +70,7 @@ async fn excess<'a>(cluster: &Cluster, steps: &[&'a Step], plan: &Plan) -> Resul
             let (topic, seen) = (observed.topics.get(&change.topic)?, uses.get(&change.topic)?);
             let claim = claims.get(&Claimed::Topic(change.topic.clone())).copied().flatten();
             if claim.is_some_and(|claim| !claim.is_about(topic)) {
-                return Some("somebody has made another one of this name".to_owned());
+                return Some("the topic was recreated".to_owned());
             }
             if let Some(reader) = reader(seen) {
                 return Some(reader);
