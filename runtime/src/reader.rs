@@ -367,13 +367,22 @@ impl Reader {
         }
     }
 
+    /// What reads its checkpoints; none if it is stateless.
+    #[cfg(feature = "streams")]
+    fn recovery(
+        &self,
+        config: &rdkafka::ClientConfig,
+        service: &Service,
+    ) -> Result<Option<Arc<Recovery>>, ServiceError> {
+        let recovery = self.layout().map(|layout| Recovery::new(layout, config, service.ending()).map(Arc::new));
+        recovery.transpose().map_err(ServiceError::client)
+    }
+
     async fn read(self, service: &Service) -> Result<(), ServiceError> {
         #[cfg(feature = "streams")]
         let config = reading_whole(kafka::consumer_config(service, self.group));
         #[cfg(feature = "streams")]
-        let recovery = self.layout().map(|layout| Recovery::new(layout, &config, service.ending()).map(Arc::new));
-        #[cfg(feature = "streams")]
-        let recovery = recovery.transpose().map_err(ServiceError::client)?;
+        let recovery = self.recovery(&config, service)?;
         let (sources, plumbs): (Vec<TopicSchemas>, Vec<Plumb>) = self.sources.into_iter().unzip();
         let written: Vec<TopicSchemas> = self.sinks.into_iter().chain(self.failure_topics.schemas(&sources)).collect();
         let group = self.exactly_once.then_some(self.group);
@@ -390,14 +399,8 @@ impl Reader {
             None => None,
         };
         #[cfg(feature = "streams")]
-        let note = {
-            let place = tokio::task::block_in_place(|| Place::of(service.settings(), service.http()));
-            let mut note = if self.kept.is_empty() { String::new() } else { place.to_string() };
-            // Callers of earlier releases take all of an aggregate's metadata for its address. Its events reveal lost state instead.
-            note.extend(guard.as_ref().filter(|_| calls.is_none()).map(|guard| guard.metadata()));
-            service.queries().begin(self.kept, place);
-            note
-        };
+        // Callers of earlier releases take all of an aggregate's metadata for its address. Its events reveal lost state instead.
+        let note = take_queries(self.kept, guard.as_deref().filter(|_| calls.is_none()), service);
         #[cfg(not(feature = "streams"))]
         let note = String::new();
         let transactions = match &producer {
@@ -420,8 +423,7 @@ impl Reader {
         #[cfg(feature = "streams")]
         let ends = Arc::new(Ends::new(self.event_time, Ends::BUFFER));
         #[cfg(feature = "streams")]
-        let cluster =
-            Cluster::new(config.clone(), snapshots.clone(), Arc::clone(service.readiness())).with(guard.clone());
+        let cluster = Cluster::new(config.clone(), snapshots.clone(), Arc::clone(service.readiness()));
         #[cfg(feature = "streams")]
         let cluster = if self.stands_by { cluster.standing_by(service.ending().clone()) } else { cluster };
         let fittings = Fittings {
@@ -431,7 +433,7 @@ impl Reader {
             stages: self.stages,
             wishes: Arc::new(self.wishes),
             #[cfg(feature = "streams")]
-            changelogs: Changelogs::Cluster(Arc::new(cluster)),
+            changelogs: Changelogs::Cluster(Arc::new(cluster.with(guard.clone()))),
             #[cfg(feature = "streams")]
             ends,
             #[cfg(feature = "streams")]
@@ -475,6 +477,16 @@ impl Reader {
         let Some(producer) = producer else { return outcome };
         outcome.and(tokio::task::block_in_place(|| producer.finish(ShutdownDeadline::FLUSH)))
     }
+}
+
+/// Lets the state be queried. Returns the metadata of this instance's offsets: its address, and the changelogs of `guard`.
+#[cfg(feature = "streams")]
+fn take_queries(kept: Vec<Kept>, guard: Option<&Guard>, service: &Service) -> String {
+    let place = tokio::task::block_in_place(|| Place::of(service.settings(), service.http()));
+    let mut note = if kept.is_empty() { String::new() } else { place.to_string() };
+    note.extend(guard.map(Guard::metadata));
+    service.queries().begin(kept, place);
+    note
 }
 
 /// Lets callers send commands through this instance.

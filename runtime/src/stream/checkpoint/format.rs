@@ -84,7 +84,6 @@ impl FlowSummary {
     }
 
     /// The value of a checkpoint.
-    #[expect(clippy::ptr_arg, reason = "the codec encodes vectors")]
     pub(super) fn checkpoint(&self, store: Option<StoreSummary>, inputs: &Vec<InputOffset>) -> Vec<u8> {
         let mut out = Vec::with_capacity(256);
         out.push(VERSION);
