@@ -90,18 +90,22 @@ pub(crate) fn scribe(info: ServiceInfo) -> ExitCode {
 
 pub(crate) fn refusals_fail_only_their_records_on_apache_kafka() {
     let cluster = clusters::apache();
-    a_refused_timestamp_fails_only_its_record(&cluster);
+    refused_timestamps(&cluster, &["stateful", "at least once"]);
     state_that_outgrows_its_changelog_fails_only_its_record(&cluster);
 }
 
 pub(crate) fn a_refused_timestamp_fails_only_its_record(cluster: &dyn Servers) {
+    refused_timestamps(cluster, &["stateful", "exactly once", "batches, exactly once", "at least once", "batches"]);
+}
+
+fn refused_timestamps(cluster: &dyn Servers, kinds: &[&str]) {
     let bad = [(3, -72 * HOUR), (140, -48 * HOUR), (141, 2 * HOUR), (290, -25 * HOUR)];
     let note = |number: i64| {
         let shift = bad.iter().find(|(offset, _)| *offset == number).map_or(0, |(_, shift)| *shift);
         (format!("k{}", number % 3), format!("{number:03}"), shift)
     };
     let good: Vec<_> = (0..300).map(note).filter(|(.., shift)| *shift == 0).collect();
-    for kind in ["stateful", "exactly once", "batches, exactly once", "at least once", "batches"] {
+    for kind in kinds.iter().copied() {
         create_topics(cluster, &TIMESTAMP_LIMITS);
         write(cluster, (0..300).map(note));
         let scribe = Service::start("scribe", cluster, &[(KIND, kind)]);

@@ -125,7 +125,7 @@ impl Output {
         report.map_err(|error| self.checks.due_failure(error, raw))
     }
 
-    /// Logs and counts the results that a successful step has given up.
+    /// Logs and counts the results that a successful step has skipped or dead-lettered.
     pub(super) fn report_results(&self, reports: Vec<String>) {
         if let Some((tools, partition)) = &self.checks.task {
             reports.into_iter().for_each(|report| tools.report_result(*partition, report));

@@ -97,9 +97,11 @@ impl<H: Handle> Worker<H> {
             return Ok(());
         }
         self.tools.ending.fail(ServiceError::Record {
-            record: format!("what is due in partition {partition} without a record has failed: {failure}"),
-            help: "mend the stage and start the service again: nothing of it was committed, and it will be due again"
-                .to_owned(),
+            record: format!(
+                "a result that was due in idle partition {}[{partition}] has failed: {failure}",
+                self.handle.topic(0)
+            ),
+            help: "fix the stage and start again: nothing was committed, and the result is due again".to_owned(),
         });
         Err(Halted)
     }
