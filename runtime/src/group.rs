@@ -23,6 +23,7 @@ mod laps;
 mod member;
 mod positions;
 mod raw;
+mod purge;
 mod remade;
 mod start;
 pub(crate) mod supply;

@@ -41,6 +41,7 @@ pub(crate) struct Metrics {
     outbox: AtomicI64,
     rebalances: AtomicU64,
     commits_failed: AtomicU64,
+    purges_failed: AtomicU64,
 }
 
 /// What happened to the records of a consumed topic.
@@ -90,6 +91,10 @@ impl Metrics {
 
     pub(crate) fn rebalanced(&self) {
         self.rebalances.fetch_add(1, Relaxed);
+    }
+
+    pub(crate) fn purge_failed(&self) {
+        self.purges_failed.fetch_add(1, Relaxed);
     }
 
     pub(crate) fn commit_failed(&self) {
@@ -209,6 +214,8 @@ impl Metrics {
     #[cfg(feature = "streams")]
     fn write_state(&self, out: &mut String) -> fmt::Result {
         write_single(out, "topology_commands_refused_total", "Commands that an aggregate has refused.", &self.refused)?;
+        let help = "Attempts to delete the processed records of a repartition topic partition that have failed.";
+        write_single(out, "topology_purges_failed_total", help, &self.purges_failed)?;
         const LATE: &str = "topology_records_late_total";
         const KEYS: &str = "topology_state_keys";
         header(out, LATE, "counter", "Records that a window or a stream join dropped as late.")?;

@@ -21,6 +21,7 @@ mod load;
 mod once;
 mod outbox;
 mod postgres;
+mod purge;
 mod queueing;
 mod process;
 mod recovery;
@@ -193,6 +194,7 @@ const CLAIMS: &[Claim] = &[
         "what_is_committed_in_sqlite_comes_once_and_in_order",
         outbox::what_is_committed_in_sqlite_comes_once_and_in_order,
     ),
+    ("a_refused_purge_of_a_repartition_topic_is_reported", purge::a_refused_purge_is_reported),
     ("what_is_queued_arrives_as_it_was_given", queueing::what_is_queued_arrives_as_it_was_given),
     ("a_queued_record_that_is_lost_is_reported", queueing::a_queued_record_that_is_lost_is_reported),
     ("records_of_a_refused_batch_are_written_but_for_the_one_too_large", sizes::records_of_a_refused_batch_are_written),

@@ -21,13 +21,14 @@ use crate::group::beside::Beside;
 use crate::group::checkpointer::Checkpointer;
 use crate::group::committed::Committed;
 use crate::group::lane::Lane;
+use crate::group::purge::Purge;
 use crate::group::remade::{Remade, TopicIdentity};
 use crate::group::start;
 use crate::group::supply::{Assigned, GapReporter, PartitionClient, Supply};
 use crate::group::worker::Tools;
 use crate::kafka;
 use crate::metrics::Metrics;
-use crate::native::{DeleteRecords, PartitionQueue, TopicId};
+use crate::native::{PartitionQueue, TopicId};
 use crate::policy::{OnError, Start};
 use crate::producer::{Handled, Transactions};
 use crate::readiness::{Need, Readiness, Stuck};
@@ -41,8 +42,6 @@ const STORE_INTERVAL: Duration = Duration::from_millis(100);
 /// How often what is committed is committed again. Brokers forget positions some days after their last commit (7 by
 /// default), some of them also while the group is alive, and a partition without records has no other commits.
 const RENEW_INTERVAL: Duration = Duration::from_hours(1);
-/// How often the cluster is told what it need not keep of topics that the service writes for itself.
-const DELETE_INTERVAL: Duration = Duration::from_secs(30);
 /// How often the cluster is asked where partitions end that are not fetched from.
 const ENDS_INTERVAL: Duration = Duration::from_secs(2);
 /// How long a client may take to close.
@@ -158,9 +157,8 @@ fn poll_until_ended(client: &Client, led: &[&str], topics: &[&str], ending: &End
     }
     client.subscribe(led).map_err(ServiceError::client)?;
     let member = Arc::clone(client.context());
-    let (mut stored, mut renewed, mut counted, mut deleted) =
-        (Instant::now(), Instant::now(), Instant::now(), Instant::now());
-    let read = DeleteRecords::new(client.client());
+    let (mut stored, mut renewed, mut counted) = (Instant::now(), Instant::now(), Instant::now());
+    let mut purge = Purge::new(client.client());
     let mut remade = Remade::new(client, topics);
     while !ending.is_set() {
         // Records do not come here: each partition has a queue of its own.
@@ -180,10 +178,8 @@ fn poll_until_ended(client: &Client, led: &[&str], topics: &[&str], ending: &End
             // A task finds a gap that no record follows, and repeats a seek that has failed, only when it is woken.
             member.assignment().iter().for_each(|(_, _, owned)| owned.waker.notify_one());
         }
-        if deleted.elapsed() >= DELETE_INTERVAL {
-            deleted = Instant::now();
-            read.ask(&member.committed_of_own());
-        }
+        purge.request(|| member.committed_of_own());
+        purge.report(&member.metrics, &member.readiness);
         if renewed.elapsed() >= RENEW_INTERVAL {
             renewed = Instant::now();
             member.renew(client);

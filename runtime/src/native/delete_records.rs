@@ -1,9 +1,11 @@
 //! Deletes the beginnings of partitions whose records nobody needs any more.
 
-use std::ptr;
+use std::ffi::CStr;
+use std::{ptr, slice};
 
 use rdkafka::bindings;
 use rdkafka::client::{Client, ClientContext};
+use rdkafka::error::RDKafkaErrorCode;
 
 use super::offsets::Offsets;
 
@@ -23,7 +25,6 @@ impl<'a, C: ClientContext> DeleteRecords<'a, C> {
 
     /// Sends the question: everything before these offsets.
     pub(crate) fn ask(&self, offsets: &[(&str, i32, i64)]) {
-        self.forget_answers();
         if offsets.is_empty() {
             return;
         }
@@ -36,17 +37,43 @@ impl<'a, C: ClientContext> DeleteRecords<'a, C> {
         }
     }
 
-    fn forget_answers(&self) {
+    /// The topic and the error of each partition that the answers since the last call report as failed. The topic is empty where a
+    /// whole request has failed.
+    pub(crate) fn failures(&self) -> Vec<(String, RDKafkaErrorCode)> {
+        let mut failures = Vec::new();
         loop {
             // SAFETY: the queue lives as long as `self`; null means that nothing is in it, and each event is ours.
             unsafe {
                 let event = bindings::rd_kafka_queue_poll(self.answers, 0);
                 if event.is_null() {
-                    return;
+                    failures.retain(|(_, code)| *code != RDKafkaErrorCode::NoError);
+                    return failures;
                 }
+                failures.push((String::new(), bindings::rd_kafka_event_error(event).into()));
+                failures.extend(outcomes(event));
                 bindings::rd_kafka_event_destroy(event);
             }
         }
+    }
+}
+
+/// The topic and the error code of each partition in an answer.
+///
+/// # Safety
+///
+/// `event` must be a live event.
+unsafe fn outcomes(event: *mut bindings::rd_kafka_event_t) -> Vec<(String, RDKafkaErrorCode)> {
+    // SAFETY: the result is null for another kind of event, and has no offsets if the request has failed. The list and its names
+    // live as long as the event, and are copied here.
+    unsafe {
+        let result = bindings::rd_kafka_event_DeleteRecords_result(event);
+        if result.is_null() || RDKafkaErrorCode::from(bindings::rd_kafka_event_error(event)) != RDKafkaErrorCode::NoError {
+            return Vec::new();
+        }
+        let list = bindings::rd_kafka_DeleteRecords_result_offsets(result).as_ref();
+        let Some(list) = list.filter(|list| list.cnt > 0) else { return Vec::new() };
+        let partitions = slice::from_raw_parts(list.elems, usize::try_from(list.cnt).unwrap_or_default());
+        partitions.iter().map(|one| (CStr::from_ptr(one.topic).to_string_lossy().into_owned(), one.err.into())).collect()
     }
 }
 

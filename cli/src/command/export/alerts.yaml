@@ -62,6 +62,10 @@ groups:
         expr: increase(topology_records_late_total[5m]) > 0
         labels: { severity: warning }
         annotations: { summary: "Stage {{ $labels.stage }} of {{ $labels.instance }} has dropped late records, so its results are incomplete: an input is out of order by more than `grace`" }
+      - alert: RecordsLost
+        expr: increase(topology_records_lost_total[5m]) > 0
+        labels: { severity: critical }
+        annotations: { summary: "Records of {{ $labels.topic }} were deleted before {{ $labels.instance }} read them" }
       - alert: RecordsNotWritten
         expr: increase(topology_records_unproduced_total[5m]) > 0
         labels: { severity: critical }

@@ -1,0 +1,29 @@
+//! A repartition topic has no retention, so a service that may not delete its processed records says so.
+
+use broker::{Fault, Mishap, RequestFault};
+use topology_tests::poll;
+
+use crate::admin;
+use crate::counts::BY_CUSTOMER;
+use crate::process::Service;
+
+pub(crate) fn a_refused_purge_is_reported() {
+    let cluster = admin::cluster();
+    for topic in ["orders", "counts", "rates", BY_CUSTOMER.name()] {
+        admin::create(&cluster, topic, 1, &[]);
+    }
+    for topic in ["counters-rates-changelog", "counters-orders-changelog"] {
+        admin::create(&cluster, topic, 1, &[("cleanup.policy", "compact")]);
+    }
+    admin::write(&cluster, "orders", 0, &["1"]);
+    let refusal = Mishap::Fail { error: "TOPIC_AUTHORIZATION_FAILED".to_owned() };
+    cluster.inject(Fault::Requests(RequestFault::api("DeleteRecords", refusal))).expect("it is new");
+    let counter = Service::start("counter", &cluster, &[]);
+    poll::until("the refusal is counted", 90, || {
+        let metrics = counter.get("/metrics")?;
+        if metrics.contains("topology_purges_failed_total 1") { Ok(()) } else { Err(counter.said()) }
+    });
+    let names_the_acl = |text: &str| text.contains(BY_CUSTOMER.name()) && text.contains("`Delete`");
+    counter.ready_until("the last error names the ACL", |ready| names_the_acl(&ready["last_error"].to_string()));
+    assert!(counter.end_well().lines().any(|line| line.contains("WARN") && names_the_acl(line)));
+}
