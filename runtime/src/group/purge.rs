@@ -46,8 +46,9 @@ impl<'a, C: ClientContext> Purge<'a, C> {
                     continue;
                 }
             };
-            let message =
-                format!("cannot delete the processed records of `{topic}`, so it grows without limit: {code}; {remedy}");
+            let message = format!(
+                "cannot delete the processed records of `{topic}`, so it grows without limit: {code}; {remedy}"
+            );
             if self.reported.insert(message.clone()) {
                 tracing::warn!("{message}");
                 readiness.note_error(message);

@@ -67,13 +67,18 @@ unsafe fn outcomes(event: *mut bindings::rd_kafka_event_t) -> Vec<(String, RDKaf
     // live as long as the event, and are copied here.
     unsafe {
         let result = bindings::rd_kafka_event_DeleteRecords_result(event);
-        if result.is_null() || RDKafkaErrorCode::from(bindings::rd_kafka_event_error(event)) != RDKafkaErrorCode::NoError {
+        if result.is_null()
+            || RDKafkaErrorCode::from(bindings::rd_kafka_event_error(event)) != RDKafkaErrorCode::NoError
+        {
             return Vec::new();
         }
         let list = bindings::rd_kafka_DeleteRecords_result_offsets(result).as_ref();
         let Some(list) = list.filter(|list| list.cnt > 0) else { return Vec::new() };
         let partitions = slice::from_raw_parts(list.elems, usize::try_from(list.cnt).unwrap_or_default());
-        partitions.iter().map(|one| (CStr::from_ptr(one.topic).to_string_lossy().into_owned(), one.err.into())).collect()
+        partitions
+            .iter()
+            .map(|one| (CStr::from_ptr(one.topic).to_string_lossy().into_owned(), one.err.into()))
+            .collect()
     }
 }
 
