@@ -45,6 +45,22 @@ fn a_shorter_retention_takes_only_what_was_reviewed() {
 }
 
 #[test]
+fn a_shorter_retention_stops_when_records_have_aged_since_the_review() {
+    let (_cluster, servers) = cluster();
+    let team = Team::new("books", &servers, &ledger("retention: forever"));
+    team.says(&["apply", "--yes"], 0, &[]);
+    team.declare(&ledger("retention: 1s"));
+    team.says(&["plan", "--output", "empty.json"], 0, &["-1 -> 1000"]);
+    team.says(&["topic", "produce", "ledger", "--key", "a", "one", "two"], 0, &[]);
+    team.comes_to_say(&["plan"], "Beyond the new retention now: about 2 records");
+    team.says(
+        &["apply", "empty.json"],
+        3,
+        &["about 2 records are beyond the new retention by now, and 0 were reviewed"],
+    );
+}
+
+#[test]
 fn a_compressed_record_follows_a_rename() {
     stakes::a_compressed_record_follows_a_rename(&cluster().1);
 }

@@ -7,10 +7,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Outcome;
 use super::journal::Journal;
 use crate::claims::{Claimed, TopicUse};
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, now};
 use crate::error::Error;
 use crate::observed::Observed;
-use crate::plan::{Assessor, Change, Plan, ReplicaChange, Step};
+use crate::plan::{Assessor, Change, Plan, ReplicaChange, Scope, Step};
 
 const HELP: &str = "plan again, and review what is at stake now";
 
@@ -60,6 +60,8 @@ async fn excess<'a>(cluster: &Cluster, steps: &[&'a Step], plan: &Plan) -> Resul
         let stake = plan.stake(step)?;
         Some((*step, stake.scope, stake.measured.as_ref()?.at))
     });
+    let ageing = questions.clone().filter(|(_, scope, _)| matches!(scope, Scope::OlderThan(_)));
+    let aged = cluster.measure(ageing.map(|(step, scope, _)| (step, scope, now())).collect()).await;
     let measured = cluster.measure(questions.collect()).await;
     let assessor = Assessor::new(&plan.steps, &observed, &uses);
     let claims: BTreeMap<_, _> = plan.claims.iter().map(|claim| (&claim.claimed, claim.before.as_ref())).collect();
@@ -79,9 +81,8 @@ async fn excess<'a>(cluster: &Cluster, steps: &[&'a Step], plan: &Plan) -> Resul
         }
         plan.unreviewed(step, &assessor.stake(step)?, records).or_else(|| {
             let reviewed = plan.stake(step).filter(|stake| stake.measured.is_some())?;
-            measured
-                .get(&step.id)
-                .map_or_else(|| Some("its offsets cannot be read".to_owned()), |now| reviewed.growth(now))
+            let Some(measured) = measured.get(&step.id) else { return Some("its offsets cannot be read".to_owned()) };
+            reviewed.growth(measured).or_else(|| reviewed.ageing(aged.get(&step.id)?))
         })
     };
     Ok(steps.iter().filter_map(|step| Some((step.id.as_str(), excess(step)?))).collect())

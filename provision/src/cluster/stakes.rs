@@ -14,6 +14,9 @@ use crate::plan::{Change, Measurement, Scope, Step};
 impl Cluster {
     /// Measures each step's scope with ages taken at the given time, by step id. A step is absent if a partition does not answer.
     pub(crate) async fn measure(&self, questions: Vec<(&Step, Scope, i64)>) -> BTreeMap<String, Measurement> {
+        if questions.is_empty() {
+            return BTreeMap::new();
+        }
         let topics = self.overview().topics;
         let asked: Vec<_> = questions
             .into_iter()

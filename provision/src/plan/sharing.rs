@@ -9,7 +9,7 @@ use super::handover::hand_over;
 use crate::claims::{Claim, Claimed};
 
 impl View<'_> {
-    /// The manifest that gets a resource of this one when this one gives it up.
+    /// The manifest that inherits a resource when this one drops it.
     pub(super) fn heir(&self, claimed: &Claimed) -> Option<&String> {
         self.ours(claimed)?.needed_by.first()
     }

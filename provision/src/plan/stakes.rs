@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 use super::risks::{Harm, Risk, TOPIC_DELETED};
 use super::{Change, Plan, Step};
 
-/// The number of records that a size limit or compaction applies to grows with ordinary traffic. A step stops only if it
-/// has grown by more than this factor.
+/// The number of records that a retention or compaction applies to grows with ordinary traffic and with time. A step stops
+/// only if it has grown by more than this factor.
 const TOLERATED_GROWTH: u64 = 2;
 
 /// The data that a step can delete and the clients that it can lock out.
@@ -52,7 +52,7 @@ pub(crate) enum Scope {
 /// The records in the [`Scope`] of a step at one moment.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Measurement {
-    /// In milliseconds since 1970. A later measurement takes ages at this same moment, so that ageing alone adds nothing.
+    /// In milliseconds since 1970. The moment at which ages are taken.
     pub(crate) at: i64,
     pub(crate) records: u64,
     /// The sum of the end offsets, which reveals writes even while retention keeps the count level.
@@ -89,7 +89,14 @@ impl Stake {
         is_at_stake.then_some(Self { step, data_loss, lockout, scope: widest, measured: None, renamed_to: None })
     }
 
-    /// How a new measurement exceeds the reviewed one: a phrase.
+    /// How the records that are beyond a new retention by now exceed the reviewed ones: a phrase.
+    pub(crate) fn ageing(&self, now: &Measurement) -> Option<String> {
+        let (before, after) = (self.measured.as_ref()?.records, now.records);
+        (after > before.saturating_mul(TOLERATED_GROWTH))
+            .then(|| format!("about {after} records are beyond the new retention by now, and {before} were reviewed"))
+    }
+
+    /// How a new measurement, with ages taken at the time of the review, exceeds the reviewed one: a phrase.
     pub(crate) fn growth(&self, now: &Measurement) -> Option<String> {
         let reviewed = self.measured.as_ref()?;
         let (before, after) = (reviewed.records, now.records);
