@@ -178,6 +178,21 @@ pub(crate) fn accounts_do_not_begin_anew_when_their_changelog_is_lost() {
     assert!(said.contains("each would begin anew") && said.contains("`topology aggregates rebuild`"), "{said}");
 }
 
+/// Only the broker knows the limit, so the first refusal arrives when the command can no longer be undone.
+pub(crate) fn a_command_whose_state_the_changelog_refuses_is_rejected() {
+    let cluster = admin::cluster();
+    make_topics(&cluster);
+    admin::limit(&cluster, CHANGELOG, "2000");
+    let long_key: String = std::iter::repeat_with(fastrand::alphanumeric).take(5000).collect();
+    for key in [long_key.as_str(), "ada"] {
+        admin::write_keyed(&cluster, COMMANDS.name(), 0, key, "deposit 1");
+    }
+    let account = Service::start("account", &cluster, &[]);
+    admin::wait_done(&cluster, "accounts", COMMANDS.name());
+    let said = account.end_well();
+    assert_eq!(events(&cluster), [("ada".to_owned(), "deposited 1".to_owned())], "{said}");
+}
+
 /// An instance commits the positions of its partitions when it gets them, so that others find it. That commit is held up here until
 /// another instance has some of the partitions, and has handled commands in them.
 pub(crate) fn an_instance_takes_back_nothing_in_partitions_that_it_has_given_up() {

@@ -128,6 +128,10 @@ const CLAIMS: &[Claim] = &[
         "an_instance_takes_back_nothing_in_partitions_that_it_has_given_up",
         accounts::an_instance_takes_back_nothing_in_partitions_that_it_has_given_up,
     ),
+    (
+        "a_command_whose_state_the_changelog_refuses_is_rejected",
+        accounts::a_command_whose_state_the_changelog_refuses_is_rejected,
+    ),
     ("checkpoints::deleted_offsets_are_recovered", || checkpoints::deleted_offsets_are_recovered(&admin::cluster())),
     (
         "checkpoints::offsets_that_are_moved_back_apply_nothing_twice",

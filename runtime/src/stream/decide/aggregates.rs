@@ -73,6 +73,10 @@ impl<K: Key, S: Encode + Decode + Clone + Send + Sync> Store for Aggregates<K, S
         self.table.changes(tell);
     }
 
+    fn uncommitted(&mut self, tell: Tell<'_>) {
+        self.table.uncommitted(tell);
+    }
+
     fn all(&mut self, tell: Tell<'_>) {
         self.older.all(tell);
         self.table.all(tell);
