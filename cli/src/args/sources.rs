@@ -40,7 +40,7 @@ pub(crate) enum SourceTool {
     KafkaGitops,
     /// Jikkou: resources.
     Jikkou,
-    /// Terraform: the providers Mongey/kafka and confluentinc/confluent.
+    /// Terraform: .tf files or the output of "terraform show -json", for the providers Mongey/kafka and confluentinc/confluent.
     Terraform,
     /// Strimzi: topics and users.
     Strimzi,
