@@ -144,7 +144,7 @@ impl<'a> Assessor<'a> {
         let name = &change.user;
         self.observed.clients.users.told()?.get(name)?;
         if change.destroys() {
-            let text = format!("A client that logs in as `{name}` is refused.");
+            let text = format!("Whoever logs in as `{name}` is refused.");
             return Some(Risk::lockout(format!("user `{name}` is deleted"), text));
         }
         let text = format!("Clients that log in as `{name}` with its current password are refused.");
