@@ -9,7 +9,7 @@
 )]
 
 use crate::{events, state, topics};
-use topology_runtime::{HandlerError, Output, stream};
+use topology_runtime::{HandlerError, Output};
 
 /// Stage `commands`: reads the topic `account-commands`.
 pub(crate) fn stage_commands(
@@ -30,7 +30,9 @@ fn stage_state(
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     output.count(1);
-    stream::decide::<crate::Account, _>(&mut state.stage_state, key, event, output)
+    state
+        .stage_state
+        .decide::<crate::Account>(key, event, output)
         .into_iter()
         .try_for_each(|(version, event)| {
             output
@@ -51,10 +53,9 @@ pub(crate) fn stage_state_again(
     state: &mut state::State2State,
     output: &mut Output,
 ) -> Result<(), HandlerError> {
-    stream::happen::<
-        crate::Account,
-        _,
-    >(&mut state.stage_state, key, &crate::AccountEvent::from(event.clone()), output)
+    state
+        .stage_state
+        .happen::<crate::Account>(key, &crate::AccountEvent::from(event.clone()), output)
 }
 
 /// Stage `history`: writes the topic `account-events`.

@@ -15,16 +15,13 @@ use topology_runtime::{format, stream};
 /// What the part of the flow from `commands` on keeps for a partition.
 #[derive(Debug)]
 pub(crate) struct State2State {
-    pub(crate) stage_state: stream::Table<
-        format::Utf8,
-        stream::Sourced<events::Account>,
-    >,
+    pub(crate) stage_state: stream::Aggregates<format::Utf8, events::Account>,
 }
 
 impl stream::State for State2State {
     fn new() -> Self {
         Self {
-            stage_state: stream::Table::new(2824830091),
+            stage_state: stream::Aggregates::new(2824830091),
         }
     }
 

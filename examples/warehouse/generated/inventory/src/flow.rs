@@ -77,6 +77,7 @@ fn stage_stock(
             time,
             change,
             |kept| {
+                kept.pieces.make_retractable();
                 if let Some(event) = &change.old {
                     kept.shelves.remove();
                     expressions::stage_stock_pieces(key, event)
