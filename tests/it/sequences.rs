@@ -58,7 +58,7 @@ fn no_record_disappears_unless_a_plan_said_so() {
     let [first, end] = [first, end].map(|seed| seed.parse::<u64>().expect("a seed is a number"));
     let mut losses = 0;
     // A sequence mostly waits for the cluster, so a few run side by side.
-    for seeds in Vec::from_iter(first..end).chunks(4) {
+    for seeds in (first..end).collect::<Vec<_>>().chunks(4) {
         losses += std::thread::scope(|threads| {
             let running: Vec<_> = seeds.iter().map(|seed| threads.spawn(|| play(*seed))).collect();
             running.into_iter().map(|thread| thread.join().expect("the sequence holds")).sum::<usize>()
@@ -193,7 +193,8 @@ impl World<'_> {
         config.set("enable.auto.commit", "false").set("enable.partition.eof", "true").set("fetch.wait.max.ms", "5");
         let consumer: BaseConsumer = config.create().expect("a client can be made");
         let metadata = consumer.fetch_metadata(None, TIMEOUT).expect("the cluster answers");
-        let names = metadata.topics().iter().map(|topic| topic.name()).filter(|name| !name.starts_with("__"));
+        let names =
+            metadata.topics().iter().map(rdkafka::metadata::MetadataTopic::name).filter(|name| !name.starts_with("__"));
         let mut contents: Contents = names.map(|name| (name.to_owned(), BTreeSet::new())).collect();
         let mut partitions = TopicPartitionList::new();
         for name in contents.keys() {

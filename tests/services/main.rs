@@ -83,10 +83,10 @@ const CLAIMS: &[Claim] = &[
     ("a_refusal_that_stops_a_service_names_its_record", refusals::a_refusal_that_stops_a_service_names_its_record),
     ("refusals_fail_only_their_records_on_apache_kafka", refusals::refusals_fail_only_their_records_on_apache_kafka),
     ("a_refused_timestamp_fails_only_its_record", || {
-        refusals::a_refused_timestamp_fails_only_its_record(&admin::cluster())
+        refusals::a_refused_timestamp_fails_only_its_record(&admin::cluster());
     }),
     ("state_that_outgrows_its_changelog_fails_only_its_record", || {
-        refusals::state_that_outgrows_its_changelog_fails_only_its_record(&admin::cluster())
+        refusals::state_that_outgrows_its_changelog_fails_only_its_record(&admin::cluster());
     }),
     ("many_that_fail_at_a_time_wait_together", failures::many_that_fail_at_a_time_wait_together),
     ("an_output_is_seen_while_the_next_record_is_in_work", once::an_output_is_seen_while_the_next_record_is_in_work),
@@ -143,7 +143,7 @@ const CLAIMS: &[Claim] = &[
     ),
     ("checkpoints::offsets_that_are_moved_ahead_skip_records", checkpoints::offsets_that_are_moved_ahead_skip_records),
     ("checkpoints::a_truncated_changelog_stops_the_service_until_a_replay", || {
-        checkpoints::a_truncated_changelog_stops_the_service_until_a_replay(&admin::cluster())
+        checkpoints::a_truncated_changelog_stops_the_service_until_a_replay(&admin::cluster());
     }),
     (
         "checkpoints::a_deleted_or_recreated_changelog_stops_the_service_until_a_replay",

@@ -59,7 +59,7 @@ impl Postgres {
         }
     }
 
-    /// Starts PgBouncer with its default settings in front of the server, and gives its URL.
+    /// Starts `pgbouncer` with its default settings in front of the server, and gives its URL.
     pub(crate) fn start_pgbouncer(&mut self) -> String {
         let folder = self.folder.path().display().to_string();
         let settings = format!(

@@ -73,7 +73,9 @@ pub(crate) fn services_say_that_their_broker_hangs_and_end_in_time() {
     });
     cluster.inject(Fault::BrokerFrozen { broker: 1 }).expect("a fault can be injected");
     let began = Instant::now();
-    services.iter().for_each(|service| service.signal(Signal::TERM));
+    for service in &services {
+        service.signal(Signal::TERM);
+    }
     for service in &mut services {
         assert_eq!(service.wait_end(), 0, "{}", service.said());
     }

@@ -23,7 +23,8 @@ impl Supervisor {
         loop {
             let mut states = self.inner.shared.state.subscribe();
             let before = self.inner.shared.state.snapshot();
-            let services = || names.iter().filter_map(|name| before.processes.get(name)).filter(is_service);
+            let named = || names.iter().filter_map(|name| before.processes.get(name));
+            let services = || named().filter(|record| record.kind == Kind::Service);
             let Some(period) = services().filter_map(|service| self.probation(service, changes)).max() else {
                 return Ok(());
             };
@@ -62,8 +63,4 @@ impl Supervisor {
                 .then_some(AFTER_START)
         }
     }
-}
-
-fn is_service(record: &&ProcessRecord) -> bool {
-    record.kind == Kind::Service
 }

@@ -42,7 +42,7 @@ impl Cluster {
             u64::try_from((stretch.next() - stretch.begin - retained).min(new_begin)).ok()
         });
         let mut described: BTreeMap<_, _> = self.overview().topics.remove_entry(old).into_iter().collect();
-        self.describe(&Vec::from_iter(described.keys().cloned()), &mut described).await?;
+        self.describe(&described.keys().cloned().collect::<Vec<_>>(), &mut described).await?;
         Ok(ObservedRename {
             from: old.to_owned(),
             old: described.remove(old).unwrap_or_default(),

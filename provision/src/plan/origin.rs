@@ -55,7 +55,8 @@ impl Lineage {
         let Some(origin) = &desired.origin else { return Self::default() };
         let declared = origin.destroyed.as_deref().unwrap_or(desired);
         let accepted = claimant.deletion.iter().flat_map(|deletion| &deletion.accepted).map(String::as_str);
-        let named: BTreeSet<&str> = accepted.chain(declared.renamed.values().map(|old| old.as_str())).collect();
+        let named: BTreeSet<&str> =
+            accepted.chain(declared.renamed.values().map(topology::name::TopicName::as_str)).collect();
         let mut origins: BTreeMap<Option<&String>, Overlap> = BTreeMap::new();
         for (claimed, claim) in claims.iter().filter(|(_, claim)| claim.manifest == claimant.manifest) {
             let overlap = origins.entry(claim.origin.as_ref()).or_default();

@@ -88,7 +88,7 @@ impl<'s> Scope<'s> {
 
     fn object(&self, object: &Object) -> Outcome {
         let mut members = Members::new();
-        for (key, value) in object.iter() {
+        for (key, value) in object {
             let key = match key {
                 ObjectKey::Ident(key) => key.as_str().to_owned(),
                 ObjectKey::Expression(key) => self.evaluate(key)?.as_text()?,
@@ -108,7 +108,7 @@ impl<'s> Scope<'s> {
     }
 
     fn traversal(&self, traversal: &Traversal) -> Outcome {
-        let operators: Vec<&TraversalOperator> = traversal.operators.iter().map(|operator| operator.value()).collect();
+        let operators: Vec<&TraversalOperator> = traversal.operators.iter().map(hcl_edit::Decorated::value).collect();
         match (&traversal.expr, &operators[..]) {
             (Expression::Variable(root), [TraversalOperator::GetAttr(name), rest @ ..])
                 if self.name(root.as_str()).is_none() =>

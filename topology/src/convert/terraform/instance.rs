@@ -123,12 +123,12 @@ impl<'c> Instance<'c> {
                 continue;
             }
             let expanded = self.repetitions(block).and_then(|repetitions| {
-                repetitions.iter().try_for_each(|one| match kind {
-                    "module" => self.callee(address, block, one).map(|callee| callee.expand(draft)),
-                    _ => {
-                        self.resource(kind, &one.address(address), (block, &one.scope), draft);
-                        Ok(())
+                repetitions.iter().try_for_each(|one| {
+                    if kind == "module" {
+                        return self.callee(address, block, one).map(|callee| callee.expand(draft));
                     }
+                    self.resource(kind, &one.address(address), (block, &one.scope), draft);
+                    Ok(())
                 })
             });
             if let Err(fault) = expanded {

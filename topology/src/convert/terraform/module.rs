@@ -44,7 +44,12 @@ impl Module {
             match self.blocks.get_mut(&address) {
                 Some(base) => base.merge(block),
                 None => {
-                    draft.unresolved(block.place, &format!("`{address}`"), "", "the block that it overrides is missing")
+                    draft.unresolved(
+                        block.place,
+                        &format!("`{address}`"),
+                        "",
+                        "the block that it overrides is missing",
+                    );
                 }
             }
         }

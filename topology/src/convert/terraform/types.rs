@@ -10,7 +10,7 @@ pub(super) fn convert(value: &Value, constraint: &Expression, scope: &Scope<'_>)
         return Ok(value.clone());
     }
     let Some((kind, arguments)) = constructor(constraint) else {
-        return match constraint.as_variable().map(|name| name.as_str()) {
+        return match constraint.as_variable().map(hcl_edit::Ident::as_str) {
             Some("string") => value.as_text().map(Value::text),
             Some("number") => number_of(&value.as_text()?),
             Some("bool") => value.as_bool().map(Value::Bool),
@@ -33,7 +33,7 @@ pub(super) fn convert(value: &Value, constraint: &Expression, scope: &Scope<'_>)
 
 fn object(value: &Value, attributes: &Object, scope: &Scope<'_>) -> Outcome {
     let mut members = Members::new();
-    for (key, constraint) in attributes.iter() {
+    for (key, constraint) in attributes {
         let name = match key {
             ObjectKey::Ident(name) => name.as_str().to_owned(),
             ObjectKey::Expression(name) => scope.evaluate(name)?.as_text()?,

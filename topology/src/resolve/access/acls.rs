@@ -87,8 +87,11 @@ fn principal<'t>(field: &Field<'t>, findings: &mut Findings) -> Option<&'t str> 
     None
 }
 
+/// A resource type, a name, and how that name is matched.
+type ResourcePattern<'t> = (Resource, &'t str, Pattern);
+
 /// The resource type, name and pattern type of each resource of an entry.
-fn resources<'t>(fields: &Fields<'t>, findings: &mut Findings) -> Option<Vec<Spanned<(Resource, &'t str, Pattern)>>> {
+fn resources<'t>(fields: &Fields<'t>, findings: &mut Findings) -> Option<Vec<Spanned<ResourcePattern<'t>>>> {
     let pattern = match fields.get("pattern") {
         Some(field) => Some(field.word::<Pattern>(findings)?.value),
         None => None,

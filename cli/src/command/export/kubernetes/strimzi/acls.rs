@@ -27,7 +27,9 @@ pub(super) fn principals(topology: &Topology) -> BTreeMap<PrincipalName, Vec<Dec
     }
     let of_all = |acl: &Acl| acl.is_denial && acl.principal == Acl::ANY_PRINCIPAL && is_supported(acl);
     for denial in declared.iter().filter(|known| of_all(&known.acl)) {
-        users.values_mut().for_each(|acls| acls.push(denial.clone()));
+        for acls in users.values_mut() {
+            acls.push(denial.clone());
+        }
     }
     users
 }
