@@ -10,7 +10,7 @@
 //! * `recorder`: lets the cluster remember the run; `lease`: keeps others from changing it meanwhile.
 //! * `topics`, `partitions`, `configs`, `access`, `users`, `quotas`: what the controller of the cluster carries out; `replicas`:
 //!   what takes longer; `throttle`: how fast that may be.
-//! * `recheck`: stops a step that puts more at stake than was reviewed.
+//! * `recheck`: stops a step that puts more at stake than was reviewed; `preexisting`: what others have created meanwhile.
 //! * `subjects`, `schemas`, `settings`: what the registry does.
 //! * `renames`: what is copied to a new name.
 //! * `removal`: what is deleted; `claims`: what the cluster remembers of all this.
@@ -30,6 +30,7 @@ mod lease;
 mod batch;
 mod validation;
 mod recheck;
+mod preexisting;
 mod topics;
 mod partitions;
 mod configs;

@@ -64,6 +64,9 @@ pub struct Claim {
     /// The other manifests that declare it too. It becomes one of theirs when this one gives it up.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub needed_by: BTreeSet<String>,
+    /// Those of them that declare it `protected`, so that it is protected from the moment it becomes theirs.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub protected_by: BTreeSet<String>,
     /// Tells manifests of the same name apart; see [`Origin`](crate::plan::Origin). Absent in claims of earlier releases.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin: Option<String>,

@@ -209,7 +209,7 @@ impl Desired {
         self
     }
 
-    /// The same, where what left the manifest goes, and rights that its principals do not need. These topics may go with all
+    /// The same, where what the manifest owns and no longer declares is deleted. These topics may go with all
     /// that is in them.
     #[must_use]
     pub fn deleting(mut self, accepted: BTreeSet<String>) -> Self {

@@ -151,6 +151,49 @@ fn what_another_manifest_declares_is_handed_to_it() {
 }
 
 #[test]
+fn a_topic_is_protected_for_the_manifest_that_inherits_it() {
+    let (_cluster, servers) = cluster();
+    let sales = Team::new("sales", &servers, &ledger("partitions: 1"));
+    let billing = Team::new("billing", &servers, &ledger("protected: true"));
+    sales.says(&["apply", "--yes"], 0, &[]);
+    billing.says(&["apply", "--yes"], 0, &["No changes"]);
+    sales.says(&["destroy", "--yes"], 0, &["sales -> billing"]);
+    billing.declare(CARTS);
+    billing.says(&["apply", "--yes", "--delete"], 1, &["`ledger` is to go and is protected"]);
+}
+
+#[test]
+fn destroy_respects_a_protection_that_was_not_applied_yet() {
+    let (_cluster, servers) = cluster();
+    let team = Team::new("books", &servers, &ledger("partitions: 1"));
+    team.says(&["apply", "--yes"], 0, &[]);
+    team.declare(&ledger("protected: true"));
+    team.says(&["destroy", "--yes"], 1, &["`ledger` is to go and is protected"]);
+}
+
+#[test]
+fn what_the_manifest_does_not_own_survives_undo_and_destroy() {
+    let builder = Cluster::builder().brokers(1).config("super.users", "User:ANONYMOUS");
+    let builder = builder.config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+    let cluster = builder.start().expect("a cluster starts");
+    let servers = cluster.bootstrap_servers();
+    let sections = format!(
+        "{NOTES}access:\n  grants: [{{ principal: \"User:bi\", read: [notes] }}]\n  quotas: [{{ user: bi, consumer_byte_rate: 1MiB }}]\n"
+    );
+    let (slow, other) = (Team::new("slow", &servers, &sections), Team::new("other", &servers, &sections));
+    slow.says(&["plan", "--output", "add.json"], 0, &["3 to add"]);
+    other.says(&["apply", "--yes"], 0, &[]);
+    let run = last_run(&other);
+    other.says(&["release", "--all", "--yes"], 0, &[]);
+    other.says(&["undo", &run, "--yes"], 0, &["quota of user bi: this manifest does not own it", "Nothing to undo"]);
+
+    // The library runs a plan as it is, as `apply` does after its question.
+    run_unplanned(&slow, &servers, "add.json");
+    slow.says(&["destroy", "--yes"], 0, &[]);
+    slow.says(&["plan", "--detailed-exitcode"], 0, &["No changes"]);
+}
+
+#[test]
 fn manifests_that_share_a_name_do_not_delete_each_others_topics() {
     let (_cluster, servers) = cluster();
     let (pay, crm) = (Team::new("kafka", &servers, NOTES), Team::new("kafka", &servers, CARTS));

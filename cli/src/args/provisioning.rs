@@ -9,7 +9,7 @@ use super::{Endpoints, Format, size};
 /// What may go.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct Deletion {
-    /// Delete what this manifest has made and does not declare any more, and rights that its principals do not need.
+    /// Delete the topics, subjects, ACLs, users and quotas that this manifest owns and no longer declares.
     #[arg(long, group = "deletes")]
     pub(crate) delete: bool,
     /// Let these topics go with their records, and with the positions that groups have in them.

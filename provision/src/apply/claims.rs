@@ -3,7 +3,7 @@
 //! What comes into being is claimed before it is there, so that whoever is interrupted finds it in the next plan; once the steps
 //! have an outcome, claims are put right, and what may have come stays claimed. Where a cluster does not take claims, the steps run all the same.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::Outcome;
 use super::journal::Journal;
@@ -21,11 +21,11 @@ pub(super) struct Memory<'a> {
 }
 
 impl<'a> Memory<'a> {
-    /// Claims what the plan is about to make.
-    pub(super) async fn begin(cluster: &Cluster, plan: &'a Plan) -> Self {
+    /// Claims what the plan is about to create, except what exists already.
+    pub(super) async fn begin(cluster: &Cluster, plan: &'a Plan, preexisting: &BTreeSet<Claimed>) -> Self {
         let steps: BTreeMap<&str, &Step> = plan.steps.iter().map(|step| (step.id.as_str(), step)).collect();
-        let planned: Vec<_> =
-            plan.claims.iter().filter_map(|claim| Some((claim, *steps.get(claim.step.as_str())?))).collect();
+        let own = plan.claims.iter().filter(|claim| !preexisting.contains(&claim.claimed));
+        let planned: Vec<_> = own.filter_map(|claim| Some((claim, *steps.get(claim.step.as_str())?))).collect();
         let new = planned.iter().filter(|(_, step)| step.change.adds());
         let new = new.map(|(claim, _)| (&claim.claimed, claim.after.as_ref()));
         let mended = plan.mended.iter().map(|claim| (&claim.claimed, claim.after.as_ref()));

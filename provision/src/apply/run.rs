@@ -68,7 +68,8 @@ async fn carry_out(
 ) {
     let plan = journal.plan;
     let work = Work::of(plan);
-    let mut memory = Memory::begin(cluster, plan).await;
+    let preexisting = Box::pin(super::preexisting::find(cluster, registry, plan)).await;
+    let mut memory = Memory::begin(cluster, plan, &preexisting).await;
     // Partitions that are added get as many replicas as the first one has by then.
     let mut throttler = Throttler::new(cluster);
     let moves = admit(cluster, work.replicas, journal).await;

@@ -273,7 +273,7 @@ impl View<'_> {
         for (name, claim) in topics {
             let seen = self.claims.uses.get(*name).cloned().unwrap_or_default();
             let loss = seen.loss();
-            if claim.protected {
+            if claim.protected || self.claimant.protected.contains(*name) {
                 findings.problems.push(protected(name));
             } else if !claim.needed_by.is_empty() {
                 // `hand_on` turns this step into a change of owner, so nothing in the topic is at stake.
@@ -307,17 +307,29 @@ impl View<'_> {
         let new = || Claim {
             manifest: self.claimant.manifest.clone(),
             needed_by: ours.map(|claim| claim.needed_by.clone()).unwrap_or_default(),
+            protected_by: ours.map(|claim| claim.protected_by.clone()).unwrap_or_default(),
             origin: self.lineage.current.clone(),
             ..Claim::default()
         };
         if let Change::HandOver(change) = &step.change {
             let after = change.after.as_ref().map(|manifest| {
                 let others = before.iter().flat_map(|claim| &claim.needed_by).filter(|other| *other != manifest);
-                let claim = Claim { manifest: manifest.clone(), needed_by: others.cloned().collect(), ..new() };
+                let mut protected_by = before.map(|claim| claim.protected_by.clone()).unwrap_or_default();
+                let is_protected = protected_by.remove(manifest);
+                let claim =
+                    Claim { manifest: manifest.clone(), needed_by: others.cloned().collect(), protected_by, ..new() };
                 let Some(ours) = ours else { return self.as_it_is(&claimed, claim) };
                 // This manifest no longer declares it, so the claim is the only record of its settings.
                 let origin = claim.origin.filter(|_| *manifest == self.claimant.manifest);
-                Claim { manifest: claim.manifest, needed_by: claim.needed_by, origin, ..ours.clone() }
+                let Claim { manifest, needed_by, protected_by, .. } = claim;
+                Claim {
+                    manifest,
+                    protected: ours.protected || is_protected,
+                    needed_by,
+                    protected_by,
+                    origin,
+                    ..ours.clone()
+                }
             });
             return Some(PlannedClaim { step: step.id.clone(), claimed, before: before.cloned(), after });
         }

@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use topology::access::{Operation, Pattern, Resource, Right};
+use topology::access::{Acl, Operation, Pattern, Resource, Right};
 use topology::platform::Platform;
 
 use super::Change;
@@ -173,7 +173,7 @@ impl<'a> AclTransition<'a> {
         })
     }
 
-    /// What `plan` and `apply` can no longer do on the resource of an ACL.
+    /// What `plan` and `apply` can no longer do on the resource of an ACL, from its host or from any other.
     fn own_loss(&self, acl: &ObservedRight) -> Option<String> {
         let own = self.own?;
         let on_resource = |operation: &Operation| Right { operation: *operation, ..acl.right.clone() };
@@ -181,7 +181,7 @@ impl<'a> AclTransition<'a> {
         let essentials = essentials().into_iter().filter(|need| any_operation.allows(need));
         let needs = administration(acl.right.resource).iter().map(on_resource).chain(essentials);
         let mut lost: BTreeMap<String, BTreeSet<Operation>> = BTreeMap::new();
-        for need in needs.filter(|need| self.loses(need, &acl.host)) {
+        for need in needs.filter(|need| self.loses(need, &acl.host) || self.loses(need, Acl::ANY_HOST)) {
             lost.entry(resource(&need)).or_default().insert(need.operation);
         }
         let is_final = lost.get("the cluster").is_some_and(|lost| lost.contains(&Operation::Alter));

@@ -33,16 +33,17 @@ impl View<'_> {
         claim
     }
 
-    /// Another manifest's claim as it has to be, where it is wrong about whether this one declares the resource.
+    /// Another manifest's claim as it has to be, where it is wrong about whether this one declares or protects the resource.
     pub(super) fn shared(&self, claimed: &Claimed, claim: &Claim) -> Option<Claim> {
-        match (claimed.is_declared(self.desired), claim.needed_by.contains(&self.claimant.manifest)) {
-            (true, false) => Some(self.needed_here(claim)),
-            (false, true) => {
-                let mut claim = claim.clone();
-                claim.needed_by.remove(&self.claimant.manifest);
-                Some(claim)
-            }
-            _ => None,
+        let is_declared = claimed.is_declared(self.desired);
+        let is_protected =
+            is_declared && matches!(claimed, Claimed::Topic(name) if self.claimant.protected.contains(name));
+        let mut updated = claim.clone();
+        for (manifests, is_listed) in [(&mut updated.needed_by, is_declared), (&mut updated.protected_by, is_protected)]
+        {
+            manifests.remove(&self.claimant.manifest);
+            manifests.extend(is_listed.then(|| self.claimant.manifest.clone()));
         }
+        (updated != *claim).then_some(updated)
     }
 }

@@ -88,8 +88,12 @@ impl Undo<'_> {
             self.left.push(format!("{claimed}: manifest {manifest} needs it too"));
             return;
         }
+        let is_unowned = matches!(done.owner, Some(Owner::Nobody))
+            && done.change.adds()
+            && !self.view.claimed.contains_key(&claimed);
         match self.view.since(&done.change, change) {
             Since::Back => {}
+            _ if is_unowned => self.left.push(format!("{claimed}: this manifest does not own it")),
             Since::Other(why) => self.left.push(format!("{claimed}: {why}")),
             Since::Same(change) => {
                 let id = format!("{}/undo", done.id);

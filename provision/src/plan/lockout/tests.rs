@@ -45,6 +45,12 @@ fn own_access_is_lost_unless_the_same_plan_grants_it() {
 }
 
 #[test]
+fn an_own_acl_for_one_host_locks_out_every_other_host() {
+    let own = ObservedRight { host: "10.9.9.9".to_owned(), ..acl("ci", Operation::All, "orders") };
+    assert!(creating(&[], &[own]).contains("loses its own access"));
+}
+
+#[test]
 fn closing_the_cluster_or_the_ownership_records_is_named() {
     let cluster = ObservedRight::granted("User:bi", Right::of(Resource::Cluster, "kafka-cluster", Operation::Describe));
     assert!(creating(&[], &[cluster]).contains("Only another administrator"));
