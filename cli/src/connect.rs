@@ -24,7 +24,7 @@ pub(crate) fn target(
 ) -> Result<(Connection, Target), Failure> {
     let chosen = connection(project, environment, overrides)?;
     let target = Target::new(Some(environment.name.as_str()), &chosen);
-    if scope.global.env.is_none() {
+    if overrides.bootstrap_servers.is_none() && overrides.registry_url.is_none() {
         return Ok((chosen, target));
     }
     let own = connection(project, environment, &Overrides { bootstrap_servers: None, registry_url: None });
@@ -32,7 +32,12 @@ pub(crate) fn target(
         bootstrap_servers: own.bootstrap_servers,
         registry_url: own.registry.map(|registry| registry.url),
     });
-    Ok((chosen, target.checked_against(&declared.unwrap_or_default(), overrides, scope.terminal)))
+    let declared = declared.unwrap_or_default();
+    let target = target.noting_override(&declared, overrides);
+    if scope.global.env.is_none() {
+        return Ok((chosen, target));
+    }
+    Ok((chosen, target.checked_against(&declared, overrides, scope.terminal)))
 }
 
 /// The connection for `plan` and `apply`: the command line's, else the environment's, else that of the running `up`.

@@ -62,9 +62,10 @@ impl Target {
             declared,
         };
         let servers = SERVERS.inherited(endpoints.bootstrap_servers.as_deref());
-        let is_declared = normalized(&self.named.bootstrap_servers).is_subset(&normalized(&declared.bootstrap_servers));
+        let is_declared = self.is_at(declared);
         let declared_servers = Some(declared.bootstrap_servers.join(",")).filter(|servers| !servers.is_empty());
         self.cluster = servers.filter(|_| !is_declared).map(|value| conflict(SERVERS, value, declared_servers));
+        self.named.ambiguous = self.cluster.is_some();
         // A flag that repeats the variable confirms the shell's other cluster, and with it the shell's registry.
         let is_shell_confirmed =
             servers.is_none() && !is_declared && endpoints.bootstrap_servers == std::env::var(SERVERS.variable).ok();
@@ -78,6 +79,18 @@ impl Target {
             terminal.report(&format!("{yellow}warning{plain}: {}; this command uses the variable", conflict.phrase()));
         }
         self
+    }
+
+    /// Notes that the variable replaces the addresses of the environment, however that was selected.
+    pub(crate) fn noting_override(mut self, declared: &Declared, endpoints: &Endpoints) -> Self {
+        if SERVERS.inherited(endpoints.bootstrap_servers.as_deref()).is_some() && !self.is_at(declared) {
+            self.named.overridden_by = Some(SERVERS.variable.to_owned());
+        }
+        self
+    }
+
+    fn is_at(&self, declared: &Declared) -> bool {
+        normalized(&self.named.bootstrap_servers).is_subset(&normalized(&declared.bootstrap_servers))
     }
 
     /// The same plan, naming this target.

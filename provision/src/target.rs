@@ -15,18 +15,27 @@ pub struct Target {
     pub environment: Option<String>,
     /// The addresses that were used.
     pub bootstrap_servers: Vec<String>,
+    /// The variable that has replaced the environment's own addresses, if one has.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub overridden_by: Option<String>,
+    /// Whether that environment was selected explicitly, so that the two contradict each other.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub ambiguous: bool,
 }
 
 impl Target {
     /// The target of a connection.
     pub fn new(environment: Option<&str>, connection: &Connection) -> Self {
-        Self { environment: environment.map(str::to_owned), bootstrap_servers: connection.bootstrap_servers.clone() }
+        let (environment, bootstrap_servers) = (environment.map(str::to_owned), connection.bootstrap_servers.clone());
+        Self { environment, bootstrap_servers, overridden_by: None, ambiguous: false }
     }
 
     /// The target with its cluster id, as a phrase.
     pub fn describe(&self, cluster_id: &str) -> String {
         let environment = self.environment.as_ref().map(|name| format!("environment {name}, ")).unwrap_or_default();
-        format!("{environment}bootstrap servers {}, cluster id {cluster_id}", self.bootstrap_servers.join(","))
+        let note = self.overridden_by.as_ref().map(|variable| format!(" ({variable} overrides the environment)"));
+        let servers = self.bootstrap_servers.join(",");
+        format!("{environment}bootstrap servers {servers}, cluster id {cluster_id}{}", note.unwrap_or_default())
     }
 }
 

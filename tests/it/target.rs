@@ -94,6 +94,11 @@ fn nothing_is_deleted_until_the_flag_confirms_a_contradicted_environment() {
     shell.refuses(&["apply", "--yes"]);
     shell.run(&["plan", "--env", "staging", "--output", "shorter.json"]).expect_code(0);
     shell.refuses(&["apply", "shorter.json"]);
+    let said = shell.run(&["apply", "shorter.json"]).expect_code(2).transcript();
+    assert!(
+        said.contains(WARNING) && said.contains("(TOPOLOGY_BOOTSTRAP_SERVERS overrides the environment)"),
+        "{said}"
+    );
 
     let confirmed = ["--env", "staging", "--bootstrap-servers", &shell.prod];
     let purged = shell.run(&[&["dlq", "purge", "billing", "--yes"], &confirmed[..]].concat()).expect_code(0);

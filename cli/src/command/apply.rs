@@ -9,7 +9,7 @@ use provision::claims::{CLAIMS_TOPIC, Deletion};
 use provision::plan::{Step, Unreviewed};
 use provision::{Connection, Errand, Event, Outcome, Parallelism, Plan, Purpose, Report};
 
-use crate::args::{ApplyArgs, Execution, Format};
+use crate::args::{ApplyArgs, Execution, Format, Global};
 use crate::command::{Scope, plan};
 use crate::connect;
 use crate::errand::errand;
@@ -28,9 +28,13 @@ pub(crate) fn run(args: &ApplyArgs, scope: &Scope) -> Result<ExitStatus, Failure
     let terminal = scope.terminal;
     let project = Project::load(&scope.global)?;
     let topology = project.checked(terminal)?;
+    let saved = args.plan.as_deref().map(load).transpose()?;
+    // Omitting `--env` does not confirm a target that was ambiguous when the plan was saved.
+    let ambiguous = saved.as_ref().and_then(|saved| saved.target.as_ref()).filter(|target| target.ambiguous);
+    let env = scope.global.env.clone().or_else(|| ambiguous?.environment.clone());
+    let scope = &Scope { global: Global { env, ..scope.global.clone() }, ..*scope };
     let environment = project::environment(topology, &scope.global)?;
     let (connection, target) = connect::target(&project, environment, &args.execution.endpoints, scope)?;
-    let saved = args.plan.as_deref().map(load).transpose()?;
     // A saved plan has been made with the same words, or nothing in it goes.
     let deletion = match &saved {
         Some(saved) => saved.deletion(),
