@@ -56,7 +56,7 @@ pub fn come_and_go(open: &str, sasl: &str) {
     }
 
     let imported = desk.as_analyst(PASSWORDS[0], "", &["import", "found"]).expect_code(2).stderr;
-    assert!(imported.contains("lacks the right DescribeConfigs on them: eu-orders"), "{imported}");
+    assert!(imported.contains("lacks DescribeConfigs on them: eu-orders"), "{imported}");
 
     desk.declare("iterations: 8192", "");
     let risk = desk.run(&["plan"], None).expect_code(0).stdout;

@@ -114,11 +114,12 @@ pub fn convert(
         Ok(beginning) => beginning,
         Err(diagnostics) => return Err(Unreadable { sources, diagnostics }),
     };
-    acls::settle(&mut draft);
+    let acls = acls::settle(&mut draft);
     let places = subjects::settle(&mut draft, &sources, read);
     let most = draft.found.topics.values().map(|topic| topic.replication_factor).max();
     let (gaps, unresolved) = gaps(std::mem::take(&mut draft.unresolved), &sources);
-    let imported = import::import_with_gaps(name, &Place::Here { brokers: most.unwrap_or(0) }, &draft.found, &gaps);
+    let imported =
+        import::import_with_gaps(name, &Place::Here { brokers: most.unwrap_or(0) }, (&draft.found, &acls), &gaps);
     for (subject, why) in imported.left_out {
         if let Some(place) = places.get(&subject) {
             draft.leave(*place, &format!("subject `{subject}`"), "", &why);
@@ -132,7 +133,7 @@ pub fn convert(
     Ok(Converted {
         files: imported.files,
         topics: draft.found.topics.len(),
-        acls: access.acls.len(),
+        acls: acls.len(),
         users: access.users.len(),
         quotas: access.quotas.len(),
         left_out: draft.omissions.into_iter().map(|omission| told(omission, &sources)).collect(),

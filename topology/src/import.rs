@@ -26,10 +26,11 @@ use std::fmt::Write as _;
 use ::schema::Format;
 
 pub use self::clients::FoundAccess;
-pub(crate) use self::unresolved::{Gaps, UNRESOLVED_TAG, unresolved};
+pub(crate) use self::unresolved::{Gaps, OTHER_SETTINGS, UNRESOLVED_TAG, unresolved};
 
 use self::schemas::Schemas;
 use self::yaml::Yaml;
+use crate::access::Acl;
 use crate::name::TopologyName;
 
 /// What a cluster and its registry have, or what files of another tool say that they should have.
@@ -126,13 +127,38 @@ pub struct Imported {
     pub unnamed: Vec<(String, String)>,
 }
 
+/// What an import knows besides [`Found`].
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Details {
+    /// ACLs of any kind.
+    pub acls: Vec<Acl>,
+    /// The topics whose settings could not be read. Each gets an entry that is a lint error.
+    pub unreadable: Vec<String>,
+}
+
 /// Writes a project for what was found at a place.
 pub fn import(name: &TopologyName, place: &Place, found: &Found) -> Imported {
-    import_with_gaps(name, place, found, &Gaps::default())
+    import_detailed(name, place, found, &Details::default())
+}
+
+/// The same with [`Details`].
+pub fn import_detailed(name: &TopologyName, place: &Place, found: &Found, details: &Details) -> Imported {
+    let mut gaps = Gaps::default();
+    for topic in &details.unreadable {
+        let why = "the import needs DescribeConfigs on this topic to read its settings".to_owned();
+        gaps.topics.entry(topic.clone()).or_default().settings.insert(OTHER_SETTINGS.to_owned(), why);
+    }
+    import_with_gaps(name, place, (found, &details.acls), &gaps)
 }
 
 /// Writes a project in which some values are unresolved.
-pub(crate) fn import_with_gaps(name: &TopologyName, place: &Place, found: &Found, gaps: &Gaps) -> Imported {
+pub(crate) fn import_with_gaps(
+    name: &TopologyName,
+    place: &Place,
+    (found, acls): (&Found, &[Acl]),
+    gaps: &Gaps,
+) -> Imported {
     let mut schemas = Schemas::new(&found.subjects);
     let mut left_out = Vec::new();
     let defaults = Defaults::of(found, gaps);
@@ -153,7 +179,7 @@ pub(crate) fn import_with_gaps(name: &TopologyName, place: &Place, found: &Found
     left_out.extend(unused);
     let names: BTreeSet<&str> = found.topics.keys().map(String::as_str).collect();
     let mut unnamed = Vec::new();
-    let access = clients::section(&found.access, &names, &gaps.acls, &mut unnamed);
+    let access = clients::section((&found.access, acls), &names, &gaps.acls, &mut unnamed);
     let mut text = format!("topology: {name}\nversion: 1\n");
     let allowances = services::allowances(found);
     if !allowances.is_empty() {

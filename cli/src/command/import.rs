@@ -1,8 +1,9 @@
 //! `import`: a project for what a cluster and its registry have, or files of another tool declare.
 //!
-//! * `files`: the latter.
+//! * `files`: the latter; `siblings`: the files that Terraform reads beside them.
 
 mod files;
+mod siblings;
 
 mod access;
 
@@ -11,11 +12,11 @@ use std::path::Path;
 
 use codegen::File;
 use provision::observed::ObservedTopic;
-use provision::plan::{KEPT_CONFIG, Notice, is_internal};
+use provision::plan::{KEPT_CONFIG, is_internal};
 use provision::registry::{Archive, ArchivedSubject, Client, Config};
 use provision::{Connection, Observed};
 use serde_json::Value;
-use topology::import::{Found, FoundSubject, FoundTopic, Place, import};
+use topology::import::{Details, Found, FoundSubject, FoundTopic, Place, import_detailed};
 use topology::ir::Cluster;
 
 use super::{new, plan};
@@ -52,31 +53,33 @@ pub(crate) fn run(args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus,
     };
     let environment = written.as_ref().and(scope.global.env.clone());
     let place = written.map_or_else(|| place(&connection, &observed), Place::Written);
-    let access = access::found(observed.access.take(), std::mem::take(&mut observed.clients), terminal);
-    let withheld: Vec<String> = withheld(&observed).collect();
+    let (access, acls) = access::found(observed.access.take(), std::mem::take(&mut observed.clients), terminal);
+    let mut details = Details::default();
+    (details.acls, details.unreadable) = (acls, withheld(&observed).collect());
     let (topics, own) = topics(observed);
     let mut subjects = subjects(archive);
     subjects.retain(|subject, _| {
         !own.iter().any(|topic| subject.strip_prefix(&**topic).is_some_and(|rest| rest.starts_with('-')))
     });
-    let imported = import(&name, &place, &Found { topics, subjects, access, ..Found::default() });
+    let imported = import_detailed(&name, &place, &Found { topics, subjects, access, ..Found::default() }, &details);
     let files: Vec<File> = imported.files.into_iter().map(|(path, text)| File::scaffold(path, text)).collect();
     new::write(folder, &files, terminal)?;
     if !own.is_empty() {
         terminal.say(&format!("left out, as stream processors have them for themselves: {}", own.join(", ")));
-    }
-    if !withheld.is_empty() {
-        terminal.report(&format!(
-            "left out: the settings of these topics, because this principal lacks the right DescribeConfigs on them: {}\n    \
-             help: import again with that right; whoever has it and applies this manifest takes their settings away",
-            withheld.join(", ")
-        ));
     }
     for (subject, why) in &imported.left_out {
         terminal.say(&format!("left out: subject `{subject}`, because {why}"));
     }
     for (who, why) in &imported.unnamed {
         terminal.say(&format!("left out: {who}, because {why}"));
+    }
+    if !details.unreadable.is_empty() {
+        terminal.report(&format!(
+            "unresolved: the settings of these topics, because this principal lacks DescribeConfigs on them: {}\n    \
+             help: import again with that ACL, or replace each `!unresolved` in the manifest with the settings",
+            details.unreadable.join(", ")
+        ));
+        return Ok(ExitStatus::Changes);
     }
     compare(folder, environment, &connection, scope)
 }
@@ -167,13 +170,10 @@ fn compare(
     let (found, compared) =
         interrupt::block_on(plan::compare(topology, plan::desired(&project, topology, environment), connection))?;
     let counts = format!("{} topics, {} schemas", topology.topics.len(), topology.schemas.len());
-    let is_unseen = |notice: &Notice| matches!(notice, Notice::SettingsNotCompared { .. });
-    if found.is_empty() && found.notices.iter().any(is_unseen) {
-        scope.terminal.step("Imported", &format!("{counts}; the manifest lacks the settings that were left out"));
-        return Ok(ExitStatus::Changes);
-    }
     if found.is_empty() {
-        scope.terminal.step("Imported", &format!("{counts}; the plan is empty: the manifest says what is there"));
+        scope
+            .terminal
+            .step("Imported", &format!("{counts}; the plan is empty: the manifest matches what could be read"));
         return Ok(ExitStatus::Clean);
     }
     plan::show_broken(&project, &compared, scope.terminal);

@@ -100,6 +100,23 @@ fn resources_of_two_clusters_are_not_merged_silently() {
         )
     };
     import("strimzi", &[("all.yaml", &(topic("dev") + &topic("prod")))], 1).says("several clusters");
+    let user = |namespace| {
+        strimzi("KafkaUser", &format!("name: bi, namespace: {namespace}"), "authentication: { type: scram-sha-512 }")
+    };
+    import("strimzi", &[("all.yaml", &(user("dev") + &user("prod")))], 1).says("several clusters");
+}
+
+#[test]
+fn references_within_kafka_bindings_are_followed_or_unresolved() {
+    let document = |reference: &str| {
+        format!(
+            "asyncapi: 3.0.0\nchannels: {{ pay: {{ address: pay, bindings: {{ kafka: {{ $ref: '{reference}' }} }} }} }}\n\
+             components: {{ channelBindings: {{ std: {{ kafka: {{ partitions: 7, topicConfiguration: {{ retention.ms: -1 }} }} }} }} }}\n"
+        )
+    };
+    let within = document("#/components/channelBindings/std/kafka");
+    import("asyncapi", &[("api.yaml", &within)], 0).has(&["partitions: 7", "retention: forever"]);
+    import("asyncapi", &[("api.yaml", &document("other.yaml#/kafka"))], 1).has(&["!unresolved"]);
 }
 
 #[test]

@@ -121,3 +121,19 @@ fn references_that_cycle_or_multiply_end_as_unresolved() {
         import("terraform", &[("main.tf", &(topic("config = local.l9") + &locals))], 1).says("import::unresolved");
     }
 }
+
+#[test]
+fn unnamed_files_of_the_module_that_override_or_deny_are_read_too() {
+    let main = topic("config = { \"retention.ms\" = \"60000\" }");
+    let overriding = "resource \"kafka_topic\" \"t\" {\n  config = { \"retention.ms\" = \"-1\" }\n}\n";
+    let denial = "resource \"kafka_acl\" \"d\" {\n  acl_principal = \"User:bi\"\n  acl_host = \"*\"\n  acl_operation = \"Read\"\n  \
+                  acl_permission_type = \"Deny\"\n  resource_type = \"Topic\"\n  resource_name = \"ledger\"\n}\n";
+    let files = [("main.tf", &*main), ("prod_override.tf", overriding), ("acls.tf", denial), ("other.tf", "")];
+    import_some("terraform", &files, 1, 0).has(&["retention: forever", "deny: read"]).says("other.tf: not read");
+}
+
+#[test]
+fn values_that_terraform_does_not_enforce_are_unresolved() {
+    import("terraform", &[("main.tf", &topic("lifecycle {\n ignore_changes = [config]\n}"))], 1)
+        .says("`ignore_changes`");
+}

@@ -112,7 +112,7 @@ impl Rule {
 }
 
 /// Turns the rules that have been read into bindings.
-pub(super) fn settle(draft: &mut Draft) {
+pub(super) fn settle(draft: &mut Draft) -> Vec<Acl> {
     let mut bindings = BTreeSet::new();
     for rule in std::mem::take(&mut draft.acls) {
         match rule.binding() {
@@ -120,7 +120,7 @@ pub(super) fn settle(draft: &mut Draft) {
             Err(why) => draft.mark(Slot::Acl, rule.place, (&rule.phrase(), &rule.of), &why),
         }
     }
-    draft.found.access.acls.extend(bindings);
+    bindings.into_iter().collect()
 }
 
 /// Whether a part is this word of Kafka's.

@@ -18,6 +18,9 @@ use crate::source::Location;
 const NO_PLACE: &str = "the manifest has no place for it";
 const DESCRIBES: &str = "it only describes, and the manifest has no place for it";
 
+/// The path from a channel to the settings of its topic.
+const BINDINGS: [&str; 3] = ["bindings", "kafka", "topicConfiguration"];
+
 pub(super) fn is_ours(document: &Node) -> bool {
     document.get("asyncapi").is_some()
 }
@@ -36,7 +39,9 @@ pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
         for (key, node) in document.inner("channels", draft).into_entries() {
             let (of, node) = (format!("channel `{}`", key.text), application.with_bindings(node));
             let topic = match application.address(&key.text, &node) {
-                _ if node.get("$ref").or(node.at(&["bindings", "$ref"])).is_some() => {
+                _ if (0..=BINDINGS.len())
+                    .any(|depth| node.at(&BINDINGS[..depth]).is_some_and(|node| node.get("$ref").is_some())) =>
+                {
                     draft.unresolved(
                         key.place,
                         &of,
@@ -115,13 +120,18 @@ impl Application<'_> {
 
     /// A channel, with its own `$ref` and that of its bindings followed.
     fn with_bindings(&self, channel: Node) -> Node {
-        let mut channel = self.follow(channel);
-        if let Kind::Map(entries) = &mut channel.kind {
-            for (_, bindings) in entries.iter_mut().filter(|(key, _)| key.text == "bindings") {
-                *bindings = self.follow(bindings.clone());
+        self.follow_along(channel, &BINDINGS)
+    }
+
+    /// Follows the `$ref` of a node, and that of each node on a path from it.
+    fn follow_along(&self, node: Node, path: &[&str]) -> Node {
+        let mut node = self.follow(node);
+        if let (Kind::Map(entries), [first, rest @ ..]) = (&mut node.kind, path) {
+            for (_, inner) in entries.iter_mut().filter(|(key, _)| key.text == *first) {
+                *inner = self.follow_along(inner.clone(), rest);
             }
         }
-        channel
+        node
     }
 
     fn find(&self, reference: &str) -> Option<&Node> {

@@ -38,7 +38,7 @@ pub(super) type Settings = Vec<(Location, String, Node)>;
 
 /// The entry of [`Settings`] that stands for settings whose names are not known.
 pub(super) fn unknown_settings(place: Location, why: String) -> (Location, String, Node) {
-    (place, "other-settings".to_owned(), Node { place, kind: Kind::Unknown(why) })
+    (place, crate::import::OTHER_SETTINGS.to_owned(), Node { place, kind: Kind::Unknown(why) })
 }
 
 #[derive(Clone, Debug)]

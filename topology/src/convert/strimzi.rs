@@ -64,6 +64,12 @@ impl Resource {
         if let Some(label) = document.at(&["metadata", "labels", "strimzi.io/cluster"]) {
             draft.cluster(label.place, "strimzi.io/cluster", label.as_text().unwrap_or_default());
         }
+        // Each operator of a cluster watches one namespace, and those for topics and users may watch different ones.
+        if let Some(namespace) = document.at(&["metadata", "namespace"]) {
+            let is_user = document.get("kind").and_then(Node::as_text) == Some("KafkaUser");
+            let key = if is_user { "KafkaUser.metadata.namespace" } else { "KafkaTopic.metadata.namespace" };
+            draft.cluster(namespace.place, key, namespace.as_text().unwrap_or_default());
+        }
         let mut resource = Section::of(of, document, draft);
         let mut metadata = resource.inner("metadata", draft);
         let spec = resource.inner("spec", draft);

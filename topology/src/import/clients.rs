@@ -12,10 +12,8 @@ use crate::name::UserName;
 /// What a cluster says of its clients.
 #[derive(Clone, Debug, Default)]
 pub struct FoundAccess {
-    /// What each principal is allowed from every host; a shorter way to list such ACLs.
+    /// What each principal is allowed from every host. Other ACLs are in [`Details`](super::Details).
     pub rights: BTreeMap<String, Vec<Right>>,
-    /// ACLs of any kind.
-    pub acls: Vec<Acl>,
     /// Who can log in with a password, and how.
     pub users: BTreeMap<String, Credentials>,
     /// How much clients may use.
@@ -23,21 +21,21 @@ pub struct FoundAccess {
 }
 
 impl FoundAccess {
-    /// Every ACL, once.
-    pub(crate) fn bindings(&self) -> BTreeSet<Acl> {
+    /// Its ACLs and the `others`, each once.
+    fn bindings(&self, others: &[Acl]) -> BTreeSet<Acl> {
         let rights = self.rights.iter().flat_map(|(principal, rights)| rights.iter().map(move |one| (principal, one)));
-        rights.map(|(principal, right)| Acl::granted(principal, right.clone())).chain(self.acls.clone()).collect()
+        rights.map(|(principal, right)| Acl::granted(principal, right.clone())).chain(others.iter().cloned()).collect()
     }
 }
 
 /// The keys of `access`; none where nobody is to be named. `unresolved` are the ACLs that could not be read.
 pub(super) fn section(
-    found: &FoundAccess,
+    (found, others): (&FoundAccess, &[Acl]),
     topics: &BTreeSet<&str>,
     unresolved: &[String],
     left_out: &mut Vec<(String, String)>,
 ) -> Vec<(String, Yaml)> {
-    let [grants, mut acls] = acls::entries(&found.bindings(), topics);
+    let [grants, mut acls] = acls::entries(&found.bindings(others), topics);
     acls.extend(unresolved.iter().map(|why| Yaml::unresolved(why)));
     let (mut users, mut variables) = (Vec::new(), BTreeSet::new());
     for (name, credentials) in &found.users {

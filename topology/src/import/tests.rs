@@ -8,7 +8,7 @@ use schema::Format;
 use crate::access::{Acl, Operation, Pattern, Resource, Right, declared};
 use crate::ir::{Clients, Limit, Quota, ScramMechanism, Trait, Usage};
 
-use super::{Found, FoundAccess, FoundSubject, FoundTopic, Place, import};
+use super::{Details, Found, FoundAccess, FoundSubject, FoundTopic, Place, import, import_detailed};
 
 fn topic(partitions: u32, config: &[(&str, &str)]) -> FoundTopic {
     let config = config.iter().map(|(key, value)| [*key, *value].map(str::to_owned).into()).collect();
@@ -40,7 +40,6 @@ fn access() -> FoundAccess {
             ("User:admin".to_owned(), vec![right(Resource::Cluster, "kafka-cluster", describe)]),
         ]
         .into(),
-        acls: Vec::new(),
         users: users.map(|(name, mechanism, iterations)| (name.to_owned(), [(mechanism, iterations)].into())).into(),
         quotas: vec![Quota { clients, limits: limits.into() }],
     }
@@ -115,9 +114,10 @@ fn the_manifest_declares_exactly_the_acls_that_were_found() {
         let acl = |right: &Right| Acl { host: host.to_owned(), is_denial, ..Acl::granted(principal, right.clone()) };
         acls.extend(rights.iter().step_by(step).map(acl));
     }
-    let access = FoundAccess { acls: acls.clone(), ..FoundAccess::default() };
-    let found = Found { topics: [("orders".to_owned(), topic(1, &[]))].into(), access, ..Found::default() };
-    let imported = import(&"shop".parse().expect("it is a name"), &Place::Here { brokers: 3 }, &found);
+    let details = Details { acls: acls.clone(), ..Details::default() };
+    let found = Found { topics: [("orders".to_owned(), topic(1, &[]))].into(), ..Found::default() };
+    let imported =
+        import_detailed(&"shop".parse().expect("it is a name"), &Place::Here { brokers: 3 }, &found, &details);
     let loaded = crate::testing::load_manifest(imported.files["topology.yaml"].as_str());
     assert_eq!(loaded.diagnostics, []);
     let declared = declared(loaded.topology.as_ref().expect("it is a manifest"));

@@ -12,6 +12,9 @@ use crate::source::Location;
 /// The tag of a value that must be filled in. Its text says where the value came from and why it is missing.
 pub(crate) const UNRESOLVED_TAG: &str = "!unresolved";
 
+/// The key that stands for the settings of a topic whose names are not known.
+pub(crate) const OTHER_SETTINGS: &str = "other-settings";
+
 /// The unresolved values of an import, by their place in the manifest. Each string is the text of a tag.
 #[derive(Debug, Default)]
 pub(crate) struct Gaps {

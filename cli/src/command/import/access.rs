@@ -1,23 +1,24 @@
 //! What a cluster says of ACLs, users and quotas, for a manifest.
 
 use provision::observed::{ObservedAccess, ObservedClients, Reply};
+use topology::access::Acl;
 use topology::import::FoundAccess;
 
 use crate::terminal::Terminal;
 
 /// Everything that the cluster tells. What it keeps to itself is no part of the manifest.
-pub(super) fn found(access: Option<ObservedAccess>, clients: ObservedClients, terminal: Terminal) -> FoundAccess {
+pub(super) fn found(
+    access: Option<ObservedAccess>,
+    clients: ObservedClients,
+    terminal: Terminal,
+) -> (FoundAccess, Vec<Acl>) {
     let acls = match access {
         Some(ObservedAccess::Told(acls)) => acls,
         Some(ObservedAccess::Withheld(why)) => withheld("rights", &why, terminal),
         None => Vec::new(),
     };
-    FoundAccess {
-        acls,
-        users: told(clients.users, "users", terminal),
-        quotas: told(clients.quotas, "quotas", terminal),
-        ..FoundAccess::default()
-    }
+    let (users, quotas) = (told(clients.users, "users", terminal), told(clients.quotas, "quotas", terminal));
+    (FoundAccess { users, quotas, ..FoundAccess::default() }, acls)
 }
 
 fn told<T: Default>(reply: Reply<T>, things: &str, terminal: Terminal) -> T {

@@ -1,7 +1,5 @@
 //! `import --from`: a project for the files of another tool.
 
-use std::collections::BTreeSet;
-use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use codegen::File;
@@ -10,6 +8,7 @@ use topology::Severity;
 use topology::convert::{Converted, LeftOut, Tool, Unreadable, convert};
 use topology::name::TopologyName;
 
+use super::siblings;
 use crate::args::{Format, ImportProjectArgs};
 use crate::command::{Scope, new};
 use crate::disk;
@@ -27,7 +26,7 @@ pub(super) fn run(tool: Tool, args: &ImportProjectArgs, scope: &Scope) -> Result
         None => name_of_this_folder()?,
     };
     let folder = args.to.clone().unwrap_or_else(|| PathBuf::from("."));
-    let implicit = if tool == Tool::Terraform { automatic_variables(&args.paths) } else { Vec::new() };
+    let implicit = if tool == Tool::Terraform { siblings::implicit(&args.paths, terminal) } else { Vec::new() };
     let files = args.paths.iter().chain(&implicit).map(|path| read(path)).collect::<Result<Vec<_>, _>>()?;
     let converted = convert(tool, &name, files, &|path| read_file(Path::new(path))).map_err(|unreadable| {
         let Unreadable { sources, diagnostics } = unreadable;
@@ -61,23 +60,6 @@ pub(super) fn run(tool: Tool, args: &ImportProjectArgs, scope: &Scope) -> Result
     };
     terminal.step("Imported", &format!("{counts}; {next}"));
     Ok(if has_errors { ExitStatus::Findings } else { ExitStatus::Clean })
-}
-
-/// The variable files that Terraform loads by itself from the directories of these `.tf` files.
-fn automatic_variables(paths: &[PathBuf]) -> Vec<PathBuf> {
-    let configurations = paths.iter().filter(|path| path.extension().is_some_and(|end| end.eq_ignore_ascii_case("tf")));
-    let folders: BTreeSet<&Path> = configurations.filter_map(|path| path.parent()).collect();
-    let mut found = Vec::new();
-    for folder in folders {
-        let names = std::fs::read_dir(folder.join(".")).into_iter().flatten().flatten().map(|entry| entry.file_name());
-        let is_automatic = |name: &OsString| {
-            let name = name.to_str().unwrap_or_default().trim_end_matches(".json");
-            name == "terraform.tfvars" || name.ends_with(".auto.tfvars")
-        };
-        found.extend(names.filter(is_automatic).map(|name| folder.join(name)));
-    }
-    found.sort();
-    found
 }
 
 /// The name of this folder, as a topology can have it.

@@ -69,6 +69,10 @@ fn topic(topic: &mut Section, [name, partitions]: [&str; 2], draft: &mut Draft) 
     for lifecycle in topic.items("lifecycle") {
         let mut lifecycle = Section::of(topic.of.clone(), lifecycle, draft);
         protected = lifecycle.flag("prevent_destroy", draft);
+        if !lifecycle.items("ignore_changes").is_empty() {
+            let why = "Terraform does not enforce these values, but `apply` would; compare them with the cluster";
+            draft.unresolved(lifecycle.place, "`ignore_changes`", &topic.of, why);
+        }
         lifecycle.end(TERRAFORMS_OWN, draft);
     }
     if let Some(found) = draft.topic(&declared) {
@@ -121,7 +125,12 @@ fn user(user: &mut Section, draft: &mut Draft) -> Result<(), String> {
     let mechanism = mechanism.ok_or_else(|| format!("`{word}` is not a SCRAM mechanism"))?;
     let iterations = whole(&user.or("scram_iterations", "4096")?).and_then(|count| count.try_into().ok());
     let iterations = iterations.ok_or("`scram_iterations` is not a whole number")?;
-    draft.found.access.users.entry(name).or_default().insert(mechanism, iterations);
+    let credentials = draft.found.access.users.entry(name).or_default();
+    credentials.insert(mechanism, iterations);
+    if credentials.values().any(|other| *other != iterations) {
+        let why = "a manifest has one count for both mechanisms of a user, and takes the higher one";
+        draft.leave(user.place, "the lower `scram_iterations`", &user.of, why);
+    }
     for key in ["password", "password_wo"] {
         user.leave(key, "a manifest names the variable that has it", draft);
     }

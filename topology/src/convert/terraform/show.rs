@@ -15,6 +15,10 @@ pub(super) fn read(document: &Json, place: Location, draft: &mut Draft) {
     if document["errored"] == true || document["complete"] == false {
         draft.unresolved(place, "the plan", "", "Terraform did not complete it, so resources may be missing");
     }
+    let providers = document["configuration"]["provider_config"].as_object().into_iter().flatten();
+    for (_, provider) in providers.filter(|(_, provider)| provider["name"] == "kafka") {
+        draft.cluster(place, "provider", provider["alias"].as_str().unwrap_or("kafka"));
+    }
     let unknown = unknown_attributes(document);
     let mut take = |resource: &Json, address: &str, values: &Json| {
         let kind = resource["type"].as_str().unwrap_or_default();
@@ -23,6 +27,10 @@ pub(super) fn read(document: &Json, place: Location, draft: &mut Draft) {
         }
         if !resources::is_read(kind) {
             return draft.leave(place, &format!("resources of type `{kind}`"), "", resources::NOT_READ);
+        }
+        // Only a state file names the alias.
+        if let Some(provider) = resource["provider"].as_str().filter(|_| kind.starts_with("kafka_")) {
+            draft.cluster(place, "provider", provider);
         }
         let values = with_unknowns(values, unknown.get(address).unwrap_or(&Json::Null));
         resources::read(kind, address, values.node(place), draft);
