@@ -56,7 +56,7 @@ fn a_copy_that_is_killed_between_records_and_their_note_doubles_nothing() {
     post.declare(renames::NEW);
     // The note before the first batch passes, and what is noted after it never arrives.
     meets(&cluster, RequestFault::api("OffsetCommit", Mishap::Delay { millis: 0 }).times(1));
-    meets(&cluster, RequestFault::api("OffsetCommit", Mishap::Disconnect));
+    meets(&cluster, RequestFault::api("OffsetCommit", Mishap::Delay { millis: 600_000 }));
     let mut command = binary::command();
     command.args(["apply", "--yes", "--quiet"]).current_dir(post.folder()).stdout(std::process::Stdio::null());
     let mut apply = command.spawn().expect("it starts");

@@ -229,6 +229,10 @@ fn survive<D: Bank>(url: String, kills: usize) {
         std::mem::replace(&mut banks[instance], next).kill();
     }
     world.registry.set_up(true);
+    // Only the relay empties the outbox when it ends, and the last one may have been killed with a commit in flight.
+    for _ in 0..2 {
+        world.goes_on(admin::committed_pairs(&world.cluster, "payments").len(), &banks);
+    }
     world.end::<D>(banks);
 }
 

@@ -18,7 +18,9 @@ pub(crate) fn a_refused_purge_is_reported() {
     admin::write(&cluster, "orders", 0, &["1"]);
     let refusal = Mishap::Fail { error: "TOPIC_AUTHORIZATION_FAILED".to_owned() };
     cluster.inject(Fault::Requests(RequestFault::api("DeleteRecords", refusal))).expect("it is new");
-    let counter = Service::start("counter", &cluster, &[]);
+    let state = tempfile::tempdir().expect("a folder can be created");
+    let counter =
+        Service::start("counter", &cluster, &[("TOPOLOGY_STATE_FOLDER", state.path().to_str().expect("it is text"))]);
     poll::until("the refusal is counted", 90, || {
         let metrics = counter.get("/metrics")?;
         if metrics.contains("topology_purges_failed_total 1") { Ok(()) } else { Err(counter.said()) }
