@@ -36,7 +36,7 @@ pub struct Letter {
     pub timestamp: Option<i64>,
     /// How often it was tried in all.
     pub tries: u32,
-    /// `poison`, `rejected`, `failed`, `panicked` or `refused`.
+    /// `poison`, `rejected`, `failed`, `panicked`, `refused` or `oversized`.
     pub kind: String,
     /// The message of the last try.
     pub error: String,
@@ -47,6 +47,11 @@ pub struct Letter {
 }
 
 impl Letter {
+    /// Whether the value was too large to be kept. Replayed, the record would be a tombstone.
+    pub fn lacks_value(&self) -> bool {
+        self.kind == "oversized"
+    }
+
     /// What the headers of a record say; none if it does not say where it is from.
     pub fn of(record: &Record) -> Option<Self> {
         let text = |name: &str| {

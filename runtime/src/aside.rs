@@ -136,7 +136,23 @@ impl Aside {
         (topic, tries, failure): (&str, u32, &Failure),
         tally: &mut Tally,
     ) -> Result<(), SendError> {
-        let story = Story::new(raw, topic, tries, failure, self.service);
+        self.write(place, raw, &Story::new(raw, topic, tries, failure, self.service), tally).await
+    }
+
+    /// Dead-letters a record without its value, which is too large for these topics.
+    pub(crate) async fn put_oversized(
+        &self,
+        raw: &Raw<'_>,
+        (topic, tries, failure): (&str, u32, &Failure),
+        tally: &mut Tally,
+    ) -> Result<(), SendError> {
+        let mut stripped = *raw;
+        stripped.value = None;
+        let story = Story::new(raw, topic, tries, failure, self.service).oversized();
+        self.write(Place::DeadLetters, &stripped, &story, tally).await
+    }
+
+    async fn write(&self, place: Place, raw: &Raw<'_>, story: &Story, tally: &mut Tally) -> Result<(), SendError> {
         let name = match place {
             Place::Retry(number) => self.topics.retry.get(number).map(|(name, _)| *name),
             Place::DeadLetters => self.topics.dead_letters,

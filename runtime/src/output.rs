@@ -23,6 +23,10 @@ use crate::stream::{Key, Subtotal, Total, Window, global::Globals, subtotal};
 use crate::time::{self, Horizon, Moment};
 use crate::topic::Topic;
 
+/// How many milliseconds ahead of the clock a record can be and still become part of a subtotal.
+#[cfg(feature = "streams")]
+const MAX_JOINED_LEAD: i64 = 60_000;
+
 /// The header that says who waits for a command.
 pub(crate) const CALL: &str = "topology-call";
 /// The header with the version that an aggregate has to have.
@@ -398,6 +402,12 @@ impl Output {
         self.producer.as_ref().map_or(usize::MAX, Producer::room)
     }
 
+    /// Whether the command in work found no earlier event of its aggregate.
+    #[cfg(feature = "streams")]
+    pub(crate) fn was_for_new_aggregate(&self) -> bool {
+        self.answer.as_ref().is_some_and(|answer| answer.version <= self.records.len() as u64)
+    }
+
     /// Refuses the command in work after all, because an event that follows from it cannot be written.
     #[cfg(feature = "streams")]
     pub(crate) fn refuse(&mut self, error: &SendError) {
@@ -459,7 +469,7 @@ impl Output {
             return Ok(());
         }
         #[cfg(feature = "streams")]
-        let mut given_up = Vec::new();
+        let (mut given_up, mut latest_joined) = (Vec::new(), None);
         let (inherited, before) = (raw.map(|raw| self.inherited(raw)).unwrap_or_default(), tally.mark());
         for (number, staged) in self.records.iter().enumerate() {
             let own = staged.headers.iter().map(|(name, value)| (name.as_bytes(), value.as_deref()));
@@ -483,6 +493,13 @@ impl Output {
                 headers,
                 earlier: staged.earlier,
             };
+            // A subtotal has the latest time of its records, so a sink would refuse them all because of this one.
+            #[cfg(feature = "streams")]
+            if let Earlier::IsJoined(_) = record.earlier
+                && record.timestamp > Some(*latest_joined.get_or_insert_with(|| crate::time::now() + MAX_JOINED_LEAD))
+            {
+                record.earlier = Earlier::Stays;
+            }
             let mut written = Ok(());
             if producer.doubts(&record) {
                 // A subtotal that is joined later would not be the record that was admitted.

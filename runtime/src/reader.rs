@@ -385,6 +385,8 @@ impl Reader {
         let recovery = self.recovery(&config, service)?;
         let (sources, plumbs): (Vec<TopicSchemas>, Vec<Plumb>) = self.sources.into_iter().unzip();
         let written: Vec<TopicSchemas> = self.sinks.into_iter().chain(self.failure_topics.schemas(&sources)).collect();
+        #[cfg(feature = "streams")]
+        let written = with_commands(written, self.commands.as_ref());
         let group = self.exactly_once.then_some(self.group);
         let connecting = connect(&written, group, service);
         #[cfg(feature = "streams")]
@@ -487,6 +489,14 @@ fn take_queries(kept: Vec<Kept>, guard: Option<&Guard>, service: &Service) -> St
     note.extend(guard.map(Guard::metadata));
     service.queries().begin(kept, place);
     note
+}
+
+/// Adds the topic to which an aggregate forwards misplaced commands.
+#[cfg(feature = "streams")]
+fn with_commands(mut written: Vec<TopicSchemas>, commands: Option<&Commands>) -> Vec<TopicSchemas> {
+    let schemas = commands.map(|commands| &commands.schemas);
+    written.extend(schemas.filter(|schemas| written.iter().all(|known| known.topic != schemas.topic)).cloned());
+    written
 }
 
 /// Lets callers send commands through this instance.

@@ -26,6 +26,7 @@
 //! * `whole`: events of any format as state keeps them.
 //! * `changelog`: the topics that hold state; `restore` brings it back from there, with what `snapshot` has in files and
 //!   `copies` of other instances; `origin` is where it reads them.
+//! * `routing`: commands that arrive in the wrong partition.
 //! * `checkpoint`: the input offsets that the state reflects, and what happens when either is lost.
 
 pub mod aggregate;
@@ -59,6 +60,7 @@ pub mod query;
 pub mod references;
 pub(crate) mod replay;
 pub(crate) mod restore;
+mod routing;
 pub mod retraction;
 mod series;
 pub mod sessions;

@@ -32,6 +32,8 @@ const EVENTS: Topic<Utf8, Utf8> = Topic::new("account-events");
 const CHANGELOG: &str = "accounts-state-changelog";
 
 const PARTITIONS: i32 = 6;
+/// By murmur2.
+const KEY_OF_EACH_PARTITION: [&str; 6] = ["a0", "a14", "a9", "a2", "a4", "a1"];
 const ACCOUNTS: i64 = 40;
 /// What each account has at first.
 const BEGINNING: i64 = 500;
@@ -193,6 +195,19 @@ pub(crate) fn a_command_whose_state_the_changelog_refuses_is_rejected() {
     assert_eq!(events(&cluster), [("ada".to_owned(), "deposited 1".to_owned())], "{said}");
 }
 
+/// A producer with another partitioner than murmur2 does that.
+pub(crate) fn commands_in_any_partition_reach_the_one_aggregate_of_their_key() {
+    let cluster = admin::cluster();
+    make_topics(&cluster);
+    for partition in 0..PARTITIONS {
+        admin::write_keyed(&cluster, COMMANDS.name(), partition, "ada", "deposit 1");
+    }
+    let account = Service::start("account", &cluster, &[]);
+    poll::until("all are decided", 60, || if events(&cluster).len() == 6 { Ok(()) } else { Err(account.said()) });
+    assert_eq!(account.post("/commands?key=ada", &"deposit 1".into()).1["version"], 7);
+    account.end_well();
+}
+
 /// An instance commits the positions of its partitions when it gets them, so that others find it. That commit is held up here until
 /// another instance has some of the partitions, and has handled commands in them.
 pub(crate) fn an_instance_takes_back_nothing_in_partitions_that_it_has_given_up() {
@@ -205,8 +220,8 @@ pub(crate) fn an_instance_takes_back_nothing_in_partitions_that_it_has_given_up(
     first.wait_for("a transaction was aborted", 1);
     let second = Service::start("account", &cluster, &[SESSION[1], ("TOPOLOGY_INSTANCE", "1")]);
     second.wait_for("owns account-commands", 1);
-    for partition in 0..PARTITIONS {
-        admin::write_keyed(&cluster, COMMANDS.name(), partition, &format!("account-{partition}"), "deposit 1");
+    for (partition, key) in (0..).zip(KEY_OF_EACH_PARTITION) {
+        admin::write_keyed(&cluster, COMMANDS.name(), partition, key, "deposit 1");
     }
     poll::until("the second one has done its half", 60, || {
         let standing = admin::standing(&cluster, "accounts", COMMANDS.name())?;

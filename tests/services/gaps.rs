@@ -134,3 +134,25 @@ pub(crate) fn a_recreated_topic_is_processed_once(cluster: &dyn Servers) {
     first.end_well();
     each_is_there_once(cluster, "copies", &expected);
 }
+
+pub(crate) fn a_shutdown_commits_no_offset_of_a_deleted_topic() {
+    let cluster = admin::cluster();
+    admin::create(&cluster, "orders", 1, &[]);
+    write(&cluster, 0, "old", 10);
+    let reader = Service::start("reader", &cluster, &[]);
+    admin::wait_done(&cluster, "readers", "orders");
+    reader.signal(Signal::STOP);
+    admin::delete(&cluster, "orders");
+    admin::create(&cluster, "orders", 1, &[]);
+    reader.signal(Signal::TERM);
+    reader.signal(Signal::CONT);
+    reader.end_well();
+    write(&cluster, 0, "new", 30);
+    let reader = Service::start("reader", &cluster, &[]);
+    admin::wait_done(&cluster, "readers", "orders");
+    assert_eq!(reader.said().matches("handled new-").count(), 30);
+
+    admin::delete(&cluster, "orders");
+    reader
+        .ready_until("the deletion is a reason", |ready| ready["reasons"].to_string().contains("`orders` was deleted"));
+}

@@ -132,6 +132,15 @@ const CLAIMS: &[Claim] = &[
         "a_command_whose_state_the_changelog_refuses_is_rejected",
         accounts::a_command_whose_state_the_changelog_refuses_is_rejected,
     ),
+    (
+        "commands_in_any_partition_reach_the_one_aggregate_of_their_key",
+        accounts::commands_in_any_partition_reach_the_one_aggregate_of_their_key,
+    ),
+    (
+        "a_record_too_large_for_the_dead_letters_loses_only_its_value",
+        refusals::a_record_too_large_for_the_dead_letters_loses_only_its_value,
+    ),
+    ("gaps::a_shutdown_commits_no_offset_of_a_deleted_topic", gaps::a_shutdown_commits_no_offset_of_a_deleted_topic),
     ("checkpoints::deleted_offsets_are_recovered", || checkpoints::deleted_offsets_are_recovered(&admin::cluster())),
     (
         "checkpoints::offsets_that_are_moved_back_apply_nothing_twice",

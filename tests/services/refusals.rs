@@ -147,6 +147,29 @@ pub(crate) fn state_that_outgrows_its_changelog_fails_only_its_record(cluster: &
     delete_topics(cluster);
 }
 
+pub(crate) fn a_record_too_large_for_the_dead_letters_loses_only_its_value() {
+    let cluster = admin::cluster();
+    for kind in ["stateful", "at least once"] {
+        create_topics(&cluster, &[]);
+        let mut config = ClientConfig::new();
+        config.set("bootstrap.servers", cluster.servers()).set("message.max.bytes", "9000000");
+        let producer: BaseProducer = config.set("compression.type", "lz4").create().expect("a client can be made");
+        for note in ["x".repeat(3_000_000), "next".to_owned()] {
+            producer
+                .send(BaseRecord::to("notes").key("ada").payload(&note))
+                .map_err(|(error, _)| error)
+                .expect("there is room");
+            producer.flush(Duration::from_secs(30)).expect("the cluster takes it");
+        }
+        let scribe = Service::start("scribe", &cluster, &[(KIND, kind)]);
+        admin::wait_done(&cluster, GROUP, "notes");
+        let said = scribe.end_well();
+        assert!(said.contains("dead-lettered without its value"), "{kind}: {said}");
+        assert_eq!((dead_offsets(&cluster), admin::committed_records(&cluster, "lengths").len()), (vec![0], 1));
+        delete_topics(&cluster);
+    }
+}
+
 pub(crate) fn a_refusal_that_stops_a_service_names_its_record() {
     let cluster = admin::cluster();
     for kind in ["stateful, strict", "exactly once, strict"] {

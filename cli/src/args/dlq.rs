@@ -29,7 +29,7 @@ pub(crate) struct Chosen {
     /// Only those of these records, such as `orders:3:1234`.
     #[arg(value_name = "TOPIC:PARTITION:OFFSET")]
     pub(crate) records: Vec<Place>,
-    /// Only those that failed so: `poison`, `rejected`, `failed`, `panicked` or `refused`. Several are allowed.
+    /// Only those that failed so: `poison`, `rejected`, `failed`, `panicked`, `refused` or `oversized`. Several are allowed.
     #[arg(long)]
     pub(crate) kind: Vec<String>,
 }

@@ -71,6 +71,12 @@ impl Story {
         ])
     }
 
+    /// The same for a dead letter that lacks its value.
+    pub(crate) fn oversized(mut self) -> Self {
+        "oversized".clone_into(&mut self.0[5]);
+        self
+    }
+
     /// The headers of the record: its own, and this.
     pub(crate) fn headers<'a>(&'a self, raw: &Raw<'a>) -> Vec<Header<'a>> {
         let mut headers = restored(raw).map_or_else(|| raw.headers(), |(_, original)| original.headers());

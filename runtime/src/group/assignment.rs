@@ -174,15 +174,11 @@ impl Assignment {
     }
 }
 
-/// Lets the tasks of partitions that are given up finish their record in work, drops those that take too long, and
-/// returns what can be committed. Blocks. `clock` is a runtime whose threads no handler can block.
-pub(crate) fn finish(
-    partitions: &mut [(&'static str, i32, Owned)],
-    deadline: Duration,
-    clock: &runtime::Handle,
-) -> TopicPartitionList {
+/// Lets the tasks of partitions that are given up finish their record in work, and drops those that take too long.
+/// Blocks. `clock` is a runtime whose threads no handler can block.
+pub(crate) fn finish(partitions: &mut [(&'static str, i32, Owned)], deadline: Duration, clock: &runtime::Handle) {
     if partitions.is_empty() {
-        return TopicPartitionList::new();
+        return;
     }
     for (_, _, owned) in partitions.iter() {
         owned.lane.halt();
@@ -202,13 +198,6 @@ pub(crate) fn finish(
             }
         }
     });
-    let mut progress = TopicPartitionList::new();
-    for (topic, partition, owned) in partitions {
-        if let Some(offset) = owned.lane.next() {
-            add_offset(&mut progress, topic, *partition, offset);
-        }
-    }
-    progress
 }
 
 /// Adds an offset to a list. Only logical offsets can be refused, and these are numbers.

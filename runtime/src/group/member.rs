@@ -170,7 +170,7 @@ fn poll_until_ended(client: &Client, led: &[&str], topics: &[&str], ending: &End
             member.store_progress(client);
             member.announce(client);
             member.report_stuck();
-            remade.take().into_iter().for_each(|(topic, id)| member.observe(&topic, id));
+            remade.take(&member.readiness).into_iter().for_each(|(topic, id)| member.observe(&topic, id));
         }
         if counted.elapsed() >= ENDS_INTERVAL {
             counted = Instant::now();
@@ -347,7 +347,8 @@ impl Member {
         if client.assignment_lost() {
             partitions.iter().for_each(|(_, _, owned)| owned.lane.lose());
         }
-        let progress = assignment::finish(&mut partitions, ShutdownDeadline::WORK, &self.clock);
+        assignment::finish(&mut partitions, ShutdownDeadline::WORK, &self.clock);
+        let progress = self.last_offsets(client, &partitions);
         for (topic, partition, owned) in &partitions {
             // No task waits for a position that is only renewed. Committed later, it would take back what the next owner has done.
             owned.lane.lose();
@@ -356,12 +357,29 @@ impl Member {
         if client.assignment_lost() {
             tracing::warn!(group = self.group, "partitions were lost; records since the last commit will come again");
         } else if progress.count() > 0
-            && self.transactions.is_none()
             && let Err(error) = commit_last(client, &progress)
         {
             self.metrics.commit_failed();
             tracing::warn!(group = self.group, "the last commit failed, its records will come again: {error}");
         }
+    }
+
+    /// What is left to commit for partitions whose tasks have ended. A topic may have been recreated since its id was last polled,
+    /// and an offset of the old topic would skip records of the new one.
+    fn last_offsets(&self, client: &Client, partitions: &[(&'static str, i32, Owned)]) -> TopicPartitionList {
+        let mut offsets = TopicPartitionList::new();
+        if partitions.is_empty() || client.assignment_lost() {
+            return offsets;
+        }
+        let ids = Remade::fetch(client, &self.routes.keys().copied().collect::<Vec<_>>(), PATIENCE);
+        for (topic, partition, owned) in partitions {
+            ids.get(*topic).into_iter().for_each(|id| owned.lane.topic.observe(*id));
+            let uncommitted = owned.lane.next().filter(|_| self.transactions.is_none());
+            if let Some(offset) = if owned.lane.topic.is_outdated() { Some(0) } else { uncommitted } {
+                assignment::add_offset(&mut offsets, topic, *partition, offset);
+            }
+        }
+        offsets
     }
 
     /// Hands progress to the client. Its own interval commits it and repeats commits that failed; an asynchronous

@@ -6,13 +6,14 @@
 use std::collections::HashMap;
 use std::iter::from_fn;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use rdkafka::consumer::Consumer as _;
 
 use crate::group::member::{Client, Member};
 use crate::native::{TopicId, TopicIds};
+use crate::readiness::{Readiness, Stall};
 
 /// How often the cluster is asked.
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -22,6 +23,8 @@ pub(super) struct Remade<'a> {
     topics: &'a [&'a str],
     ids: TopicIds<'a, Member>,
     asked: Option<Instant>,
+    /// The topics that do not exist at the moment.
+    missing: HashMap<String, Stall>,
 }
 
 /// Which topic a partition is read from, among those that have had its name.
@@ -41,17 +44,26 @@ struct Ids {
 
 impl<'a> Remade<'a> {
     pub(super) fn new(client: &'a Client, topics: &'a [&'a str]) -> Self {
-        Self { topics, ids: TopicIds::new(client.client()), asked: None }
+        Self { topics, ids: TopicIds::new(client.client()), asked: None, missing: HashMap::new() }
     }
 
-    /// The ids that have arrived since this was last called. Never waits.
-    pub(super) fn take(&mut self) -> Vec<(String, TopicId)> {
+    /// The ids that have arrived since this was last called. The service is unready while a topic is missing. Never waits.
+    pub(super) fn take(&mut self, readiness: &Arc<Readiness>) -> Vec<(String, TopicId)> {
         if self.asked.is_none_or(|asked| asked.elapsed() >= INTERVAL) {
             self.asked = Some(Instant::now());
             self.ids.ask(self.topics);
         }
-        let answers = from_fn(|| self.ids.answer(Duration::ZERO)).flatten();
-        answers.filter_map(|(topic, id)| Some((topic, id?))).collect()
+        let mut found = Vec::new();
+        for (topic, id) in from_fn(|| self.ids.answer(Duration::ZERO)).flatten() {
+            if let Some(id) = id {
+                self.missing.remove(&topic);
+                found.push((topic, id));
+            } else {
+                let reason = format!("topic `{topic}` was deleted; `topology apply` creates it");
+                self.missing.entry(topic).or_insert_with(|| readiness.stall(reason));
+            }
+        }
+        found
     }
 
     /// The ids that these topics have now. Blocks for at most `timeout`.

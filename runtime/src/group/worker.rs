@@ -292,7 +292,10 @@ impl<H: Handle> Worker<H> {
         }
         // The first commit of a task checkpoints offsets that were moved, recovered, or committed by an earlier release.
         let owes_checkpoint = self.lane().checkpointer.is_some() && self.sent.iter().all(Option::is_none);
-        if has_room && lingers.is_none() && (owes_checkpoint || self.handle.owes_commit(&mut self.scratch)) {
+        if has_room
+            && lingers.is_none()
+            && (owes_checkpoint || self.has_moved_without_records() || self.handle.owes_commit(&mut self.scratch))
+        {
             Box::pin(self.commit_without_records()).await?;
         }
         let tick = self.quiet.as_ref().map(Quiet::next_tick).filter(|_| has_room && lingers.is_none());

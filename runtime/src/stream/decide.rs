@@ -20,7 +20,6 @@ use super::store::Store as _;
 use super::table::Table;
 use crate::error::HandlerError;
 use crate::output::Output;
-use crate::time;
 pub use aggregates::Aggregates;
 use deduplication::OlderCommands;
 
@@ -181,7 +180,7 @@ fn handle<R: Rules, K: Key<Borrowed = R::Id>>(
     command: &R::Command,
     output: &mut Output,
 ) -> Vec<(u64, R::Event)> {
-    let (known, updated) = aggregates.row(id).unzip();
+    let known = aggregates.get(id);
     let version = known.map_or(0, |known| known.version);
     let terms = output.terms();
     // Older ids exist only once the aggregate's own list is full.
@@ -217,9 +216,7 @@ fn handle<R: Rules, K: Key<Borrowed = R::Id>>(
             output.answer(Answer::rejected(version, &reason.into()));
             return Vec::new();
         }
-        let is_busy = updated
-            .is_some_and(|updated| updated.saturating_add(deduplication::WINDOW) >= output.time().min(time::now()));
-        if let Some((older, key, (command, version))) = older.filter(|_| is_busy) {
+        if let Some((older, key, (command, version))) = older {
             older.stage((key, command), version);
         }
     }

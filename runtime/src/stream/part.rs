@@ -142,7 +142,7 @@ impl<K: Format, V: Format, S: State> Input<S> for Read<K, V, S> {
 
     fn apply(&self, raw: &Raw<'_>, state: &mut S, output: &mut Output) -> Result<(), Failure> {
         let passed = raw.lend(&self.topic, &self.schemas, |key, value| (self.step)(key, value, state, output));
-        if matches!(passed, Err(Failure::Undecodable { .. })) && subtotal::is_left_over(self.topic.name(), raw.value) {
+        if matches!(passed, Err(Failure::Undecodable { .. })) && subtotal::is_subtotal(self.topic.name(), raw.value) {
             tracing::warn!(
                 topic = self.topic.name(),
                 offset = raw.offset,

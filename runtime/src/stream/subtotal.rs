@@ -48,9 +48,9 @@ pub(crate) fn read<T: Total>(bytes: &[u8]) -> Option<T> {
     cursor.finish().is_ok().then_some(total)
 }
 
-/// Whether a value that nobody can read was on its way to a stage that is gone, or that means something else by now. What such a
-/// stage has kept is gone too.
-pub(crate) fn is_left_over(topic: &str, value: Option<&[u8]>) -> bool {
+/// Whether a value is a subtotal of any form. One that cannot be read was on its way to a stage that is gone or has changed, and
+/// whose state is gone too.
+pub(crate) fn is_subtotal(topic: &str, value: Option<&[u8]>) -> bool {
     // Others may write such bytes to topics that are not the processor's own.
     topic.ends_with("-repartition") && value.is_some_and(|value| value.starts_with(&MARK))
 }

@@ -19,6 +19,7 @@ use super::part::{Input, State, Tick};
 use super::queries::Pending;
 use super::query::Query;
 use super::restore::{self, Marks, Waiting};
+use super::routing::CommandRouter;
 use super::watermark::checkpoint::{self, Checkpointed};
 use super::watermark::plan::Plan;
 use super::watermark::sequencer::Sequencer;
@@ -60,6 +61,8 @@ pub(crate) struct Desk<S> {
     stores: Checkpointed<S>,
     tracker: Tracker,
     checkpoint: TaskCheckpoint,
+    /// Set for an aggregate on a cluster.
+    router: Option<CommandRouter>,
     output: Output,
     /// The time of the latest record, for the idle timeout of a part without watermarks.
     latest: i64,
@@ -135,6 +138,7 @@ impl<S: State> Handle for Stages<S> {
             stores,
             tracker,
             checkpoint: TaskCheckpoint::default(),
+            router: None,
             output,
             latest: i64::MIN,
             sizes,
@@ -179,6 +183,10 @@ impl<S: State> Handle for Stages<S> {
             let repair = Repair { service: tools.context.service().name, is_aggregate: self.events.is_some() };
             let (logs, guard) = ((partition, restored.logs), cluster.guard.clone());
             desk.checkpoint = TaskCheckpoint::verify(&mut desk.stores, logs, guard, repair)?;
+            let clients = cluster.guard.clone().zip(self.fittings.producer.clone());
+            desk.router = clients
+                .filter(|_| self.fittings.calls.is_some())
+                .map(|(guard, producer)| CommandRouter::new(self.inputs[0].schemas().topic, guard, producer));
             if let Some(events) = self.events {
                 forgotten::check(cluster, events, &mut desk.stores.state, lane).await?;
             }
@@ -359,6 +367,12 @@ impl<S: State> Handle for Stages<S> {
             desk.output.command(raw);
         }
         let processed = guarded(|| self.process(raw, timestamp, desk));
+        if let Some(router) = desk.router.as_mut().filter(|_| processed.is_ok() && desk.output.was_for_new_aggregate())
+            && let Some(partition) = Box::pin(router.other_partition(raw)).await
+        {
+            desk.tracker.roll_back(&mut desk.stores.state);
+            return Ok(Box::pin(router.forward(raw, partition, tally)).await?);
+        }
         let outcome = match processed.inspect(|()| desk.output.end_record(&mut desk.stores.state)) {
             Ok(()) => match desk.output.write(Some(raw), tally).await {
                 Err(Failure::Undelivered(error @ SendError::Refused { .. })) if self.fittings.calls.is_some() => {

@@ -13,6 +13,12 @@ use crate::failure::Failure;
 pub(crate) fn run(args: &AggregatesRebuildArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let site = site(scope, &args.endpoints, &args.aggregate)?;
     site.permit_deletion(scope.terminal)?;
+    if let Some(topology) = site.topology() {
+        // The service would wait for a missing changelog.
+        for topic in topology.flow_topics(find(topology, &args.aggregate)?) {
+            site.partitions(topic.name.as_str()).map_err(|failure| failure.help("run `topology apply` first"))?;
+        }
+    }
     let beside = Beside::of(&site, scope, |topology| find(topology, &args.aggregate))?;
     let group = site.group(&args.aggregate)?;
     let sum = at_rest(&site, &group, args.restart, scope.terminal, || {

@@ -30,7 +30,14 @@ pub(crate) fn run(args: &DlqReplayArgs, scope: &Scope) -> Result<ExitStatus, Fai
     }
     let (mut new, mut old) = (0, 0);
     post.read(&site, &args.chosen, |record, _| {
-        *if post.is_replayed(&record) { &mut old } else { &mut new } += 1;
+        match Letter::of(&record).filter(Letter::lacks_value) {
+            Some(Letter { origin, .. }) => {
+                scope
+                    .terminal
+                    .report(&format!("not replayed: the dead letter of {origin} was too large to keep its value"));
+            }
+            None => *if post.is_replayed(&record) { &mut old } else { &mut new } += 1,
+        }
         Ok(())
     })?;
     let count = if args.again { new + old } else { new };
@@ -81,7 +88,8 @@ async fn send(
         before.get(&(place.topic.clone(), place.partition)).is_some_and(|replayed| replayed.contains(place.offset))
     };
     let copied = |record: Record| {
-        let is_chosen = Letter::of(&record).is_some_and(|letter| is_meant(&args.chosen, &letter));
+        let is_chosen =
+            Letter::of(&record).is_some_and(|letter| is_meant(&args.chosen, &letter) && !letter.lacks_value());
         (is_chosen && (args.again || !is_replayed(&record.place))).then(|| again(record, owner.name(), &retry_topic))
     };
     let mut sent = 0;

@@ -54,7 +54,14 @@ impl Tools {
         tally: &mut Tally,
     ) -> Result<(), ServiceError> {
         if let Err(error) = aside.put(place, raw, (topic, tries, failure), tally).await {
-            return Err(self.refusal(topic, raw, &error.into()));
+            // A source accepts any value that compresses well enough.
+            let may_omit_value = matches!(error, SendError::Refused { .. }) && self.on_error.then == Then::DeadLetter;
+            if !may_omit_value || aside.put_oversized(raw, (topic, tries, failure), tally).await.is_err() {
+                return Err(self.refusal(topic, raw, &error.into()));
+            }
+            self.metrics.dead();
+            self.tell(topic, raw, &format!("dead-lettered without its value ({error}): {failure}"));
+            return Ok(());
         }
         if place == Place::DeadLetters {
             self.metrics.dead();
@@ -116,6 +123,12 @@ impl Tools {
             Failure::Due { .. } => {
                 "fix the stage and start again: nothing was committed, and the result is due again".to_owned()
             }
+            #[cfg(feature = "streams")]
+            _ if crate::stream::subtotal::is_subtotal(topic, raw.value) => format!(
+                "fix the cause and start again: nothing was committed. This record is a subtotal of one or more source records, \
+                 and `topology offsets skip {} {topic}:{partition}:{offset}` would drop all of them",
+                self.context.service().name
+            ),
             _ if !raw.is_in_order() => format!(
                 "fix the cause and start again: the record was not committed and comes again. To continue without it, set \
                  `on_error: {{ then: dead_letter }}`. `topology offsets skip {} {topic}:{partition}:{offset}` works only if no \

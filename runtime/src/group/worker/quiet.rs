@@ -74,6 +74,17 @@ impl<H: Handle> Worker<H> {
         if run.ends().next().is_none() { Ok(()) } else { self.send_off(run).await }
     }
 
+    /// Whether an input has passed transaction markers, or was rewound to a recreated topic, since its last transaction.
+    pub(super) fn has_moved_without_records(&self) -> bool {
+        let mut inputs = self.supply.positions().into_iter().zip(&self.sent).zip(&self.lanes);
+        inputs.any(|((position, sent), lane)| {
+            position.zip(*sent).is_some_and(|(position, sent)| {
+                let end = lane.past_markers(position);
+                (end > position && end > sent) || (end == 0 && sent > 0)
+            })
+        })
+    }
+
     /// Does what is due when nothing has come for so long, and commits it with a position for each input that has one.
     pub(super) async fn pass_time(&mut self, lasts: Duration, positions: Vec<Option<i64>>) -> Result<(), Halted> {
         let mut run = self.run_of(&Arc::new(Records::none()));

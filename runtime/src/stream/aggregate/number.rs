@@ -5,7 +5,7 @@ use topology_codec::Decimal;
 /// A sum or a count does not fit the type that the manifest gives it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "{what} is out of range for its type; give it a wider type, such as `long` or a decimal, and rebuild the state with \
+    "{what} is out of range for its type; give it a wider type, such as a decimal, and rebuild the state with \
      `topology replay`"
 )]
 pub struct OutOfRange {

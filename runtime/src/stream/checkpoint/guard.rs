@@ -80,6 +80,20 @@ impl Guard {
         self.flow.changelogs.to_metadata()
     }
 
+    /// How many partitions an input has. Blocks until the cluster answers; none if the service ends first.
+    pub(crate) fn partition_count(&self, topic: &'static str) -> Option<i32> {
+        let mut backoff = Backoff::startup();
+        loop {
+            if let Ok([.., (_, last)]) = self.recovery.probe.partitions(&[topic]).as_deref() {
+                return Some(last + 1);
+            }
+            if self.recovery.ending.is_set() {
+                return None;
+            }
+            std::thread::sleep(backoff.pause());
+        }
+    }
+
     fn identify(recovery: Arc<Recovery>) -> KafkaResult<Self> {
         let flow = FlowSummary::new(recovery.changelog_ids()?, &recovery.layout.inputs);
         let first = recovery.layout.changelogs[0];

@@ -19,6 +19,10 @@ const PREFIX: &[u8] = b"\xff\xfftopology-commands\x01";
 /// The most ids in a segment, which keeps its record below 10 kB.
 const SEGMENT: usize = 400;
 
+/// How many ids a partition holds beyond their window, for up to one window of wall-clock time. Timestamps are those of producers,
+/// and on a backlog one that is ahead would expire ids whose duplicates are still to come.
+const MAX_HELD: usize = 500_000;
+
 /// The fingerprints of an aggregate's key and of a command's id.
 pub(super) type CommandKey = (u64, u64);
 
@@ -41,6 +45,8 @@ pub(super) struct OlderCommands {
 #[derive(Debug)]
 struct Segment {
     time: i64,
+    /// When this process wrote or restored it, by the wall clock.
+    since: i64,
     commands: Vec<Command>,
 }
 
@@ -93,12 +99,13 @@ impl OlderCommands {
     pub(super) fn changes(&mut self, tell: Tell<'_>) {
         for commands in std::mem::take(&mut self.unwritten).chunks(SEGMENT) {
             let number = self.segments.last_key_value().map_or(0, |(last, _)| last + 1);
-            let segment = Segment { time: self.clock, commands: commands.to_vec() };
+            let segment = Segment { time: self.clock, since: time::now(), commands: commands.to_vec() };
             self.emit(number, &segment, tell);
             self.segments.insert(number, segment);
         }
         while let Some((&number, oldest)) = self.segments.first_key_value()
             && oldest.time.saturating_add(WINDOW) < self.clock
+            && (oldest.since + WINDOW < time::now() || self.versions.len() > MAX_HELD)
         {
             self.remove(number);
             tell(&key(number), None, self.clock);
@@ -118,7 +125,7 @@ impl OlderCommands {
         let mut cursor = Cursor::new(value.get(size_of::<Form>()..).ok_or(Foreign)?);
         let commands: Vec<Command> = Decode::decode(&mut cursor).map_err(|_| Foreign)?;
         self.versions.extend(commands.iter().map(|command| (command.key, command.version)));
-        self.segments.insert(number, Segment { time, commands });
+        self.segments.insert(number, Segment { time, since: time::now(), commands });
         self.clock = self.clock.max(time);
         Ok(())
     }
@@ -152,5 +159,26 @@ impl Decode for Command {
     fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
         let key = (u64::from_le_bytes(cursor.fixed()?), u64::from_le_bytes(cursor.fixed()?));
         Ok(Self { key, version: cursor.long()?.cast_unsigned() })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ids_expire_once_their_window_has_passed_by_timestamps_and_by_the_clock() {
+        let mut older = OlderCommands::new(Form(1));
+        older.observe(1);
+        older.stage((1, 2), 3);
+        older.keep();
+        let mut is_known_after = |timestamp, waited| {
+            older.observe(timestamp);
+            older.segments.values_mut().for_each(|segment| segment.since -= waited);
+            older.changes(&mut |_, _, _| {});
+            older.version((1, 2)).is_some()
+        };
+        assert!(is_known_after(1, 0) && is_known_after(2 * WINDOW, 0));
+        assert!(!is_known_after(2 * WINDOW, WINDOW + 1));
     }
 }

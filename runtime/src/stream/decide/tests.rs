@@ -201,6 +201,6 @@ fn a_busy_aggregate_deduplicates_for_the_whole_window_and_across_restarts() {
     assert_eq!(payments_after(&payment("shop", deduplication::WINDOW)), 1, "the ids are restored from the changelog");
     let of_another = [&others("bar", deduplication::WINDOW)[..], &payment("bar", deduplication::WINDOW)].concat();
     assert_eq!(payments_after(&of_another), 2, "an id belongs to one aggregate");
-    assert_eq!(payments_after(&others("shop", deduplication::WINDOW + 10)), 2);
-    assert_eq!(payments_after(&payment("shop", deduplication::WINDOW + 10)), 3, "ids expire");
+    assert_eq!(payments_after(&others("shop", 2 * deduplication::WINDOW)), 2);
+    assert_eq!(payments_after(&payment("shop", 3)), 2, "later timestamps of other commands expire nothing at once");
 }
