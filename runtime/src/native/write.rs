@@ -159,11 +159,11 @@ impl<C: WriterContext> Writer<C> {
     /// records are left.
     pub(crate) fn flush(&self, timeout: Duration) -> usize {
         // SAFETY: the client is alive.
-        unsafe { bindings::rd_kafka_flush(self.client.native_ptr(), milliseconds(timeout)) };
-        self.in_flight()
+        let outcome = unsafe { bindings::rd_kafka_flush(self.client.native_ptr(), milliseconds(timeout)) };
+        if outcome == bindings::rd_kafka_resp_err_t::RD_KAFKA_RESP_ERR_NO_ERROR { 0 } else { self.in_flight() }
     }
 
-    /// How many records were taken and not reported yet.
+    /// An upper bound of the records in flight: librdkafka also counts queued events, such as statistics and log lines.
     pub(crate) fn in_flight(&self) -> usize {
         // SAFETY: the client is alive.
         let count = unsafe { bindings::rd_kafka_outq_len(self.client.native_ptr()) };

@@ -216,7 +216,8 @@ async fn fail_when_unacknowledged(writer: Weak<Writer<Callbacks>>, ending: Endin
     let waited = ShutdownDeadline::ACKNOWLEDGEMENTS;
     sleep(waited).await;
     let Some(writer) = writer.upgrade() else { return };
-    let records = writer.in_flight() + writer.context().singly().map_or(0, Writer::in_flight);
+    let pending = |writer: &Writer<Callbacks>| writer.flush(Duration::ZERO);
+    let records = pending(&writer) + writer.context().singly().map_or(0, pending);
     if records > 0 {
         ending.fail(ServiceError::Unflushed { records, waited });
     }
