@@ -18,6 +18,7 @@ pub(crate) mod checkpointer;
 mod committed;
 mod failure;
 mod fan;
+mod fetch_watch;
 pub(crate) mod lane;
 mod laps;
 mod member;

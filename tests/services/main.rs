@@ -141,6 +141,7 @@ const CLAIMS: &[Claim] = &[
         refusals::a_record_too_large_for_the_dead_letters_loses_only_its_value,
     ),
     ("gaps::a_shutdown_commits_no_offset_of_a_deleted_topic", gaps::a_shutdown_commits_no_offset_of_a_deleted_topic),
+    ("a_service_whose_fetches_fail_is_not_ready", recovery::a_service_whose_fetches_fail_is_not_ready),
     ("checkpoints::deleted_offsets_are_recovered", || checkpoints::deleted_offsets_are_recovered(&admin::cluster())),
     (
         "checkpoints::offsets_that_are_moved_back_apply_nothing_twice",

@@ -95,3 +95,19 @@ pub(crate) fn a_producer_that_blocks_its_thread_ends_in_time_and_reports_its_los
     assert!(began.elapsed() < Duration::from_secs(22), "{:?}", began.elapsed());
     blocker.wait_for("error: 1 records were not acknowledged", 1);
 }
+
+pub(crate) fn a_service_whose_fetches_fail_is_not_ready() {
+    let cluster = admin::cluster();
+    admin::create(&cluster, "orders", 1, &[]);
+    let failing =
+        Fault::Requests(RequestFault::api("Fetch", Mishap::Fail { error: "NOT_LEADER_OR_FOLLOWER".to_owned() }));
+    cluster.inject(failing.clone()).expect("it is a fault");
+    admin::write(&cluster, "orders", 0, &["order"]);
+    let reader = Service::start("reader", &cluster, &[]);
+    reader.ready_until("the fetches are a reason", |ready| {
+        ready["reasons"].to_string().contains("orders[0] has new records")
+    });
+    cluster.lift(&failing).expect("it is in force");
+    reader.wait_for("handled order", 1);
+    reader.wait_ready();
+}

@@ -20,6 +20,7 @@ use crate::group::assignment::{self, Assignment, Owned};
 use crate::group::beside::Beside;
 use crate::group::checkpointer::Checkpointer;
 use crate::group::committed::Committed;
+use crate::group::fetch_watch::FetchWatch;
 use crate::group::lane::Lane;
 use crate::group::purge::Purge;
 use crate::group::remade::{Remade, TopicIdentity};
@@ -159,7 +160,7 @@ fn poll_until_ended(client: &Client, led: &[&str], topics: &[&str], ending: &End
     let member = Arc::clone(client.context());
     let (mut stored, mut renewed, mut counted) = (Instant::now(), Instant::now(), Instant::now());
     let mut purge = Purge::new(client.client());
-    let mut remade = Remade::new(client, topics);
+    let (mut remade, mut fetches) = (Remade::new(client, topics), FetchWatch::new());
     while !ending.is_set() {
         // Records do not come here: each partition has a queue of its own.
         if let Some(Err(error)) = client.poll(POLL) {
@@ -170,11 +171,12 @@ fn poll_until_ended(client: &Client, led: &[&str], topics: &[&str], ending: &End
             member.store_progress(client);
             member.announce(client);
             member.report_stuck();
-            remade.take(&member.readiness).into_iter().for_each(|(topic, id)| member.observe(&topic, id));
+            remade.take(&member.readiness).into_iter().for_each(|(topic, id, asked)| member.observe(&topic, id, asked));
         }
         if counted.elapsed() >= ENDS_INTERVAL {
             counted = Instant::now();
             member.count_full(client);
+            fetches.check(client);
             // A task finds a gap that no record follows, and repeats a seek that has failed, only when it is woken.
             member.assignment().iter().for_each(|(_, _, owned)| owned.waker.notify_one());
         }
@@ -297,7 +299,10 @@ impl Member {
         let Some(client) = self.client.get().and_then(Weak::upgrade) else { return };
         let topics: Vec<&str> = self.routes.keys().copied().collect();
         if list.count() > 0 {
-            Remade::fetch(&client, &topics, PATIENCE).into_iter().for_each(|(topic, id)| self.observe(&topic, id));
+            let asked = crate::time::now();
+            Remade::fetch(&client, &topics, PATIENCE)
+                .into_iter()
+                .for_each(|(topic, id)| self.observe(&topic, id, asked));
         }
         let mut assignment = self.assignment();
         for element in list.elements() {
@@ -455,7 +460,7 @@ impl Member {
     }
 
     /// Lets the tasks of a topic that was recreated read it from its beginning.
-    fn observe(&self, topic: &str, id: TopicId) {
+    fn observe(&self, topic: &str, id: TopicId, asked: i64) {
         let Some(identity) = self.identities.get(topic) else { return };
         identity.observe(id);
         if identity.is_outdated() {
@@ -465,7 +470,7 @@ impl Member {
         }
         let Some(newest) = identity.adopt() else { return };
         for (_, _, owned) in self.assignment().iter().filter(|(name, ..)| *name == topic) {
-            owned.lane.topic.observe(newest);
+            owned.lane.topic.observe_as_of(newest, asked);
             if owned.lane.topic.is_outdated() {
                 owned.waker.notify_one();
             }

@@ -17,10 +17,15 @@ use rdkafka::topic_partition_list::Offset;
 use super::gaps::{self, GapReporter};
 use super::recent::{Duplicates, RecentRecords};
 use crate::group::lane::Lane;
+use crate::group::remade;
 use crate::native::{Batch, Fetched, PartitionQueue, TopicId};
 
 /// How long the leader may take to confirm a gap.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Recreating and refilling a topic interrupts its records for longer than this. An exactly-once service confirms the topic id
+/// after such a silence, which adds one request to the several of a transaction.
+const QUIET: Duration = Duration::from_millis(150);
 
 /// What a partition needs of its client besides the records. The calls block.
 pub(crate) trait PartitionClient: Send + Sync {
@@ -128,7 +133,7 @@ impl Once {
         true
     }
 
-    /// Up to `limit` records that are there; none only if the queue is empty. Waits only for a seek, and to confirm a gap.
+    /// Up to `limit` records that are there; none only if the queue is empty. Waits only for a seek, and to confirm a gap or a topic id.
     pub(crate) fn take(&mut self, limit: usize) -> Batch {
         loop {
             if !self.is_positioned() {
@@ -136,6 +141,15 @@ impl Once {
             }
             let mut batch = self.queue.take(limit);
             let taken = batch.len();
+            if taken > 0 {
+                // The client continues at its old offset in a recreated topic that is long enough.
+                let Assigned { client, lane, gaps, .. } = &self.assigned;
+                let was_quiet = self.recent.is_quiet_for(QUIET) && gaps.tools.transactions.is_some();
+                lane.topic.confirm(if was_quiet { QUIET } else { remade::LEASE }, || client.topic_id());
+                if lane.topic.is_outdated() {
+                    continue;
+                }
+            }
             if self.begins_with_repeats(&batch)
                 && let Some(latest) = self.latest
             {

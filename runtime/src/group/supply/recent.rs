@@ -55,6 +55,11 @@ impl RecentRecords {
         self.newer.extend(records.take(if is_slow { usize::MAX } else { 1 }).map(Fingerprint::of));
     }
 
+    /// Whether no batch was added for this long.
+    pub(super) fn is_quiet_for(&self, time: Duration) -> bool {
+        self.added.is_none_or(|added| added.elapsed() >= time)
+    }
+
     /// What recognises these records, all of which lie before `end`.
     pub(super) fn into_duplicates(self, end: i64) -> Duplicates {
         Duplicates { expected: self.older.into_iter().chain(self.newer).collect(), end, is_matching: false }
