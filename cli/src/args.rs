@@ -399,19 +399,8 @@ fn size(text: &str) -> Result<usize, String> {
         .ok_or_else(|| "a size is at least 1 and fits in memory".to_owned())
 }
 
+/// A duration whose milliseconds fit a Kafka `long`.
 fn duration(text: &str) -> Result<Duration, String> {
-    let split = text.find(|letter: char| !letter.is_ascii_digit()).unwrap_or(text.len());
-    let (number, unit) = text.split_at(split);
-    let milliseconds = match unit {
-        "ms" => 1,
-        "s" => 1000,
-        "m" => 60_000,
-        "h" => 3_600_000,
-        "d" => 86_400_000,
-        "w" => 604_800_000,
-        _ => return Err("a duration is a number with ms, s, m, h, d or w".to_owned()),
-    };
-    let number: u64 = number.parse().map_err(|_| "a duration begins with a whole number".to_owned())?;
-    let total = number.checked_mul(milliseconds).filter(|total| i64::try_from(*total).is_ok());
-    total.map(Duration::from_millis).ok_or_else(|| "this is longer than clocks count".to_owned())
+    let parsed = codec::duration::parse(text).and_then(codec::duration::fit_long);
+    parsed.map_err(|error| format!("the value {error}; use ms, s, m, h, d or w, such as `30s` or `1h30m`"))
 }

@@ -15,6 +15,7 @@
 //! * [`contract`]: what every generated key or value has, of whatever format: its schemas and its bytes.
 //! * [`convert`]: logical types to and from those of `chrono`, `rust_decimal` and `uuid`, each behind a feature of that
 //!   name.
+//! * [`duration`]: the parser of durations such as `1h30m`.
 //! * `text`: values as Serde has them, behind the feature `serde`.
 //!
 //! It does not know schemas as data, and it does not resolve a writer's schema against a reader's.
@@ -34,6 +35,7 @@ pub mod plain;
 pub mod same;
 pub mod contract;
 pub mod convert;
+pub mod duration;
 #[cfg(feature = "serde")]
 pub mod text;
 

@@ -369,3 +369,24 @@ fn a_duration_reads_iso_8601() {
         assert!(text.parse::<Duration>().is_err(), "{text}");
     }
 }
+
+#[test]
+fn durations_add_up_their_parts() {
+    use duration::ParseDurationError::{NoNumber, NoUnit, TooLarge, UnknownUnit};
+
+    for (text, millis) in
+        [("0s", 0), ("200ms", 200), ("1h30m", 5_400_000), (" 1 h 30m ", 5_400_000), ("1w", 604_800_000)]
+    {
+        assert_eq!(duration::parse(text), Ok(StdDuration::from_millis(millis)), "{text}");
+    }
+    for (text, error) in [
+        ("", NoNumber),
+        ("-1d", NoNumber),
+        ("1h30", NoUnit),
+        ("7 days", UnknownUnit("days".to_owned())),
+        ("9999999999999999d", TooLarge),
+    ] {
+        assert_eq!(duration::parse(text), Err(error), "{text}");
+    }
+    assert_eq!(duration::parse("9223372036854775808ms").and_then(duration::fit_long), Err(TooLarge));
+}

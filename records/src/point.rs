@@ -28,8 +28,8 @@ pub struct UnknownPoint;
 impl fmt::Display for UnknownPoint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(
-            "this is none of: `earliest`, `latest`, an offset, `-N` or `+N` records, a duration such as `10m` (so long \
-             ago), a time such as `2026-03-01T09:30:00Z`",
+            "expected `earliest`, `latest`, an offset, `-N` or `+N` records, a duration such as `10m` (that long \
+             ago), or a time such as `2026-03-01T09:30:00Z`",
         )
     }
 }
@@ -99,7 +99,7 @@ impl FromStr for Place {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let expected = "a record is written TOPIC:PARTITION:OFFSET, such as `orders:3:1234`";
+        let expected = "expected TOPIC:PARTITION:OFFSET, such as `orders:3:1234`";
         let mut parts = text.rsplitn(3, ':');
         let offset =
             parts.next().and_then(|offset| offset.parse().ok()).filter(|offset| *offset >= 0).ok_or(expected)?;

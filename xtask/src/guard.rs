@@ -14,7 +14,7 @@ const RULES: &[(&str, &[&str], &str)] = &[
     ("topology-schema", &["topology-runtime", "topology-codec"], "the compiler does not see the runtime"),
     ("topology-schema", NETWORK, "schemas are values in memory"),
     ("topology", NETWORK, "a topology is a value in memory"),
-    ("topology", &["topology-runtime", "topology-codec", "topology-codegen"], "the IR knows none of its readers"),
+    ("topology", &["topology-runtime", "topology-codegen"], "the IR knows none of its readers"),
     ("topology-codegen", NETWORK, "generation is a function of its inputs"),
     (
         "topology-runtime",

@@ -43,7 +43,7 @@ impl SettingKind {
             Self::Int => text.parse::<i64>().is_ok(),
             Self::Float => text.parse::<f64>().is_ok(),
             Self::Bool => matches!(text, "true" | "false"),
-            Self::Duration => is_duration(text),
+            Self::Duration => codec::duration::parse(text).is_ok(),
         }
     }
 
@@ -61,13 +61,16 @@ impl SettingKind {
 
     /// The narrowest kind that a plain value is of.
     pub(crate) fn of(text: &str) -> Self {
-        let kinds = [Self::Bool, Self::Int, Self::Float, Self::Duration];
-        kinds.into_iter().find(|kind| kind.takes(text)).unwrap_or(Self::String)
+        let kind = [Self::Bool, Self::Int, Self::Float].into_iter().find(|kind| kind.takes(text));
+        kind.unwrap_or(if implies_duration(text) { Self::Duration } else { Self::String })
     }
 }
 
-/// A number and one unit: what services read.
-fn is_duration(text: &str) -> bool {
+/// Whether a setting without `type` is inferred to be a duration: one number and one unit other than `w`.
+///
+/// This is narrower than the grammar on purpose. `1w` and `1h30m` have always been inferred as strings, and the inferred type
+/// is that of a generated field.
+fn implies_duration(text: &str) -> bool {
     let digits = text.bytes().take_while(u8::is_ascii_digit).count();
     digits > 0 && matches!(&text[digits..], "ms" | "s" | "m" | "h" | "d") && text[..digits].parse::<u32>().is_ok()
 }

@@ -1,12 +1,13 @@
-//! Durations, sizes and rates with their units, as people write them: `7d`, `1h30m`, `200ms..30s`, `10MiB`, `500/s`; and moments.
+//! Parses durations, sizes, rates and timestamps: `7d`, `1h30m`, `10MiB`, `500/s`, `2026-01-01T00:01:30Z`.
 
 use std::time::Duration;
 
+use codec::duration::ParseDurationError;
 use thiserror::Error;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-/// Why a text is no quantity; the text finishes "it ...".
+/// Why a string is not a quantity. The message completes the sentence "it ...".
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub(super) enum UnitError {
     /// There is no number where one must be.
@@ -23,8 +24,16 @@ pub(super) enum UnitError {
     TooLarge,
 }
 
-const MILLISECONDS: &[(&str, u64)] =
-    &[("ms", 1), ("s", 1000), ("m", 60_000), ("h", 3_600_000), ("d", 86_400_000), ("w", 604_800_000)];
+impl From<ParseDurationError> for UnitError {
+    fn from(error: ParseDurationError) -> Self {
+        match error {
+            ParseDurationError::NoNumber => Self::NoNumber,
+            ParseDurationError::NoUnit => Self::NoUnit,
+            ParseDurationError::UnknownUnit(unit) => Self::UnknownUnit(unit),
+            ParseDurationError::TooLarge => Self::TooLarge,
+        }
+    }
+}
 
 const BYTES: &[(&str, u64)] = &[
     ("B", 1),
@@ -40,12 +49,34 @@ const BYTES: &[(&str, u64)] = &[
 
 /// A duration such as `1h30m`.
 pub(super) fn duration(text: &str) -> Result<Duration, UnitError> {
-    sum(text, MILLISECONDS).map(Duration::from_millis)
+    Ok(codec::duration::parse(text).and_then(codec::duration::fit_long)?)
 }
 
-/// A number of bytes such as `10MiB`.
+/// A number of bytes such as `10MiB`; several parts add up. The result fits Kafka's `long`.
 pub(super) fn bytes(text: &str) -> Result<u64, UnitError> {
-    sum(text, BYTES)
+    let mut rest = text.trim();
+    let mut total = 0_u64;
+    loop {
+        let (number, after) = leading(rest, |c| c.is_ascii_digit());
+        if number.is_empty() {
+            return Err(UnitError::NoNumber);
+        }
+        let (unit, after) = leading(after.trim_start_matches(' '), |c| !c.is_ascii_digit());
+        let factor = match BYTES.iter().find(|(name, _)| *name == unit.trim_end()) {
+            Some((_, factor)) => *factor,
+            None if unit.is_empty() => return Err(UnitError::NoUnit),
+            None => return Err(UnitError::UnknownUnit(unit.trim_end().to_owned())),
+        };
+        let number: u64 = number.parse().map_err(|_| UnitError::TooLarge)?;
+        total = number.checked_mul(factor).and_then(|part| total.checked_add(part)).ok_or(UnitError::TooLarge)?;
+        if i64::try_from(total).is_err() {
+            return Err(UnitError::TooLarge);
+        }
+        if after.is_empty() {
+            return Ok(total);
+        }
+        rest = after;
+    }
 }
 
 /// The digits of a whole number that is written as a floating-point number, such as `2.0` or `2.592e+09`: JSON tools print them so.
@@ -78,33 +109,6 @@ pub(super) fn rate(text: &str) -> Result<f64, UnitError> {
 pub(super) fn moment(text: &str) -> Option<i64> {
     let nanos = OffsetDateTime::parse(text, &Rfc3339).ok()?.unix_timestamp_nanos();
     i64::try_from(nanos.div_euclid(1_000_000)).ok()
-}
-
-/// The sum of numbers with units, one after the other. It fits Kafka's `long`.
-fn sum(text: &str, units: &[(&str, u64)]) -> Result<u64, UnitError> {
-    let mut rest = text.trim();
-    let mut total = 0_u64;
-    loop {
-        let (number, after) = leading(rest, |c| c.is_ascii_digit());
-        if number.is_empty() {
-            return Err(UnitError::NoNumber);
-        }
-        let (unit, after) = leading(after.trim_start_matches(' '), |c| !c.is_ascii_digit());
-        let factor = match units.iter().find(|(name, _)| *name == unit.trim_end()) {
-            Some((_, factor)) => *factor,
-            None if unit.is_empty() => return Err(UnitError::NoUnit),
-            None => return Err(UnitError::UnknownUnit(unit.trim_end().to_owned())),
-        };
-        let number: u64 = number.parse().map_err(|_| UnitError::TooLarge)?;
-        total = number.checked_mul(factor).and_then(|part| total.checked_add(part)).ok_or(UnitError::TooLarge)?;
-        if i64::try_from(total).is_err() {
-            return Err(UnitError::TooLarge);
-        }
-        if after.is_empty() {
-            return Ok(total);
-        }
-        rest = after;
-    }
 }
 
 fn leading(text: &str, belongs: impl Fn(char) -> bool) -> (&str, &str) {
