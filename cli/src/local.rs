@@ -14,6 +14,7 @@ pub(crate) mod lines;
 pub(crate) mod embedded;
 pub(crate) mod names;
 pub(crate) mod plan;
+pub(crate) mod progress;
 pub(crate) mod running;
 pub(crate) mod services;
 

@@ -40,6 +40,12 @@ mod passwords;
 mod errand;
 mod local;
 mod site;
+mod humanize;
+mod baseline;
+mod scaffold;
+mod generation;
+mod planning;
+mod execution;
 mod command;
 
 use std::process::ExitCode;

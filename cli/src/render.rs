@@ -5,6 +5,7 @@
 //! * [`record`]: a record of a topic, for terminals.
 
 mod clip;
+pub(crate) mod compatibility;
 pub(crate) mod github;
 pub(crate) mod human;
 pub(crate) mod json;

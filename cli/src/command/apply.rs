@@ -1,28 +1,23 @@
 //! `apply`: does exactly what a plan says.
 
-mod copying;
-
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use provision::claims::{CLAIMS_TOPIC, Deletion};
+use provision::claims::Deletion;
 use provision::plan::{Step, Unreviewed};
-use provision::{Connection, Errand, Event, Outcome, Parallelism, Plan, Purpose, Report};
+use provision::{Plan, Purpose};
 
-use crate::args::{ApplyArgs, Execution, Format, Global};
-use crate::command::{Scope, plan};
+use crate::args::{ApplyArgs, Global};
+use crate::command::Scope;
 use crate::connect;
 use crate::errand::errand;
+pub(super) use crate::execution::{Consent, Work, carry_out};
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::interrupt;
 use crate::passwords;
 use crate::patience;
+use crate::planning;
 use crate::project::{self, Project};
-use crate::target::Target;
-use crate::terminal::Terminal;
-
-use copying::Copying;
 
 pub(crate) fn run(args: &ApplyArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let terminal = scope.terminal;
@@ -43,16 +38,17 @@ pub(crate) fn run(args: &ApplyArgs, scope: &Scope) -> Result<ExitStatus, Failure
             .delete
             .then(|| Deletion { accepted: args.deletion.accept_loss.iter().cloned().collect(), everything: false }),
     };
-    let desired = plan::goal(&project, topology, environment, deletion);
-    let (plan, compared) = patience::block_on(&connection, terminal, plan::compare(topology, desired, &connection))?;
+    let desired = planning::goal(&project, topology, environment, deletion);
+    let (plan, compared) =
+        patience::block_on(&connection, terminal, planning::compare(topology, desired, &connection))?;
     let plan = if let Some(saved) = &saved {
         still_true(saved, plan.placed_as(saved))?
     } else {
-        plan::show_broken(&project, &compared, terminal);
+        planning::show_broken(&project, &compared, terminal);
         plan
     };
     let throttle = args.pace.rate().or_else(|| saved.as_ref()?.throttle());
-    let plan = plan::finish(plan.throttled(throttle), &connection, &target, terminal)?;
+    let plan = planning::finish(plan.throttled(throttle), &connection, &target, terminal)?;
     let connection = connection.with_passwords(passwords::read(&project, &plan)?);
     // A saved plan has been reviewed: naming it is the consent.
     let consent =
@@ -60,134 +56,6 @@ pub(crate) fn run(args: &ApplyArgs, scope: &Scope) -> Result<ExitStatus, Failure
     let purpose = if plan.destroys { Purpose::Destroy } else { Purpose::Apply };
     let work = Work { plan: &plan, connection: &connection, errand: Some(errand(topology, purpose)) };
     carry_out(&work, &target, consent, &args.execution, terminal)
-}
-
-/// A plan, where it is carried out, and on whose behalf.
-#[derive(Debug)]
-pub(crate) struct Work<'a> {
-    pub(crate) plan: &'a Plan,
-    pub(crate) connection: &'a Connection,
-    /// Absent where the cluster is not to remember it.
-    pub(crate) errand: Option<Errand>,
-}
-
-/// Whether somebody has agreed to a plan.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Consent {
-    Given,
-    /// The question, and the command that asks it.
-    Asked(&'static str, &'static str),
-}
-
-/// Shows a plan, and does it if that is meant.
-pub(crate) fn carry_out(
-    work: &Work<'_>,
-    target: &Target,
-    consent: Consent,
-    execution: &Execution,
-    terminal: Terminal,
-) -> Result<ExitStatus, Failure> {
-    let Work { plan, errand, .. } = work;
-    if execution.format == Format::Human {
-        plan::show(plan, Format::Human, terminal);
-    } else {
-        // stdout is for the report, but the target and the risks are never left unsaid.
-        terminal.report(&format!("Target: {}", target.describe(&plan.cluster_id)));
-        for step in &plan.steps {
-            step.risks.iter().for_each(|risk| terminal.report(&format!("risk: {}: {risk}", step.id)));
-        }
-    }
-    if plan.is_blocked() {
-        return Err(plan::blocked(plan));
-    }
-    target.permit(plan)?;
-    if let Consent::Asked(question, command) = consent
-        && !plan.steps.is_empty()
-        && !execution.yes
-        && !terminal.confirm(
-            &format!("Target: {}\n{question}", target.describe(&plan.cluster_id)),
-            &format!("review the plan above, then run `{} --yes`", errand.as_ref().map_or(command.to_owned(), again)),
-        )?
-    {
-        terminal.report("nothing was changed");
-        return Ok(ExitStatus::Clean);
-    }
-    let parallelism = Parallelism::new(usize::from(execution.parallelism));
-    let report = interrupt::block_on(execute(work, parallelism, terminal));
-    let report = report.map_err(|failure| copying::goes_on(plan, failure))?;
-    if execution.format == Format::Json {
-        let document = serde_json::to_string_pretty(&report)
-            .map_err(|error| Failure::world("the report could not be written").because(&error))?;
-        terminal.result(&(document + "\n"));
-    }
-    let status = outcome(&report, terminal)?;
-    // Giving up ownership does not depend on the state of a resource.
-    if plan.skips_resources() && errand.as_ref().is_none_or(|errand| errand.purpose != Purpose::Release) {
-        if execution.format == Format::Json {
-            plan.notices.iter().for_each(|notice| terminal.report(&notice.to_string()));
-        }
-        return Err(plan::incomplete("the run"));
-    }
-    Ok(status)
-}
-
-/// Applies a plan and says what happens.
-pub(crate) async fn execute(work: &Work<'_>, parallelism: Parallelism, terminal: Terminal) -> Result<Report, Failure> {
-    let copying = Copying::new(terminal);
-    let progress = |event: Event<'_>| match event {
-        Event::Copying { step, copied, bytes } => copying.tell(step, copied, bytes),
-        Event::CopyingRecords { step, copied, records } => copying.tell_records(step, copied, records),
-        Event::Finished { step, outcome: Outcome::Done { note }, .. } => {
-            let note = note.as_ref().map(|note| format!(" ({note})")).unwrap_or_default();
-            terminal.step("Applied", &format!("{step}{note}"));
-        }
-        Event::Waiting { topics } => terminal.step("Waiting for", &format!("the leaders of {topics} new topics")),
-        Event::Queued { run, errand } => {
-            terminal.step("Waiting for", &format!("run {run}, {errand}: it is changing this cluster, or has died"));
-        }
-        _ => {}
-    };
-    let Work { plan, connection, errand } = work;
-    let applied = async {
-        match errand {
-            Some(errand) => provision::apply_as(errand, connection, plan, parallelism, progress).await,
-            None => provision::apply(connection, plan, parallelism, progress).await,
-        }
-    };
-    patience::work(connection, terminal, applied).await.map_err(|error| connect::failed(&error))
-}
-
-/// Says what was done and what was not.
-pub(crate) fn outcome(report: &Report, terminal: Terminal) -> Result<ExitStatus, Failure> {
-    // Where a cluster goes away, hundreds of steps have the same to say.
-    for alike in report.steps.chunk_by(|one, other| one.outcome == other.outcome) {
-        let steps = match alike {
-            [first, second, third, rest @ ..] if !rest.is_empty() => {
-                format!("{}, {}, {} and {} more", first.step, second.step, third.step, rest.len())
-            }
-            few => few.iter().map(|step| step.step.as_str()).collect::<Vec<_>>().join(", "),
-        };
-        match &alike[0].outcome {
-            Outcome::Done { .. } => {}
-            Outcome::Failed { why, help } => terminal.report(&format!("failed: {steps}: {why}\n    help: {help}")),
-            Outcome::NotAttempted { why } => terminal.report(&format!("not attempted: {steps}: {why}")),
-        }
-    }
-    if let Some(why) = &report.not_claimed {
-        terminal.report(&format!("the cluster does not remember that this manifest has made these: {why}"));
-    }
-    if let Some(why) = &report.not_recorded {
-        terminal.report(&format!(
-            "the cluster does not remember this run, which cannot be undone, and nothing has kept others from changing it \
-             meanwhile: {why}\n    help: ask for the rights to create, read and write topic {CLAIMS_TOPIC}"
-        ));
-    }
-    if report.is_complete() {
-        terminal.say(&format!("{} of {} steps done", report.done(), report.steps.len()));
-        return Ok(ExitStatus::Clean);
-    }
-    Err(Failure::world(format!("{} of {} steps are done, the others are not", report.done(), report.steps.len()))
-        .help("mend what the lines above say and run `topology apply` again: it does what is left"))
 }
 
 /// What is left to do of a saved plan. A step that it does not have means that the manifest or the cluster has changed
@@ -218,8 +86,4 @@ fn load(path: &Path) -> Result<Plan, Failure> {
     let text = std::fs::read_to_string(path)
         .map_err(|error| Failure::usage(format!("the plan `{}` could not be read", path.display())).because(&error))?;
     Plan::from_json(&text).map_err(|error| connect::failed(&error))
-}
-
-fn again(errand: &Errand) -> String {
-    format!("topology {}", errand.again())
 }

@@ -10,14 +10,12 @@ use topology::Topology;
 use topology::cost::{self, Estimate, Load, Prices, Provider};
 
 use crate::args::{CostArgs, Format};
+use crate::baseline;
 use crate::command::Scope;
-use crate::command::lint::against;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::project::{self, Project};
 use crate::terminal::Terminal;
-
-pub(crate) use text::grouped;
 
 pub(crate) fn run(args: &CostArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let prices = prices(args.prices.as_deref(), scope.terminal)?;
@@ -62,7 +60,7 @@ struct Earlier {
 
 /// Adds what the manifest of a revision comes to, with the same prices.
 fn compare(answer: &mut Answer, question: &Question, revision: &str, project: &Project) -> Result<(), Failure> {
-    let old = against::load(project, revision)?;
+    let old = baseline::load(project, revision)?;
     let Some(topology) = old.topology.as_ref().filter(|_| old.is_whole()) else {
         return Err(Failure::usage(format!("the manifest has errors at revision `{revision}`"))
             .help("compare with a revision that `topology lint` accepts"));

@@ -4,13 +4,14 @@ use provision::Purpose;
 use provision::claims::Deletion;
 
 use crate::args::DestroyArgs;
-use crate::command::apply::{self, Consent, Work};
-use crate::command::{Scope, plan};
+use crate::command::Scope;
 use crate::connect;
 use crate::errand::errand;
+use crate::execution::{self, Consent, Work};
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::patience;
+use crate::planning;
 use crate::project::{self, Project};
 
 pub(crate) fn run(args: &DestroyArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
@@ -19,10 +20,10 @@ pub(crate) fn run(args: &DestroyArgs, scope: &Scope) -> Result<ExitStatus, Failu
     let environment = project::environment(topology, &scope.global)?;
     let (connection, target) = connect::target(&project, environment, &args.execution.endpoints, scope)?;
     let deletion = Deletion { accepted: args.accept_loss.iter().cloned().collect(), everything: true };
-    let desired = plan::goal(&project, topology, environment, Some(deletion));
-    let (plan, _) = patience::block_on(&connection, scope.terminal, plan::compare(topology, desired, &connection))?;
+    let desired = planning::goal(&project, topology, environment, Some(deletion));
+    let (plan, _) = patience::block_on(&connection, scope.terminal, planning::compare(topology, desired, &connection))?;
     let plan = target.label(plan);
     let consent = Consent::Asked("Delete all this?", "topology destroy");
     let work = Work { plan: &plan, connection: &connection, errand: Some(errand(topology, Purpose::Destroy)) };
-    apply::carry_out(&work, &target, consent, &args.execution, scope.terminal)
+    execution::carry_out(&work, &target, consent, &args.execution, scope.terminal)
 }

@@ -16,7 +16,7 @@ use crate::terminal::Terminal;
 pub(crate) fn run(args: &DownArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let project = Project::load(&scope.global)?;
     let terminal = scope.terminal;
-    is_meant(&project, scope)?;
+    running::check_environment(&project, &scope.global)?;
     let purged = if args.purge { Some(environment(&project, scope)?) } else { None };
     interrupt::block_on(stop(&project, terminal))?;
     if let Some(name) = purged {
@@ -27,19 +27,8 @@ pub(crate) fn run(args: &DownArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     Ok(ExitStatus::Clean)
 }
 
-/// Refuses an environment that is not there, and one that is not the one that runs.
 pub(super) fn is_meant(project: &Project, scope: &Scope) -> Result<(), Failure> {
-    let (Some(wanted), Some(topology)) = (&scope.global.env, &project.topology) else {
-        return Ok(());
-    };
-    project::environment(topology, &scope.global)?;
-    match running::state(project)? {
-        Some(state) if state.environment != *wanted => {
-            Err(Failure::usage(format!("environment `{}` runs, not `{wanted}`", state.environment))
-                .help("leave `--env` out to mean what runs"))
-        }
-        _ => Ok(()),
-    }
+    running::check_environment(project, &scope.global)
 }
 
 /// Whose data goes: that of the environment that `--env` names, else of the one that runs or was killed, else of the

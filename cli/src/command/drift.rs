@@ -1,11 +1,12 @@
 //! `drift`: what has changed on a cluster since the manifest was applied there.
 
 use crate::args::{DriftArgs, Format};
-use crate::command::{Scope, plan};
+use crate::command::Scope;
 use crate::connect;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::patience;
+use crate::planning;
 use crate::project::{self, Project};
 
 pub(crate) fn run(args: &DriftArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
@@ -13,7 +14,7 @@ pub(crate) fn run(args: &DriftArgs, scope: &Scope) -> Result<ExitStatus, Failure
     let topology = project.checked(scope.terminal)?;
     let environment = project::environment(topology, &scope.global)?;
     let connection = connect::connection(&project, environment, &args.endpoints)?;
-    let desired = plan::desired(&project, topology, environment).claimed_by(topology);
+    let desired = planning::desired(&project, topology, environment).claimed_by(topology);
     let drift = patience::block_on(&connection, scope.terminal, async {
         provision::drift(&connection, &desired).await.map_err(|error| connect::failed(&error))
     })?;
@@ -28,7 +29,7 @@ pub(crate) fn run(args: &DriftArgs, scope: &Scope) -> Result<ExitStatus, Failure
         return Ok(ExitStatus::Changes);
     }
     if !drift.unreadable.is_empty() {
-        return Err(plan::incomplete("the drift check"));
+        return Err(planning::incomplete("the drift check"));
     }
     Ok(ExitStatus::Clean)
 }

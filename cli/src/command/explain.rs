@@ -4,10 +4,9 @@ use schema::near::nearest;
 use topology::explain::{Rule, explain, rules};
 
 use crate::args::ExplainArgs;
-use crate::command::schema::explain::page as schema_page;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::render::severity_word;
+use crate::render::{compatibility, severity_word};
 use crate::terminal::Terminal;
 
 pub(crate) fn run(args: &ExplainArgs, terminal: Terminal) -> Result<ExitStatus, Failure> {
@@ -17,7 +16,7 @@ pub(crate) fn run(args: &ExplainArgs, terminal: Terminal) -> Result<ExitStatus, 
         return Ok(ExitStatus::Clean);
     };
     // `lint --against` and `schema check` report rules of the compatibility engine by their names.
-    let pages: Vec<String> = schema::compatibility::rule(code).map(schema_page).collect();
+    let pages: Vec<String> = schema::compatibility::rule(code).map(compatibility::page).collect();
     if !pages.is_empty() {
         terminal.result(&pages.join("\n"));
         return Ok(ExitStatus::Clean);

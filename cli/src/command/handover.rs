@@ -4,13 +4,14 @@ use provision::plan::Adoption;
 use provision::{Claims, Desired, Observed, Plan, Purpose};
 
 use crate::args::{AdoptArgs, Execution, ReleaseArgs};
-use crate::command::apply::{self, Consent, Work};
-use crate::command::{Scope, plan};
+use crate::command::Scope;
 use crate::connect;
 use crate::errand::errand;
+use crate::execution::{self, Consent, Work};
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::patience;
+use crate::planning;
 use crate::project::{self, Project};
 
 pub(crate) fn adopt(args: AdoptArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
@@ -40,12 +41,12 @@ fn hand_over(
     let topology = project.checked(scope.terminal)?;
     let environment = project::environment(topology, &scope.global)?;
     let (connection, target) = connect::target(&project, environment, &execution.endpoints, scope)?;
-    let desired = plan::goal(&project, topology, environment, None);
+    let desired = planning::goal(&project, topology, environment, None);
     let seen = patience::block_on(&connection, scope.terminal, async {
         provision::observe_with_claims(&connection, &desired).await.map_err(|error| connect::failed(&error))
     });
     let (observed, claims) = seen?;
     let plan = target.label(planned(&desired, &observed, &claims));
     let work = Work { plan: &plan, connection: &connection, errand: Some(errand(topology, purpose)) };
-    apply::carry_out(&work, &target, consent, execution, scope.terminal)
+    execution::carry_out(&work, &target, consent, execution, scope.terminal)
 }

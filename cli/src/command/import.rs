@@ -19,14 +19,15 @@ use serde_json::Value;
 use topology::import::{Details, Found, FoundSubject, FoundTopic, Place, import_detailed};
 use topology::ir::Cluster;
 
-use super::{new, plan};
 use crate::args::{Endpoints, Format, Global, ImportProjectArgs};
 use crate::command::Scope;
 use crate::connect;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::interrupt;
+use crate::planning;
 use crate::project::{self, Project};
+use crate::scaffold;
 
 /// How topics end that stream processors have for themselves.
 const OWN_TOPICS: [&str; 2] = ["-changelog", "-repartition"];
@@ -39,7 +40,7 @@ pub(crate) fn run(args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus,
         return Err(Failure::usage("one folder can be made at a time").help("say with `--from` whose files these are"));
     };
     let terminal = scope.terminal;
-    let name = new::name_for(folder)?;
+    let name = scaffold::name_for(folder)?;
     let (connection, written) = connection(&args.endpoints, scope)?;
     let mut observed = interrupt::block_on(async {
         provision::everything(&connection).await.map_err(|error| connect::failed(&error))
@@ -63,7 +64,7 @@ pub(crate) fn run(args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus,
     });
     let imported = import_detailed(&name, &place, &Found { topics, subjects, access, ..Found::default() }, &details);
     let files: Vec<File> = imported.files.into_iter().map(|(path, text)| File::scaffold(path, text)).collect();
-    new::write(folder, &files, terminal)?;
+    scaffold::write(folder, &files, terminal)?;
     if !own.is_empty() {
         terminal.say(&format!("left out, as stream processors have them for themselves: {}", own.join(", ")));
     }
@@ -167,8 +168,11 @@ fn compare(
     let project = Project::load(&global)?;
     let topology = project.checked(scope.terminal)?;
     let environment = project::environment(topology, &global)?;
-    let (found, compared) =
-        interrupt::block_on(plan::compare(topology, plan::desired(&project, topology, environment), connection))?;
+    let (found, compared) = interrupt::block_on(planning::compare(
+        topology,
+        planning::desired(&project, topology, environment),
+        connection,
+    ))?;
     let counts = format!("{} topics, {} schemas", topology.topics.len(), topology.schemas.len());
     if found.is_empty() {
         scope
@@ -176,8 +180,8 @@ fn compare(
             .step("Imported", &format!("{counts}; the plan is empty: the manifest matches what could be read"));
         return Ok(ExitStatus::Clean);
     }
-    plan::show_broken(&project, &compared, scope.terminal);
-    plan::show(&found, Format::Human, scope.terminal);
+    planning::show_broken(&project, &compared, scope.terminal);
+    planning::show(&found, Format::Human, scope.terminal);
     scope
         .terminal
         .step("Imported", &format!("{counts}; the plan above is what the manifest does not say as the cluster has it"));

@@ -1,10 +1,9 @@
 //! `lint`: every finding about the manifest, its schemas and its tests, and with `--against` about what became of them.
 
-pub(super) mod against;
-
 use topology::compatibility::Promise;
 
 use crate::args::{LintArgs, LintFormat};
+use crate::baseline;
 use crate::command::Scope;
 use crate::command::test::misfits;
 use crate::exit::ExitStatus;
@@ -15,7 +14,7 @@ use crate::render::{Summary, github, json, sarif};
 pub(crate) fn run(args: &LintArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let mut project = Project::load(&scope.global)?;
     if let Some(revision) = &args.against {
-        against::add_findings(&mut project, revision, Promise::default())?;
+        baseline::add_findings(&mut project, revision, Promise::default())?;
     }
     if let Some(topology) = &project.topology {
         project.diagnostics.extend(misfits(topology)?);

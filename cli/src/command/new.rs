@@ -1,47 +1,16 @@
 //! `new`: a project that `up` runs as it is.
 
-use std::path::Path;
-
-use codegen::File;
-use topology::name::TopologyName;
-
 use crate::args::NewArgs;
-use crate::disk::{self, Written};
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
+use crate::scaffold;
 use crate::terminal::Terminal;
 
 pub(crate) fn run(args: &NewArgs, terminal: Terminal) -> Result<ExitStatus, Failure> {
     let folder = &args.folder;
-    let name = name_for(folder)?;
+    let name = scaffold::name_for(folder)?;
     let files = codegen::project::new_project(&name);
-    write(folder, &files, terminal)?;
+    scaffold::write(folder, &files, terminal)?;
     terminal.say(&format!("\nNext:\n    cd {}\n    topology up", folder.display()));
     Ok(ExitStatus::Clean)
-}
-
-/// The name of a topology in a folder that is still empty.
-pub(super) fn name_for(folder: &Path) -> Result<TopologyName, Failure> {
-    // `.` has no last part of its own; the folder that it stands for has.
-    let whole = std::path::absolute(folder).unwrap_or_else(|_| folder.to_owned());
-    let last = whole.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
-    let name: TopologyName = last.parse().map_err(|reason| {
-        Failure::usage(format!("`{last}` cannot name a topology: it {reason}"))
-            .help("choose a name of lower-case letters, digits and `-`, such as `order-system`")
-    })?;
-    let is_empty = std::fs::read_dir(folder).map_or(true, |mut entries| entries.next().is_none());
-    if !is_empty {
-        return Err(Failure::usage(format!("the folder `{}` is not empty", folder.display()))
-            .help("choose a new name: nothing that is there is ever written over"));
-    }
-    Ok(name)
-}
-
-/// Writes the files of a new project, and says which.
-pub(super) fn write(folder: &Path, files: &[File], terminal: Terminal) -> Result<(), Failure> {
-    let written = disk::write(folder, files, Written::default())?;
-    for path in &written.created {
-        terminal.say(&format!("     created {}/{path}", folder.display()));
-    }
-    Ok(())
 }

@@ -11,6 +11,7 @@ use crate::connect;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::interrupt;
+use crate::planning;
 use crate::project::{self, Project};
 use crate::table::Table;
 
@@ -46,7 +47,7 @@ fn list(listing: &RunsListing, scope: &Scope) -> Result<ExitStatus, Failure> {
 
 fn show(name: &str, listing: &RunsListing, scope: &Scope) -> Result<ExitStatus, Failure> {
     let runs = remembered(listing, scope)?;
-    let run = find(&runs, name)?;
+    let run = planning::find_run(&runs, name)?;
     scope.terminal.result(&match listing.format {
         Format::Json => format!("{:#}\n", document(run)),
         Format::Human => {
@@ -56,11 +57,6 @@ fn show(name: &str, listing: &RunsListing, scope: &Scope) -> Result<ExitStatus, 
         }
     });
     Ok(ExitStatus::Clean)
-}
-
-/// The run whose name begins like this.
-pub(crate) fn find<'r>(runs: &'r Runs, name: &str) -> Result<&'r Run, Failure> {
-    runs.find(name).map_err(|error| Failure::usage(error.to_string()).help(error.help()))
 }
 
 fn remembered(listing: &RunsListing, scope: &Scope) -> Result<Runs, Failure> {

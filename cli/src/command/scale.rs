@@ -12,10 +12,11 @@ use launch::supervisor::{Changes, Others};
 use topology::Topology;
 
 use crate::args::ScaleArgs;
-use crate::command::{Scope, down, service};
+use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::interrupt;
+use crate::local::progress;
 use crate::local::services::{number_of, sibling};
 use crate::local::{failed, names, running};
 use crate::project::Project;
@@ -26,7 +27,7 @@ const LIMIT: Duration = Duration::from_mins(1);
 
 pub(crate) fn run(args: &ScaleArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let project = Project::load(&scope.global)?;
-    down::is_meant(&project, scope)?;
+    running::check_environment(&project, &scope.global)?;
     let nothing = || Failure::world("nothing runs").help("`topology up` starts the environment");
     let cannot = |error: launch::Error| failed("not every instance is ready", &error);
     let state = running::state(&project)?.ok_or_else(nothing)?;
@@ -40,7 +41,7 @@ pub(crate) fn run(args: &ScaleArgs, scope: &Scope) -> Result<ExitStatus, Failure
         }
         reconcile(&client, wanted, scope.terminal).await.map_err(cannot)
     })?;
-    service::report_changes(&changes, scope.terminal);
+    progress::report_changes(&changes, scope.terminal);
     if changes.started.is_empty() && changes.stopped.is_empty() {
         scope.terminal.step("Unchanged", "so many run already");
     }
@@ -48,7 +49,7 @@ pub(crate) fn run(args: &ScaleArgs, scope: &Scope) -> Result<ExitStatus, Failure
 }
 
 async fn reconcile(client: &Client, wanted: Vec<ProcessSpec>, terminal: Terminal) -> Result<Changes, launch::Error> {
-    client.reconcile(wanted, Others::StopSiblings, LIMIT, service::notices(terminal)).await
+    client.reconcile(wanted, Others::StopSiblings, LIMIT, progress::notices(terminal)).await
 }
 
 /// The instances that a service shall have: those that it has, the first of them, or more like them.

@@ -3,13 +3,14 @@
 use std::time::Duration;
 
 use launch::control;
-use launch::supervisor::{Action, Changes, Event};
+use launch::supervisor::{Action, Changes};
 
 use crate::args::ServicesArgs;
-use crate::command::{Scope, down};
+use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::interrupt;
+pub(super) use crate::local::progress::{notices, report_changes};
 use crate::local::{failed, names, running};
 use crate::project::Project;
 use crate::terminal::Terminal;
@@ -19,7 +20,7 @@ const LIMIT: Duration = Duration::from_mins(1);
 
 pub(crate) fn run(action: Action, args: &ServicesArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let project = Project::load(&scope.global)?;
-    down::is_meant(&project, scope)?;
+    running::check_environment(&project, &scope.global)?;
     let nothing = || Failure::world("nothing runs").help("`topology up` starts the environment");
     let state = running::state(&project)?.ok_or_else(nothing)?;
     let processes = names::running(&state);
@@ -48,26 +49,6 @@ fn what_failed(action: Action) -> &'static str {
     match action {
         Action::Start | Action::Restart => "not everything that was asked for is ready",
         Action::Stop => "not everything that was asked for could be stopped",
-    }
-}
-
-/// Shows what a supervisor has to say while it works.
-pub(super) fn notices(terminal: Terminal) -> impl FnMut(Event) {
-    move |event| {
-        if let Event::Notice { text } = event {
-            terminal.say(&text);
-        }
-    }
-}
-
-/// Says which processes changed.
-pub(super) fn report_changes(changes: &Changes, terminal: Terminal) {
-    for (verb, names) in
-        [("Started", &changes.started), ("Restarted", &changes.restarted), ("Stopped", &changes.stopped)]
-    {
-        if !names.is_empty() {
-            terminal.step(verb, &names.join(", "));
-        }
     }
 }
 

@@ -14,6 +14,7 @@ use crate::command::Scope;
 use crate::connect;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
+pub(super) use crate::humanize::duration;
 use crate::interrupt;
 use crate::local::{Endpoints, running};
 use crate::project::Project;
@@ -156,13 +157,4 @@ fn document(status: &Status, groups: &Groups, verdicts: &Verdicts) -> Result<Val
 
 fn or_dash(value: Option<String>) -> String {
     value.unwrap_or_else(|| "-".to_owned())
-}
-
-pub(crate) fn duration(milliseconds: u64) -> String {
-    let seconds = milliseconds / 1000;
-    match (seconds / 3600, seconds / 60 % 60, seconds % 60) {
-        (0, 0, seconds) => format!("{seconds}s"),
-        (0, minutes, seconds) => format!("{minutes}m{seconds:02}s"),
-        (hours, minutes, _) => format!("{hours}h{minutes:02}m"),
-    }
 }

@@ -3,13 +3,14 @@
 use provision::{Desired, Errand, Purpose};
 
 use crate::args::UndoArgs;
-use crate::command::apply::{self, Consent, Work};
-use crate::command::{Scope, plan, runs};
+use crate::command::Scope;
 use crate::connect;
 use crate::errand::errand;
+use crate::execution::{self, Consent, Work};
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::patience;
+use crate::planning;
 use crate::project::{self, Project};
 
 pub(crate) fn run(args: &UndoArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
@@ -21,7 +22,7 @@ pub(crate) fn run(args: &UndoArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     let desired = Desired::default().claimed_by(topology).deleting(accepted);
     let plan = patience::block_on(&connection, scope.terminal, async {
         let remembered = provision::runs(&connection).await.map_err(|error| connect::failed(&error))?;
-        let run = runs::find(&remembered, &args.run)?;
+        let run = planning::find_run(&remembered, &args.run)?;
         let manifest = &run.errand.manifest;
         if *manifest != topology.name.value.to_string() {
             return Err(Failure::usage(format!(
@@ -36,8 +37,8 @@ pub(crate) fn run(args: &UndoArgs, scope: &Scope) -> Result<ExitStatus, Failure>
         provision::measure(&connection, &mut plan).await.map_err(|error| connect::failed(&error))?;
         Ok(plan)
     })?;
-    let plan = plan::finish(plan.throttled(args.pace.rate()), &connection, &target, scope.terminal)?;
+    let plan = planning::finish(plan.throttled(args.pace.rate()), &connection, &target, scope.terminal)?;
     let errand = Errand { undoes: plan.undoes.clone(), ..errand(topology, Purpose::Undo) };
     let work = Work { plan: &plan, connection: &connection, errand: Some(errand) };
-    apply::carry_out(&work, &target, Consent::Asked("Undo this?", "topology undo"), &args.execution, scope.terminal)
+    execution::carry_out(&work, &target, Consent::Asked("Undo this?", "topology undo"), &args.execution, scope.terminal)
 }

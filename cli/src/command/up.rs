@@ -18,16 +18,19 @@ use topology::ir::{Cluster, Environment};
 
 use crate::args::UpArgs;
 use crate::cargo::{Built, Profile};
-use crate::command::{Scope, apply, generate, plan};
+use crate::command::Scope;
 use crate::connect;
 use crate::errand::errand;
+use crate::execution;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
+use crate::generation;
 use crate::interrupt::{self, Signals};
 use crate::local::cluster::Infrastructure;
 use crate::local::services::{self, Instance, Surroundings};
 use crate::local::{Endpoints, console, failed, plan as ports, running};
 use crate::passwords;
+use crate::planning;
 use crate::project::{self, Project};
 use crate::terminal::Terminal;
 
@@ -83,7 +86,7 @@ async fn bring_up(job: Job<'_>) -> Result<ExitStatus, Failure> {
     let client = control::connect(&folder)
         .await
         .map_err(|error| failed("it is not known whether the environment runs", &error))?;
-    generate::report(&generate::write(job.project, job.topology)?, job.terminal);
+    generation::report(&generation::write(job.project, job.topology)?, job.terminal);
     match client {
         Some(client) => Box::pin(join::run(job, client, signals)).await,
         None => Box::pin(host::run(job, &folder, signals)).await,
@@ -113,21 +116,21 @@ impl Job<'_> {
     async fn plan(&self, endpoints: &Endpoints) -> Result<Planned, Failure> {
         let external = connect::external(self.environment, endpoints)?;
         let connection = external.unwrap_or_else(|| connect::local(endpoints));
-        let desired = plan::goal(self.project, self.topology, self.environment, None);
+        let desired = planning::goal(self.project, self.topology, self.environment, None);
         let is_theirs = matches!(self.environment.cluster, Cluster::External(_));
-        let (mut plan, _) = plan::compare(self.topology, desired.clone(), &connection).await?;
+        let (mut plan, _) = planning::compare(self.topology, desired.clone(), &connection).await?;
         let passwords = match passwords::read(self.project, &plan) {
             // Whoever begins to work on a system has no passwords yet, and needs none on a cluster of their own.
             Err(missing) if !is_theirs => {
                 self.terminal.say(&format!("     attention: no users are made: {}", missing.sentence()));
-                (plan, _) = plan::compare(self.topology, desired.without_users(), &connection).await?;
+                (plan, _) = planning::compare(self.topology, desired.without_users(), &connection).await?;
                 Passwords::default()
             }
             passwords => passwords?,
         };
         if plan.is_blocked() {
             self.terminal.report(&plan.to_text(self.terminal.color));
-            return Err(plan::blocked(&plan));
+            return Err(planning::blocked(&plan));
         }
         let is_urgent = |notice: &&Notice| {
             matches!(
@@ -164,9 +167,9 @@ impl Job<'_> {
             self.terminal.step("Applied", "nothing: topics and schemas are what the manifest says");
             return Ok(());
         }
-        let work = apply::Work { plan, connection, errand: Some(errand(self.topology, Purpose::Apply)) };
-        let report = apply::execute(&work, provision::Parallelism::default(), self.terminal).await?;
-        apply::outcome(&report, self.terminal).map(|_| ())
+        let work = execution::Work { plan, connection, errand: Some(errand(self.topology, Purpose::Apply)) };
+        let report = execution::execute(&work, provision::Parallelism::default(), self.terminal).await?;
+        execution::outcome(&report, self.terminal).map(|_| ())
     }
 
     /// The services' processes, once they are built.

@@ -4,9 +4,10 @@ use launch::folder::Project as StateFolder;
 use launch::proc::identity::Identity;
 use launch::state::{ProcessRecord, State};
 
+use crate::args::Global;
 use crate::failure::Failure;
 use crate::local::failed;
-use crate::project::Project;
+use crate::project::{self, Project};
 
 /// Where the project keeps its local state.
 pub(crate) fn folder(project: &Project) -> StateFolder {
@@ -32,4 +33,19 @@ pub(crate) fn orphans(project: &Project) -> Result<Vec<String>, Failure> {
 /// The state of the running supervisor; none if no supervisor runs.
 pub(crate) fn state(project: &Project) -> Result<Option<State>, Failure> {
     Ok(last(project)?.filter(|state| state.supervisor.is_alive()))
+}
+
+/// Refuses an environment that is not there, and one that is not the one that runs.
+pub(crate) fn check_environment(project: &Project, global: &Global) -> Result<(), Failure> {
+    let (Some(wanted), Some(topology)) = (&global.env, &project.topology) else {
+        return Ok(());
+    };
+    project::environment(topology, global)?;
+    match state(project)? {
+        Some(state) if state.environment != *wanted => {
+            Err(Failure::usage(format!("environment `{}` runs, not `{wanted}`", state.environment))
+                .help("leave `--env` out to mean what runs"))
+        }
+        _ => Ok(()),
+    }
 }

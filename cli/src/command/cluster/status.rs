@@ -10,9 +10,9 @@ use serde_json::json;
 use super::{fault, place};
 use crate::args::{ClusterStatusArgs, Format};
 use crate::command::Scope;
-use crate::command::status::duration;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
+use crate::humanize::duration;
 use crate::table::Table;
 
 pub(super) fn run(args: &ClusterStatusArgs, scope: &Scope) -> Result<ExitStatus, Failure> {

@@ -8,6 +8,7 @@ use topology::cost::price::ITEMS;
 use topology::cost::{Amount, Bottleneck, Change, Estimate, Limit, Line, Load, Part, Prices};
 
 use super::{Answer, Earlier, Question};
+use crate::humanize::grouped;
 use crate::table::Table;
 
 /// More topics than this are summed up.
@@ -254,19 +255,6 @@ fn exact(price: Amount) -> String {
         Some(most) => format!("${} to {most}", price.least),
         None => format!("from ${}", price.least),
     }
-}
-
-/// Dollars with commas between thousands.
-pub(crate) fn grouped(dollars: f64) -> String {
-    let digits = format!("{dollars:.0}");
-    let mut text = String::new();
-    for (index, digit) in digits.chars().enumerate() {
-        if index > 0 && (digits.len() - index).is_multiple_of(3) {
-            text.push(',');
-        }
-        text.push(digit);
-    }
-    text
 }
 
 /// A number with as many places as one reads.

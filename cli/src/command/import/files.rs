@@ -10,11 +10,12 @@ use topology::name::TopologyName;
 
 use super::siblings;
 use crate::args::{Format, ImportProjectArgs};
-use crate::command::{Scope, new};
+use crate::command::Scope;
 use crate::disk;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::project::read_file;
+use crate::scaffold;
 use crate::terminal::Terminal;
 
 const MANIFEST: &str = "topology.yaml";
@@ -22,7 +23,7 @@ const MANIFEST: &str = "topology.yaml";
 pub(super) fn run(tool: Tool, args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let terminal = scope.terminal;
     let name = match &args.to {
-        Some(folder) => new::name_for(folder)?,
+        Some(folder) => scaffold::name_for(folder)?,
         None => name_of_this_folder()?,
     };
     let folder = args.to.clone().unwrap_or_else(|| PathBuf::from("."));
@@ -49,7 +50,7 @@ pub(super) fn run(tool: Tool, args: &ImportProjectArgs, scope: &Scope) -> Result
     }
     written?;
     let files: Vec<File> = converted.files.iter().map(|(path, text)| File::scaffold(path, text.clone())).collect();
-    new::write(&folder, &files, terminal)?;
+    scaffold::write(&folder, &files, terminal)?;
     let has_errors = check(&converted, terminal);
     let counts =
         format!("{topics} topics, {acls} ACLs, {users} users, {quotas} quotas; {} things left out", left_out.len());

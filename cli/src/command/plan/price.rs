@@ -5,7 +5,7 @@ use topology::Topology;
 use topology::cost::{self, Amount, Load, Prices, Provider};
 use topology::source::Spanned;
 
-use crate::command::cost::grouped;
+use crate::humanize::grouped;
 
 /// A line for people; none where no topic says how much it has to carry. The provider is that of the manifest's budget, or the
 /// cheapest whose prices are all known.

@@ -13,7 +13,8 @@ use topology::{Diagnostic, Severity};
 
 use super::text::{self, Text};
 use crate::args::{CheckAgainst, LintFormat, SchemaCheckArgs};
-use crate::command::{Scope, lint};
+use crate::baseline;
+use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::project::Project;
@@ -98,6 +99,6 @@ fn project_against(revision: &str, args: &SchemaCheckArgs, scope: &Scope) -> Res
     project.checked(scope.terminal)?;
     project.diagnostics.clear();
     let promise = Promise { level: args.level.map(Level::from), policy: args.policy.map(Policy::from) };
-    lint::against::add_findings(&mut project, revision, promise)?;
+    baseline::add_findings(&mut project, revision, promise)?;
     Ok(Checked { sources: project.sources, diagnostics: project.diagnostics, level: None })
 }

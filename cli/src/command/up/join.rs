@@ -13,11 +13,11 @@ use provision::plan::Notice;
 
 use super::Job;
 use crate::cargo;
-use crate::command::service;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::interrupt::Signals;
 use crate::local::lines::seconds;
+use crate::local::progress;
 use crate::local::{Endpoints, cluster, failed, running};
 use crate::terminal::Terminal;
 
@@ -70,8 +70,8 @@ async fn reconcile(job: Job<'_>, client: Client) -> Result<ExitStatus, Failure> 
     specs.extend(console);
 
     let unready = |error: launch::Error| failed("not everything runs as the manifest says", &error);
-    let changes = client.reconcile(specs, Others::Stop, LIMIT, service::notices(terminal)).await.map_err(unready)?;
-    service::report_changes(&changes, terminal);
+    let changes = client.reconcile(specs, Others::Stop, LIMIT, progress::notices(terminal)).await.map_err(unready)?;
+    progress::report_changes(&changes, terminal);
     terminal.step("Unchanged", &format!("{} processes", changes.unchanged.len()));
     terminal.step("Up", &format!("to date after {}", seconds(began.elapsed())));
     Ok(ExitStatus::Clean)
@@ -110,8 +110,8 @@ async fn stop_outgoing_flows(
         return Ok(false);
     }
     let cannot = |error: launch::Error| failed("the processor could not be stopped", &error);
-    let changes = client.act(Action::Stop, names, LIMIT, service::notices(terminal)).await.map_err(cannot)?;
-    service::report_changes(&changes, terminal);
+    let changes = client.act(Action::Stop, names, LIMIT, progress::notices(terminal)).await.map_err(cannot)?;
+    progress::report_changes(&changes, terminal);
     Ok(true)
 }
 
@@ -125,7 +125,7 @@ async fn start_cluster(client: &Client, status: &Status, terminal: Terminal) -> 
         return Ok(());
     }
     let cannot = |error: launch::Error| failed("the cluster could not be started again", &error);
-    let changes = client.act(Action::Start, down, LIMIT, service::notices(terminal)).await.map_err(cannot)?;
-    service::report_changes(&changes, terminal);
+    let changes = client.act(Action::Start, down, LIMIT, progress::notices(terminal)).await.map_err(cannot)?;
+    progress::report_changes(&changes, terminal);
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! `lint --against REVISION`: the project as it is against the project as git knows it.
+//! Loads the project at a git revision and compares it with the working tree, for the `--against` options.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -12,7 +12,7 @@ use crate::git::{self, Revision};
 use crate::project::Project;
 
 /// Adds what is found between a revision and now. A project that has errors is not compared: they come first.
-pub(in crate::command) fn add_findings(project: &mut Project, revision: &str, promise: Promise) -> Result<(), Failure> {
+pub(crate) fn add_findings(project: &mut Project, revision: &str, promise: Promise) -> Result<(), Failure> {
     let old = load(project, revision)?;
     if project.has_errors() {
         return Ok(());
@@ -32,7 +32,7 @@ pub(in crate::command) fn add_findings(project: &mut Project, revision: &str, pr
 }
 
 /// The project as it was at a revision.
-pub(in crate::command) fn load(project: &Project, revision: &str) -> Result<Loaded, Failure> {
+pub(crate) fn load(project: &Project, revision: &str) -> Result<Loaded, Failure> {
     git::check_revision(&project.root, revision)?;
     let reader = RefCell::new(Revision::open(&project.root, revision)?);
     let read = |path: &str| reader.borrow_mut().file(path);

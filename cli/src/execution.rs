@@ -1,0 +1,149 @@
+//! Confirms and applies a plan and reports the result, for every command that changes a cluster through one.
+
+mod copying;
+
+use provision::claims::CLAIMS_TOPIC;
+use provision::{Connection, Errand, Event, Outcome, Parallelism, Plan, Purpose, Report};
+
+use self::copying::Copying;
+use crate::args::{Execution, Format};
+use crate::connect;
+use crate::exit::ExitStatus;
+use crate::failure::Failure;
+use crate::interrupt;
+use crate::patience;
+use crate::planning;
+use crate::target::Target;
+use crate::terminal::Terminal;
+
+/// A plan, where it is carried out, and on whose behalf.
+#[derive(Debug)]
+pub(crate) struct Work<'a> {
+    pub(crate) plan: &'a Plan,
+    pub(crate) connection: &'a Connection,
+    /// Absent where the cluster is not to remember it.
+    pub(crate) errand: Option<Errand>,
+}
+
+/// Whether somebody has agreed to a plan.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Consent {
+    Given,
+    /// The question, and the command that asks it.
+    Asked(&'static str, &'static str),
+}
+
+/// Shows a plan, and does it if that is meant.
+pub(crate) fn carry_out(
+    work: &Work<'_>,
+    target: &Target,
+    consent: Consent,
+    execution: &Execution,
+    terminal: Terminal,
+) -> Result<ExitStatus, Failure> {
+    let Work { plan, errand, .. } = work;
+    if execution.format == Format::Human {
+        planning::show(plan, Format::Human, terminal);
+    } else {
+        // stdout is for the report, but the target and the risks are never left unsaid.
+        terminal.report(&format!("Target: {}", target.describe(&plan.cluster_id)));
+        for step in &plan.steps {
+            step.risks.iter().for_each(|risk| terminal.report(&format!("risk: {}: {risk}", step.id)));
+        }
+    }
+    if plan.is_blocked() {
+        return Err(planning::blocked(plan));
+    }
+    target.permit(plan)?;
+    if let Consent::Asked(question, command) = consent
+        && !plan.steps.is_empty()
+        && !execution.yes
+        && !terminal.confirm(
+            &format!("Target: {}\n{question}", target.describe(&plan.cluster_id)),
+            &format!("review the plan above, then run `{} --yes`", errand.as_ref().map_or(command.to_owned(), again)),
+        )?
+    {
+        terminal.report("nothing was changed");
+        return Ok(ExitStatus::Clean);
+    }
+    let parallelism = Parallelism::new(usize::from(execution.parallelism));
+    let report = interrupt::block_on(execute(work, parallelism, terminal));
+    let report = report.map_err(|failure| copying::goes_on(plan, failure))?;
+    if execution.format == Format::Json {
+        let document = serde_json::to_string_pretty(&report)
+            .map_err(|error| Failure::world("the report could not be written").because(&error))?;
+        terminal.result(&(document + "\n"));
+    }
+    let status = outcome(&report, terminal)?;
+    // Giving up ownership does not depend on the state of a resource.
+    if plan.skips_resources() && errand.as_ref().is_none_or(|errand| errand.purpose != Purpose::Release) {
+        if execution.format == Format::Json {
+            plan.notices.iter().for_each(|notice| terminal.report(&notice.to_string()));
+        }
+        return Err(planning::incomplete("the run"));
+    }
+    Ok(status)
+}
+
+/// Applies a plan and says what happens.
+pub(crate) async fn execute(work: &Work<'_>, parallelism: Parallelism, terminal: Terminal) -> Result<Report, Failure> {
+    let copying = Copying::new(terminal);
+    let progress = |event: Event<'_>| match event {
+        Event::Copying { step, copied, bytes } => copying.tell(step, copied, bytes),
+        Event::CopyingRecords { step, copied, records } => copying.tell_records(step, copied, records),
+        Event::Finished { step, outcome: Outcome::Done { note }, .. } => {
+            let note = note.as_ref().map(|note| format!(" ({note})")).unwrap_or_default();
+            terminal.step("Applied", &format!("{step}{note}"));
+        }
+        Event::Waiting { topics } => terminal.step("Waiting for", &format!("the leaders of {topics} new topics")),
+        Event::Queued { run, errand } => {
+            terminal.step("Waiting for", &format!("run {run}, {errand}: it is changing this cluster, or has died"));
+        }
+        _ => {}
+    };
+    let Work { plan, connection, errand } = work;
+    let applied = async {
+        match errand {
+            Some(errand) => provision::apply_as(errand, connection, plan, parallelism, progress).await,
+            None => provision::apply(connection, plan, parallelism, progress).await,
+        }
+    };
+    patience::work(connection, terminal, applied).await.map_err(|error| connect::failed(&error))
+}
+
+/// Says what was done and what was not.
+pub(crate) fn outcome(report: &Report, terminal: Terminal) -> Result<ExitStatus, Failure> {
+    // Where a cluster goes away, hundreds of steps have the same to say.
+    for alike in report.steps.chunk_by(|one, other| one.outcome == other.outcome) {
+        let steps = match alike {
+            [first, second, third, rest @ ..] if !rest.is_empty() => {
+                format!("{}, {}, {} and {} more", first.step, second.step, third.step, rest.len())
+            }
+            few => few.iter().map(|step| step.step.as_str()).collect::<Vec<_>>().join(", "),
+        };
+        match &alike[0].outcome {
+            Outcome::Done { .. } => {}
+            Outcome::Failed { why, help } => terminal.report(&format!("failed: {steps}: {why}\n    help: {help}")),
+            Outcome::NotAttempted { why } => terminal.report(&format!("not attempted: {steps}: {why}")),
+        }
+    }
+    if let Some(why) = &report.not_claimed {
+        terminal.report(&format!("the cluster does not remember that this manifest has made these: {why}"));
+    }
+    if let Some(why) = &report.not_recorded {
+        terminal.report(&format!(
+            "the cluster does not remember this run, which cannot be undone, and nothing has kept others from changing it \
+             meanwhile: {why}\n    help: ask for the rights to create, read and write topic {CLAIMS_TOPIC}"
+        ));
+    }
+    if report.is_complete() {
+        terminal.say(&format!("{} of {} steps done", report.done(), report.steps.len()));
+        return Ok(ExitStatus::Clean);
+    }
+    Err(Failure::world(format!("{} of {} steps are done, the others are not", report.done(), report.steps.len()))
+        .help("mend what the lines above say and run `topology apply` again: it does what is left"))
+}
+
+fn again(errand: &Errand) -> String {
+    format!("topology {}", errand.again())
+}

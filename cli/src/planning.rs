@@ -1,0 +1,132 @@
+//! Compares the manifest with a cluster and prints the plan, for every command that shows or applies one.
+//!
+//! `provision` computes the plan. The modules here add the checks that have to read records:
+//! * [`state`]: state stores that must be rebuilt.
+//! * [`partitioning`]: join inputs that are not co-partitioned.
+//! * [`abandoned`]: unread records in internal topics that a flow no longer uses.
+//! * [`latest`]: the sample of recent records that the first two inspect.
+
+mod abandoned;
+mod latest;
+mod partitioning;
+mod state;
+
+use provision::claims::Deletion;
+use provision::plan::Origin;
+use provision::runs::{Run, Runs};
+use provision::{Connection, Desired, Observed, Plan};
+use topology::Topology;
+use topology::ir::Environment;
+
+use crate::args::Format;
+use crate::connect;
+use crate::failure::Failure;
+use crate::patience;
+use crate::project::Project;
+use crate::target::Target;
+use crate::terminal::Terminal;
+
+/// What a manifest asks of an environment, with its rights.
+pub(crate) fn desired(project: &Project, topology: &Topology, environment: &Environment) -> Desired {
+    Desired::for_environment(topology, environment).with_access(topology, &project.sources)
+}
+
+/// What there is to be when a plan is done, on behalf of its manifest.
+pub(crate) fn goal(
+    project: &Project,
+    topology: &Topology,
+    environment: &Environment,
+    deletion: Option<Deletion>,
+) -> Desired {
+    let declared = || desired(project, topology, environment).claimed_by(topology);
+    let origin = origin(project);
+    let (goal, origin) = match deletion {
+        None => (declared(), origin),
+        Some(Deletion { accepted, everything: false }) => (declared().deleting(accepted), origin),
+        Some(Deletion { accepted, everything: true }) => {
+            (Desired::nothing_of(topology, accepted), origin.destroying(declared()))
+        }
+    };
+    Desired { origin: Some(origin), ..goal }
+}
+
+/// The host and the directory of a project.
+fn origin(project: &Project) -> Origin {
+    Origin::at(&format!("{}:{}", rustix::system::uname().nodename().to_string_lossy(), project.root.display()))
+}
+
+/// What was compared, for showing where a contract breaks.
+pub(crate) struct Compared {
+    desired: Desired,
+    pub(crate) observed: Observed,
+}
+
+/// Observes and plans.
+pub(crate) async fn compare(
+    topology: &Topology,
+    desired: Desired,
+    connection: &Connection,
+) -> Result<(Plan, Compared), Failure> {
+    let seen = provision::observe_with_claims(connection, &desired).await;
+    let (observed, claims) = seen.map_err(|error| connect::failed(&error))?;
+    let mut plan = provision::plan_with_claims(&desired, &observed, &claims);
+    Box::pin(provision::validate(connection, &mut plan)).await.map_err(|error| connect::failed(&error))?;
+    if !plan.destroys {
+        plan.notices.extend(state::outdated(topology, &observed, connection).await);
+        plan.notices.extend(partitioning::misplaced(topology, &observed, connection).await);
+        Box::pin(abandoned::check(topology, (&desired, &observed), connection, &mut plan)).await;
+    }
+    provision::measure(connection, &mut plan).await.map_err(|error| connect::failed(&error))?;
+    plan.target = Some(provision::Target::new(None, connection));
+    Ok((plan, Compared { desired, observed }))
+}
+
+/// Adds what a plan needs before it is shown: its target, and the throttles of others that it replaces.
+pub(crate) fn finish(
+    mut plan: Plan,
+    connection: &Connection,
+    target: &Target,
+    terminal: Terminal,
+) -> Result<Plan, Failure> {
+    if plan.throttle().is_some() {
+        patience::block_on(connection, terminal, async {
+            provision::note_replaced_throttles(connection, &mut plan).await.map_err(|error| connect::failed(&error))
+        })?;
+    }
+    Ok(target.label(plan))
+}
+
+/// Shows which lines of the user's files break a contract with registered versions.
+pub(crate) fn show_broken(project: &Project, compared: &Compared, terminal: Terminal) {
+    let (Some(topology), Some(registry)) = (&project.topology, &compared.observed.registry) else { return };
+    let mut sources = project.sources.clone();
+    let found = provision::contracts::diagnostics(topology, &mut sources, &compared.desired, registry);
+    if !found.is_empty() {
+        terminal.findings(&sources, &found);
+    }
+}
+
+/// Writes the plan to stdout.
+pub(crate) fn show(plan: &Plan, format: Format, terminal: Terminal) {
+    match format {
+        Format::Human => terminal.result(&plan.to_text(terminal.color_stdout)),
+        Format::Json => terminal.result(&(plan.to_json() + "\n")),
+    }
+}
+
+/// The failure of a command that could not read everything that it has to compare.
+pub(crate) fn incomplete(what: &str) -> Failure {
+    Failure::world(format!("{what} is incomplete: some resources could not be read"))
+        .help("grant this principal the ACLs that the output names, or use another principal")
+}
+
+/// The failure of a plan that cannot be applied.
+pub(crate) fn blocked(plan: &Plan) -> Failure {
+    Failure::findings(format!("{} of the differences cannot be applied", plan.problems.len()))
+        .help("solve what the plan lists as problems, then plan again")
+}
+
+/// The run whose name begins like this.
+pub(crate) fn find_run<'r>(runs: &'r Runs, name: &str) -> Result<&'r Run, Failure> {
+    runs.find(name).map_err(|error| Failure::usage(error.to_string()).help(error.help()))
+}
