@@ -73,7 +73,7 @@ pub fn files(topology: &Topology) -> Vec<File> {
     dependencies.push(codec);
     let package = Package {
         name: events_package(topology),
-        description: &format!("The events of `{}` and their codecs.", topology.name.value),
+        description: &format!("The event types of `{}` and their codecs.", topology.name.value),
         dependencies,
     };
     let roots: BTreeSet<_> = topology.schemas.iter().filter_map(topology::ir::Schema::avro_root).collect();

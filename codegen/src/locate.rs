@@ -140,7 +140,7 @@ impl<'a, 'm> Found<'a, 'm> {
     fn place(&self, message: &Message) -> (Location, String) {
         let labelled = |span: &RustcSpan| span.label.clone().filter(|label| !label.is_empty());
         let first = message.spans.iter().find(|span| span.is_primary).and_then(labelled);
-        let first = first.unwrap_or_else(|| "the compiler rejects this".to_owned());
+        let first = first.unwrap_or_else(|| "this expression does not compile".to_owned());
         if let Some(location) = self.function.tokens(self.primary.range()) {
             return (location, first);
         }
@@ -154,7 +154,7 @@ impl<'a, 'm> Found<'a, 'm> {
         let children = message.children.iter().filter(|child| child.level == "note" && child.spans.is_empty());
         notes.extend(children.map(|child| words.sentence(&child.text)));
         if let Some(code) = &message.code {
-            notes.push(format!("`rustc --explain {}` tells more.", code.code));
+            notes.push(format!("For more information, run `rustc --explain {}`.", code.code));
         }
         notes.join("\n")
     }

@@ -18,7 +18,7 @@ use super::{default, doc};
 /// How many parameters `new` has at most.
 const PARAMETERS: usize = 7;
 
-const DOC: &str = " A record of these fields. The others have the schema's defaults, or are `None`.";
+const DOC: &str = " Creates a record from the required fields. Other fields get their schema default, or `None`.";
 
 /// Whether the fields come as a struct.
 pub(super) fn has_struct(fields: &[Field]) -> bool {
@@ -97,7 +97,7 @@ fn with_parameters(scope: &Scope<'_>, record: &Ident, parts: &[Part<'_>]) -> Tok
     let default = parts.iter().all(|part| part.default.is_some()).then(|| {
         quote! {
             impl ::std::default::Default for #record {
-                #[doc = " The schema's defaults, or `None`."]
+                #[doc = " Sets every field to its schema default, or to `None`."]
                 fn default() -> Self {
                     Self::new()
                 }
@@ -117,7 +117,7 @@ fn with_parameters(scope: &Scope<'_>, record: &Ident, parts: &[Part<'_>]) -> Tok
 }
 
 fn with_struct(scope: &Scope<'_>, record: &Ident, required: &Ident, parts: &[Part<'_>]) -> TokenStream {
-    let doc = format!(" The fields of [`{record}`] that must be said, for [`{record}::new`].");
+    let doc = format!(" The required fields of [`{record}`], for [`{record}::new`].");
     let fields = parts.iter().filter(|part| part.default.is_none()).map(|Part { field, name, rust_type, .. }| {
         let doc = doc::of(field.doc.as_deref(), &format!("The field `{}`.", field.name));
         let rust_type = scope.rust_type(rust_type);

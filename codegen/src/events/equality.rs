@@ -118,7 +118,7 @@ impl Holds {
 fn traits(name: &Ident, comparison: &TokenStream, hash: &TokenStream) -> TokenStream {
     quote! {
         impl ::std::cmp::PartialEq for #name {
-            #[doc = " Not-a-number equals itself."]
+            #[doc = " NaN compares equal to itself."]
             fn eq(&self, other: &Self) -> bool {
                 #comparison
             }

@@ -10,7 +10,7 @@ use super::{attributes, doc};
 /// The newtype and its codec.
 pub(super) fn definition(scope: &Scope<'_>, id: TypeId, size: u32, logical: Option<FixedLogical>) -> TokenStream {
     let named = scope.named(id);
-    let doc = doc::of(named.doc.as_deref(), &format!("The fixed `{}`.", named.name));
+    let doc = doc::of(named.doc.as_deref(), &format!("The Avro fixed type `{}`.", named.name));
     let name = ident(&scope.types().path(id).ident);
     let size = Literal::usize_unsuffixed(size as usize);
     let fixed = Fixed { doc, name, size };
@@ -79,7 +79,7 @@ impl Fixed {
             #display
 
             impl #name {
-                #[doc = " The number."]
+                #[doc = " The decimal value."]
                 pub const fn get(self) -> #decimal {
                     self.0
                 }

@@ -108,7 +108,7 @@ impl Json {
             quote!(#[doc = #doc] pub mod #name;)
         });
         let index = parse_quote! {
-            #![doc = " The types of JSON Schemas, a module for each file."]
+            #![doc = " Types generated from JSON Schemas, with one module per file."]
 
             #[doc(no_inline)]
             pub use ::serde_json;

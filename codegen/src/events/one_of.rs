@@ -43,7 +43,7 @@ pub(super) fn module(topology: &Topology, catalog: &Catalog) -> syn::File {
         for side in [Side::Key, Side::Value] {
             let Payload::OneOf(choice) = topic.payload(side).value else { continue };
             let Some(path) = catalog.choice(choice).filter(|_| done.insert(choice)) else { continue };
-            let doc = doc::lines(&format!("What a {} of `{}` can be.", side.as_str(), topic.name));
+            let doc = doc::lines(&format!("A {} of `{}`, with one variant per schema.", side.as_str(), topic.name));
             let alternatives = alternatives(topology, catalog, choice);
             let serde = attributes::of_type();
             enums.push(definition(&quote!(#doc #serde), path, &alternatives));
@@ -51,7 +51,7 @@ pub(super) fn module(topology: &Topology, catalog: &Catalog) -> syn::File {
         }
     }
     parse_quote! {
-        #![doc = " What topics hold that have several schemas: an enum for each, with a variant for each schema."]
+        #![doc = " Enums for topics that have several schemas, with one variant per schema."]
 
         #(#enums)*
     }
@@ -111,7 +111,7 @@ fn definition(doc: &TokenStream, path: &TypePath, alternatives: &[Alternative]) 
 /// The enum over the views.
 fn view(owned: &TypePath, view: &TypePath, alternatives: &[Alternative]) -> TokenStream {
     let (name, view) = (ident(&owned.ident), ident(&view.ident));
-    let doc = format!(" [`{name}`] as a view of its bytes.");
+    let doc = format!(" A zero-copy view of an encoded [`{name}`].");
     let variants: Vec<_> = alternatives.iter().map(|alternative| ident(&alternative.variant)).collect();
     let types: Vec<_> = alternatives.iter().map(|alternative| full(&alternative.path)).collect();
     let docs = alternatives.iter().map(|alternative| format!(" A record of `{}`.", alternative.path.ident));

@@ -110,18 +110,18 @@ impl Source<'_> {
     }
 
     fn root_head(&self) -> TokenStream {
-        let title = format!(" The events of `{}` and their codecs.", self.name);
+        let title = format!(" The event types of `{}` and their codecs.", self.name);
         quote! {
             #![doc = #title]
             #![doc = ""]
-            #![doc = " Every type here is one of the topology's schemas; its fields and symbols are in the schema's order,"]
-            #![doc = " which is the order of the encoding."]
+            #![doc = " Every type is generated from a schema of the topology. Fields and enum symbols are in schema order,"]
+            #![doc = " which is also the encoding order."]
             #![forbid(unsafe_code)]
             #![allow(
                 clippy::approx_constant, clippy::derivable_impls, clippy::doc_lazy_continuation,
                 clippy::doc_overindented_list_items, clippy::enum_variant_names, clippy::excessive_precision,
                 clippy::large_enum_variant, clippy::module_inception, clippy::too_many_arguments, clippy::type_complexity, rustdoc::bare_urls,
-                reason = "names, shapes and texts are the schemas'"
+                reason = "names, structure and documentation come from the schemas"
             )]
         }
     }

@@ -51,10 +51,10 @@ pub(super) fn texts_of(name: &Ident, full_name: &str, variants: &[Ident], texts:
     let count = Literal::usize_unsuffixed(variants.len());
     quote! {
         impl #name {
-            #[doc = " Every symbol in the order of the schema."]
+            #[doc = " All symbols, in schema order."]
             pub const ALL: [Self; #count] = [#(Self::#variants),*];
 
-            #[doc = " The symbol as the schema writes it."]
+            #[doc = " The name of the symbol in the schema."]
             pub const fn as_str(self) -> &'static str {
                 match self {
                     #(Self::#variants => #texts,)*

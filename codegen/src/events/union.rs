@@ -17,7 +17,7 @@ pub(super) fn definition(scope: &Scope<'_>, id: UnionId) -> TokenStream {
         Part::Item => "an item of ",
         Part::Value => "a value of ",
     };
-    let doc = doc::lines(&format!("What {part}`{}` can be.", union.place));
+    let doc = doc::lines(&format!("The union type of {part}`{}`.", union.place));
     let former = union.former.as_ref().map(|former| former_name(&union.path, former));
     let equality = equality::of_union(&name, union);
     let (derives, serde) = (scope.derives(&RustType::Union(id), equality.as_ref()), attributes::of_type());
@@ -49,7 +49,7 @@ pub(super) fn definition(scope: &Scope<'_>, id: UnionId) -> TokenStream {
 /// enum (`use events::OrderPayments::*`), and that does not go through an alias.
 pub(super) fn former_name(path: &TypePath, former: &TypePath) -> TokenStream {
     let (name, former) = (ident(&path.ident), ident(&former.ident));
-    let doc = format!(" Deprecated: the name that [`{name}`] had before.");
+    let doc = format!(" Deprecated: the former name of [`{name}`].");
     quote!(#[doc = #doc] pub use self::#name as #former;)
 }
 
@@ -95,7 +95,7 @@ fn nullable_codec(scope: &Scope<'_>, union: &Union) -> TokenStream {
     let read = reading(union, |rust_type| scope.read(rust_type, &union.place));
     quote! {
         impl #name {
-            #[doc = " Writes the union, whose null is `None`."]
+            #[doc = " Encodes the union; `None` is the null branch."]
             fn encode_option(value: ::std::option::Option<&Self>, out: &mut ::std::vec::Vec<u8>) {
                 let Some(value) = value else {
                     return ::topology_codec::encode::index(#null, out);
@@ -105,7 +105,7 @@ fn nullable_codec(scope: &Scope<'_>, union: &Union) -> TokenStream {
                 }
             }
 
-            #[doc = " Reads the union, whose null is `None`."]
+            #[doc = " Decodes the union; the null branch is `None`."]
             fn decode_option(
                 cursor: &mut ::topology_codec::Cursor<'_>,
             ) -> ::std::result::Result<::std::option::Option<Self>, ::topology_codec::DecodeError> {

@@ -67,7 +67,7 @@ fn unknown_name(names: &Names<'_>, function: &Function<'_>, primary: &RustcSpan)
     let unknown = function.text.get(primary.range())?;
     meant(unknown, &fields).or_else(|| {
         let known = (!fields.is_empty()).then(|| format!("the event has the fields `{}`", fields.join("`, `")));
-        Some(known.unwrap_or_else(|| "an expression sees `event` and `key`".to_owned()))
+        Some(known.unwrap_or_else(|| "the variables `event` and `key` are in scope".to_owned()))
     })
 }
 
@@ -90,7 +90,7 @@ fn unknown_symbol(
 /// A field of type `String` takes whatever becomes one, which rustc explains with a list of types.
 fn not_a_string(function: &Function<'_>, message: &Message) -> Option<String> {
     let is_string = function.site.field()?.is_text() && message.text.starts_with("the trait bound `String: From<");
-    is_string.then(|| "make it a `String` or a `&str`, such as with `.to_string()` or `format!`".to_owned())
+    is_string.then(|| "convert the value to a `String` or `&str`, for example with `.to_string()` or `format!`".to_owned())
 }
 
 /// The name that may have been meant, as a help.

@@ -23,7 +23,7 @@ use crate::services::names::{Names, ident};
 const WORKSPACE: &str = r#"[workspace]
 resolver = "3"
 members = ["generated/*", "services/*"]
-# What `cargo test` and `cargo build` are about, unless told otherwise: your own code.
+# By default, `cargo build` and `cargo test` select only your services.
 default-members = ["services/*"]
 
 [profile.dev]
@@ -31,7 +31,7 @@ default-members = ["services/*"]
 debug = "line-tables-only"
 
 [profile.dev.package."*"]
-# Of dependencies, backtraces name the functions without it, and a first build takes less time.
+# Dependencies build faster without debug information, and backtraces still name their functions.
 debug = false
 "#;
 
@@ -80,9 +80,8 @@ fn processor(names: &Names<'_>, crates: &ServiceCrates, processor: &Processor) -
     }
     let library = ident(&rust_name(&crates.library));
     let rules = processor.functions.as_ref().filter(|_| processor.aggregate().is_some());
-    let what =
-        rules.map_or_else(|| "its flow in the manifest".to_owned(), |rules| format!("what `{}` says", rules.path));
-    let title = format!(" The service `{}`. What it does is {what}.", crates.service);
+    let logic = rules.map_or_else(|| "the manifest".to_owned(), |rules| format!("`{}`", rules.path));
+    let title = format!(" The service `{}`. Its logic is defined in {logic}.", crates.service);
     parse_quote! {
         #![doc = #title]
 
@@ -94,12 +93,12 @@ fn processor(names: &Names<'_>, crates: &ServiceCrates, processor: &Processor) -
     }
 }
 
-/// A processor that asks other systems. Nobody can guess what they say, so records fail until somebody has written it.
+/// A processor with `enrich` stages. Its methods reject every record until the user implements them.
 fn enricher(crates: &ServiceCrates, methods: &[Method]) -> syn::File {
     let (library, handler) = (ident(&rust_name(&crates.library)), service_type(&crates.service));
-    let title = format!(" The service `{}`: what its flow asks other systems.", crates.service);
+    let title = format!(" The service `{}`: the external calls of its `enrich` stages.", crates.service);
     let methods = methods.iter().map(|Method { name, key, event, made, .. }| {
-        let unwritten = format!("`{name}` in {}/src/main.rs asks nobody yet", crates.binary_folder);
+        let unwritten = format!("`{name}` in {}/src/main.rs is not implemented yet", crates.binary_folder);
         quote! {
             async fn #name(&self, _key: #key, _event: #event) -> Result<#made, HandlerError> {
                 Err(HandlerError::reject(#unwritten))
@@ -119,7 +118,7 @@ fn enricher(crates: &ServiceCrates, methods: &[Method]) -> syn::File {
             #library::run(Clients)
         }
 
-        /// Put here what the calls need, such as a client of HTTP or a pool of connections.
+        /// Add the resources that the calls need here, such as an HTTP client or a connection pool.
         struct Clients;
 
         impl #handler for Clients {
@@ -166,7 +165,7 @@ fn consumer(names: &Names<'_>, crates: &ServiceCrates, consumer: &Consumer) -> s
             #library::run(Handlers)
         }
 
-        /// Logs every record; put here what the service shall do.
+        /// Logs every record. Replace this with your own logic.
         struct Handlers;
 
         impl #handler for Handlers {
@@ -243,7 +242,7 @@ fn producer(names: &Names<'_>, crates: &ServiceCrates, producer: &Producer) -> s
             #run
         }
 
-        /// Sends an example each second until the service is asked to end; put here where records come from.
+        /// Sends a sample record every second until shutdown. Replace this with your own source of records.
         async fn produce(service: #handle, context: Context) -> Result<(), HandlerError> {
             #tables
             #number
@@ -252,7 +251,7 @@ fn producer(names: &Names<'_>, crates: &ServiceCrates, producer: &Producer) -> s
                 #outbox
                 #(#sends)*
                 #commit
-                // A pause that ends early when the service is asked to end.
+                // Sleeps for a second, or until shutdown begins.
                 let _ = tokio::time::timeout(Duration::from_secs(1), context.stopping()).await;
             }
             Ok(())

@@ -62,12 +62,12 @@ fn library(names: &Names<'_>, service: &Service, consumer: &Consumer) -> syn::Fi
     });
     let order_doc = match consumer.concurrency {
         Some(records) => {
-            format!(" Up to {records} records are handled at a time, those of one key one after the other. A record is")
+            format!(" Up to {records} records are handled concurrently; records with the same key stay in order.")
         }
-        None => " The records of a partition come one after the other, partitions in parallel. A record is".to_owned(),
+        None => " Records are handled in order within a partition, and partitions in parallel.".to_owned(),
     };
     let (group, start, on_error) = (group.as_str(), head::start(*start), head::on_error(on_error));
-    let trait_doc = format!(" What `{}` does with the records of each topic.", service.name);
+    let trait_doc = format!(" The record handlers of `{}`, with one method per topic.", service.name);
     parse_quote! {
         #head
 
@@ -92,7 +92,7 @@ fn library(names: &Names<'_>, service: &Service, consumer: &Consumer) -> syn::Fi
         #[doc = #trait_doc]
         #[doc = ""]
         #[doc = #order_doc]
-        #[doc = " committed after its method returned `Ok`; after a crash it may come again."]
+        #[doc = " A record's offset is committed after its method returns `Ok`. After a crash, it may be redelivered."]
         #[doc = ""]
         #[doc = #error_doc]
         pub trait #handler: Send + Sync + 'static {
@@ -101,12 +101,12 @@ fn library(names: &Names<'_>, service: &Service, consumer: &Consumer) -> syn::Fi
 
         #output
 
-        /// Runs the service until the process is asked to end, or until a record that fails stops it.
+        /// Runs the service until the process receives a shutdown signal or a failed record stops it.
         pub fn run(handler: impl #handler) -> ExitCode {
             consumer(handler).run()
         }
 
-        /// The service before it runs: what a test makes a [`Harness`](testing::Harness) from.
+        /// Builds the service without running it, for example to create a test [`Harness`](testing::Harness).
         pub fn consumer(handler: impl #handler) -> Consumer {
             let handler = Arc::new(handler);
             Consumer::new(SERVICE, #group)
@@ -135,11 +135,11 @@ fn method(names: &Names<'_>, topic: TopicId, batch: Option<NonZeroU32>, output: 
     let value = names.topic_value(topic);
     let message = quote!(Message<#key, #value>);
     let (title, parameter) = match batch {
-        None => (format!(" Handles a record of `{}`.", node.name), quote!(message: #message)),
+        None => (format!(" Handles a record from `{}`.", node.name), quote!(message: #message)),
         Some(most) => (
             format!(
-                " Handles up to {most} records of `{}`, of one partition and in their order. If that fails, they come again \
-                 one by one.",
+                " Handles up to {most} records from one partition of `{}`, in order. If the batch fails, its records \
+                 are redelivered one at a time.",
                 node.name
             ),
             quote!(messages: Vec<#message>),
@@ -147,7 +147,7 @@ fn method(names: &Names<'_>, topic: TopicId, batch: Option<NonZeroU32>, output: 
     };
     let about = about(node.doc.as_deref());
     let tombstone =
-        node.tombstones.then(|| quote!(#[doc = ""] #[doc = " A value of `None` is a tombstone: the key is gone."]));
+        node.tombstones.then(|| quote!(#[doc = ""] #[doc = " A value of `None` is a tombstone: the key was deleted."]));
     let output = output.map(|output| quote!(output: #output<'_>,));
     quote! {
         #[doc = #title]
@@ -169,16 +169,16 @@ fn about(text: Option<&str>) -> Option<TokenStream> {
 
 /// The type through which handlers write.
 fn writing(names: &Names<'_>, service: &Service, consumer: &Consumer, output: &Ident) -> TokenStream {
-    let title = format!(" What a handler of `{}` writes.", service.name);
+    let title = format!(" Produces records from a handler of `{}`.", service.name);
     let sends = consumer.produces.iter().map(|topic| sends(names, topic.value));
     let leaves = match consumer.batch {
         None => [
-            " It leaves when the handler has returned `Ok`, with the time and the headers of the record that was handled; that",
-            " record is committed once the brokers have all of it.",
+            " Records are sent after the handler returns `Ok`, with the timestamp and headers of the input record.",
+            " The input offset is committed once the brokers have acknowledged all of them.",
         ],
         Some(_) => [
-            " It leaves when the handler has returned `Ok`, and the records are committed once the brokers have all of it. What",
-            " follows from one of them gets its time and its headers by `follows`.",
+            " Records are sent after the handler returns `Ok`, and the batch is committed once all are acknowledged.",
+            " Call `follows` to give a record the timestamp and headers of one input record.",
         ],
     };
     quote! {
@@ -207,7 +207,7 @@ fn sends(names: &Names<'_>, topic: TopicId) -> TokenStream {
     let (key_parameter, value_parameter) = (&key.declared, &value.declared);
     let (sent_key, sent_value) = (&key.sent, &value.sent);
     let title = format!(
-        " Writes a record to `{}`. Headers, a time and a partition can be added to what it returns.",
+        " Writes a record to `{}`. Use the result to set headers, a timestamp or a partition.",
         node.name
     );
     let about = about(node.doc.as_deref());
@@ -222,7 +222,7 @@ fn sends(names: &Names<'_>, topic: TopicId) -> TokenStream {
         };
     }
     let delete_title =
-        format!(" Writes a tombstone to `{}`: the key is gone for whoever reads it as a table.", node.name);
+        format!(" Writes a tombstone to `{}`, which deletes the key from tables that read the topic.", node.name);
     let (key_format, value_format) = (&key.format, &value.format);
     let as_other =
         |format: &TokenStream| quote!(topology_runtime::Topic::<#key_format, #format>::new(topics::#constant.name()));

@@ -158,7 +158,7 @@ pub(crate) fn sites<'a>(names: &Names<'_>, processor: &'a Processor, stages: &St
                 if let (Operation::Join(Join { on: Some(on), .. }), Some(other)) =
                     (&stage.operation, processor.inputs(stage).nth(1))
                 {
-                    let title = format!("what stage `{}` joins on", stage.name);
+                    let title = format!("the join key of stage `{}`", stage.name);
                     sites.push(site(stages.on(index), on, Makes::Key(other.key), title));
                 }
                 let sees = |site| match (&stage.operation, processor.inputs(stage).nth(1)) {
@@ -272,12 +272,12 @@ pub(crate) fn module(
     if sites.is_empty() {
         return None;
     }
-    let title = format!(" The expressions of `{}`, as the manifest has them.", service.name);
+    let title = format!(" The expressions of `{}`, copied from the manifest.", service.name);
     let mut file: syn::File = parse_quote! {
         #![doc = #title]
         #![allow(
             dead_code, deprecated, unused_braces, unused_imports, unused_parens, unused_variables, clippy::all,
-            reason = "the expressions are the manifest's; what is wrong with them is reported there"
+            reason = "the expressions come from the manifest, where their errors are reported"
         )]
 
         use crate::events::*;
@@ -444,7 +444,7 @@ fn parsed(expression: &Expression) -> Expr {
         printable.visit_expr(parsed);
         printable.0
     });
-    parsed.unwrap_or_else(|| parse_quote!(::core::compile_error!("this is not an expression of stable Rust")))
+    parsed.unwrap_or_else(|| parse_quote!(::core::compile_error!("this is not a valid expression in stable Rust")))
 }
 
 /// The expression, where a variable or a field alone stands for a copy of what it borrows.

@@ -192,7 +192,7 @@ impl<'a> Flow<'a> {
 
 /// `flow.rs`.
 pub(super) fn module(flow: &Flow<'_>, service: &Service) -> syn::File {
-    let title = format!(" The flow of `{}`: a function for each stage, which calls those that read it.", service.name);
+    let title = format!(" The flow of `{}`: one function per stage, which calls its downstream stages.", service.name);
     let stages = (0..flow.processor.flow.len()).filter_map(|stage| flow.function(stage)).chain(flow.row_functions());
     let again = flow.parts.iter().flat_map(|part| &part.inputs).filter_map(|input| match input {
         Input::Own(FlowRole::Repartition(stage)) => flow.again(stage.0),
@@ -209,7 +209,7 @@ pub(super) fn module(flow: &Flow<'_>, service: &Service) -> syn::File {
     let own: Vec<Ident> = own.map(ident).collect();
     let own = (!own.is_empty()).then(|| quote!(use crate::{#(#own),*};));
     let deprecated = flow.makes_deprecated().then(
-        || quote!(#![allow(deprecated, reason = "the manifest makes fields that their schema marks as deprecated")]),
+        || quote!(#![allow(deprecated, reason = "the manifest sets fields that their schema marks as deprecated")]),
     );
     let topic = uses("Topic").then(|| quote!(Topic,));
     let format = uses("format").then(|| quote!(format,));
@@ -218,7 +218,7 @@ pub(super) fn module(flow: &Flow<'_>, service: &Service) -> syn::File {
         || quote! {
             #![allow(
                 unused_variables, clippy::clone_on_copy, clippy::collapsible_if,
-                reason = "every stage gets the state, and is generated in the same way for any type and any number of functions"
+                reason = "every stage takes the state and has the same shape, whatever its types and functions"
             )]
         },
     );
@@ -318,7 +318,7 @@ impl Flow<'_> {
         let first = self.processor.repartitions().get(&StageId(stage))?.first()?.0;
         let first = readers.first().map_or(first, |reader| reader.stage);
         let name = &self.processor.flow[stage].name;
-        let doc = format!(" The records of stage `{name}` again, in the partitions of their keys.");
+        let doc = format!(" Receives the records of stage `{name}` after repartitioning by key.");
         let function = self.stages.reader(FlowRole::Repartition(StageId(stage)));
         // It belongs to the part of those that read there.
         if self.emits_changes(stage) {

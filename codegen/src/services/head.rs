@@ -66,7 +66,7 @@ impl Names<'_> {
             #![doc = ""]
             #![doc = #usage]
             #![forbid(unsafe_code)]
-            #![allow(rustdoc::bare_urls, reason = "texts are the manifest's")]
+            #![allow(rustdoc::bare_urls, reason = "documentation comes from the manifest")]
         }
     }
 
@@ -81,7 +81,7 @@ impl Names<'_> {
         let topology = self.topology.name.value.as_str();
         let name = service.as_str();
         quote! {
-            /// Which service of which topology this is.
+            /// The names of this service and its topology.
             pub const SERVICE: ServiceInfo = ServiceInfo { topology: #topology, name: #name };
         }
     }
@@ -155,24 +155,24 @@ pub(super) fn failure_topics(reading: &Reading) -> Option<[TokenStream; 2]> {
 /// What becomes of a record that fails, in a sentence.
 pub(super) fn on_error_text(on_error: &OnError) -> String {
     let then = match on_error.then {
-        Then::Stop => "the service stops, and the record comes again when it starts",
+        Then::Stop => "the service stops, and the record is redelivered after a restart",
         Then::Skip => "it is logged and skipped",
-        Then::DeadLetter => "it goes to the dead letters",
+        Then::DeadLetter => "it is sent to the dead-letter queue",
     };
     let OnError { retries, backoff_min, backoff_max, .. } = on_error;
     let later: Vec<String> = on_error.retry_topics.iter().map(|delay| format!("{delay:?}")).collect();
     let then = match later.as_slice() {
         [] => then.to_owned(),
         delays => format!(
-            "it is set aside, and tried again {} later while others are handled; then {then}",
+            "it is retried through retry topics after {}, without blocking other records; then {then}",
             delays.join(", ")
         ),
     };
     match retries {
-        0 => format!("A record that fails is not tried again: {then}."),
-        1 => format!("A record that fails is tried once more, after {backoff_min:?}; then {then}."),
+        0 => format!("A failed record is not retried in place: {then}."),
+        1 => format!("A failed record is retried once, after {backoff_min:?}; then {then}."),
         _ => format!(
-            "A record that fails is tried up to {retries} times more, after pauses from {backoff_min:?} to \
+            "A failed record is retried up to {retries} times, with a backoff from {backoff_min:?} to \
              {backoff_max:?}; then {then}."
         ),
     }

@@ -34,7 +34,7 @@ pub(super) fn library(names: &Names<'_>, service: &Service, producer: &Producer,
         &service.name,
         service.doc.as_deref(),
         &format!(
-            "Pass an async function to [`run`]; it gets a [`{handle}`], whose methods insert records into its outbox."
+            "Pass an async function to [`run`]; it receives a [`{handle}`], whose methods insert records into the outbox."
         ),
     );
     let events = names.events_export();
@@ -48,8 +48,8 @@ pub(super) fn library(names: &Names<'_>, service: &Service, producer: &Producer,
     let name = names.topology.outbox_name(service);
     let handle_doc = format!(" The outbox of `{}`; cheap to clone, usable from any task.", service.name);
     let tables_doc =
-        format!(" The tables of the outbox, as SQL for migrations. [`{handle}::create_tables`] makes them too.");
-    let run_doc = format!(" Runs `{}` until `service` returns or the process is asked to end.", service.name);
+        format!(" The SQL that creates the outbox tables, for migrations. See also [`{handle}::create_tables`].");
+    let run_doc = format!(" Runs `{}` until `service` returns or the process receives a shutdown signal.", service.name);
     parse_quote! {
         #head
 
@@ -79,12 +79,12 @@ pub(super) fn library(names: &Names<'_>, service: &Service, producer: &Producer,
         impl #handle {
             #(#methods)*
 
-            /// Connections to the database. Transactions of any other pool for the same database do as well.
+            /// The connection pool. Transactions from any other pool for the same database also work.
             pub fn database(&self) -> &#pool {
                 self.outbox.database()
             }
 
-            /// Makes the tables of the outbox where they are missing.
+            /// Creates the outbox tables if they do not exist.
             pub async fn create_tables(&self) -> sqlx::Result<()> {
                 self.outbox.create_tables().await
             }
@@ -92,8 +92,9 @@ pub(super) fn library(names: &Names<'_>, service: &Service, producer: &Producer,
 
         #[doc = #run_doc]
         #[doc = ""]
-        #[doc = " `service` is called once the database at the address `database` answers; it ends soon after its context says that the"]
-        #[doc = " service is stopping. What is committed is written to Kafka meanwhile, and later what still waits then."]
+        #[doc = " `service` is called once the database at the URL `database` is reachable. It should return soon after"]
+        #[doc = " its context signals shutdown. Committed records are relayed to Kafka while it runs; any that"]
+        #[doc = " are still in the outbox at exit are relayed later."]
         pub fn run<F, Fut>(database: &str, service: F) -> ExitCode
         where
             F: FnOnce(#handle, Context) -> Fut + Send,
@@ -102,13 +103,13 @@ pub(super) fn library(names: &Names<'_>, service: &Service, producer: &Producer,
             producer().run(database, |outbox, context| service(#handle { outbox }, context))
         }
 
-        /// Runs `service` in a test, without Kafka, and gives what it has inserted and committed.
+        /// Runs `service` in a test, without Kafka, and returns the records that it inserted and committed.
         ///
-        /// It is asked to end after `limit`, and has 10 seconds for that. Tables that are missing are made.
+        /// Shutdown is signalled after `limit`, with a timeout of 10 seconds. Missing tables are created.
         ///
         /// # Errors
         ///
-        /// That of `service`, or of the database.
+        /// Returns the error of `service` or of the database.
         pub fn run_in_memory<F, Fut>(
             database: &str,
             limit: std::time::Duration,
@@ -142,7 +143,7 @@ fn methods(names: &Names<'_>, topic: TopicId, kind: &TokenStream, connection: &T
     let method = |verb: &str, what: &str, to: &TokenStream, value: &Parameter| {
         let name = names.method(verb, topic);
         let title =
-            format!(" Inserts {what} for `{text}` as part of `transaction`. `.await` resolves once it is there.");
+            format!(" Inserts {what} for `{text}` as part of `transaction`. `.await` executes the insert.");
         let [key_parameter, value_parameter] = [&key.declared, &value.declared];
         let [key, value] = [&key.sent, &value.sent];
         quote! {

@@ -53,8 +53,8 @@ fn library(
     let enricher = flow.enricher();
     let usage = match (&enricher, aggregate) {
         (Some((name, _)), _) => format!("Implement [`{name}`] and pass it to [`run`]."),
-        (None, Some(_)) => "What it does is what its rules say; call [`run`].".to_owned(),
-        (None, None) => "What it does is the flow of the manifest; call [`run`].".to_owned(),
+        (None, Some(_)) => "Its logic is your implementation of [`Aggregate`]. Call [`run`] to start it.".to_owned(),
+        (None, None) => "Its logic is the flow in the manifest. Call [`run`] to start it.".to_owned(),
     };
     let head = names.library_head(&service.name, service.doc.as_deref(), &usage);
     let [enricher, parameter, argument, shared] = enricher.map(with_handler).unwrap_or_default();
@@ -112,7 +112,7 @@ fn library(
 
         #enricher
 
-        /// Runs the service until the process is asked to end, or until a record that fails stops it.
+        /// Runs the service until the process receives a shutdown signal or a failed record stops it.
         ///
         #[doc = #crash_doc]
         ///
@@ -121,7 +121,7 @@ fn library(
             processor(#argument).run()
         }
 
-        /// The service before it runs: what a test makes a [`Harness`](testing::Harness) from.
+        /// Builds the service without running it, for example to create a test [`Harness`](testing::Harness).
         pub fn processor(#parameter) -> Processor {
             #shared
             Processor::new(SERVICE, #group)
@@ -152,8 +152,8 @@ fn with_handler((name, item): (Ident, TokenStream)) -> [TokenStream; 4] {
 fn crash_text(service: &Service, guarantee: Guarantee) -> &'static str {
     let remembers = matches!(&service.kind, ServiceKind::Processor(processor) if processor.has_state());
     if remembers || guarantee == Guarantee::ExactlyOnce {
-        "A record is committed in one transaction with everything that it led to: it counts exactly once, also after a crash."
+        "Exactly-once: a record's offset is committed in the same transaction as its output and state changes."
     } else {
-        "A record is committed after everything that it led to was acknowledged; after a crash it may be processed again."
+        "At-least-once: a record is committed after its output is acknowledged, and may be reprocessed after a crash."
     }
 }

@@ -27,7 +27,7 @@ fn library(names: &Names<'_>, service: &Service, producer: &Producer) -> syn::Fi
     let head = names.library_head(
         &service.name,
         service.doc.as_deref(),
-        &format!("Pass an async function to [`run`]; it gets a [`{handle}`], whose methods send records."),
+        &format!("Pass an async function to [`run`]; it receives a [`{handle}`], whose methods send records."),
     );
     let events = names.events_export();
     let constant = names.service_constant(&service.name);
@@ -48,7 +48,7 @@ fn library(names: &Names<'_>, service: &Service, producer: &Producer) -> syn::Fi
         )
     });
     let handle_doc = format!(" Sends the records of `{}`; cheap to clone, usable from any task.", service.name);
-    let run_doc = format!(" Runs `{}` until `service` returns or the process is asked to end.", service.name);
+    let run_doc = format!(" Runs `{}` until `service` returns or the process receives a shutdown signal.", service.name);
     parse_quote! {
         #head
 
@@ -76,11 +76,11 @@ fn library(names: &Names<'_>, service: &Service, producer: &Producer) -> syn::Fi
             #(#methods)*
             #(#asks)*
 
-            /// Waits until the brokers have everything that was queued.
+            /// Waits until the brokers have acknowledged every queued record.
             ///
             /// # Errors
             ///
-            /// When something queued was not written, and no call has said so yet.
+            /// Fails if a queued record could not be delivered and no earlier call has reported it.
             pub async fn flush(&self) -> Result<(), SendError> {
                 self.producer.flush().await
             }
@@ -88,8 +88,8 @@ fn library(names: &Names<'_>, service: &Service, producer: &Producer) -> syn::Fi
 
         #[doc = #run_doc]
         #[doc = ""]
-        #[doc = " `service` is called once the cluster has the topics and the registry their schemas; it ends soon after its"]
-        #[doc = " context says that the service is stopping. What it sent is flushed before the process ends."]
+        #[doc = " `service` is called once the topics exist and their schemas are registered. It should return soon after"]
+        #[doc = " its context signals shutdown. Queued records are flushed before the process exits."]
         pub fn run<F, Fut>(service: F) -> ExitCode
         where
             F: FnOnce(#handle, Context) -> Fut + Send,
@@ -98,13 +98,13 @@ fn library(names: &Names<'_>, service: &Service, producer: &Producer) -> syn::Fi
             producer().run(|producer, context| service(#handle { producer }, context))
         }
 
-        /// Runs `service` in a test, without a cluster, and gives what it has written.
+        /// Runs `service` in a test, without a cluster, and returns the records that it produced.
         ///
-        /// It is asked to end after `limit`, and has 10 seconds for that.
+        /// Shutdown is signalled after `limit`, with a timeout of 10 seconds.
         ///
         /// # Errors
         ///
-        /// That of `service`.
+        /// Returns the error of `service`.
         pub fn run_in_memory<F, Fut>(limit: std::time::Duration, service: F) -> Result<testing::Written, HandlerError>
         where
             F: FnOnce(#handle, Context) -> Fut + Send,
@@ -135,10 +135,10 @@ fn ask(names: &Names<'_>, topic: TopicId, aggregate: &Service) -> TokenStream {
     let name = ident(&format!("ask_{}", aggregate.name.as_str().replace('-', "_")));
     let constant = names.constant(topic);
     let title =
-        format!(" Asks an aggregate of `{}` to do something. `.await` gives its version, once all is", aggregate.name);
+        format!(" Sends a command to an aggregate of `{}`. `.await` returns the aggregate's version once", aggregate.name);
     quote! {
         #[doc = #title]
-        #[doc = " committed that follows; or why it has not done that."]
+        #[doc = " the resulting events are committed, or the reason why the command failed."]
         pub fn #name(&self, #id #command) -> Asking<'_> {
             self.producer.ask(&topics::#constant, #sent_id, #sent_command)
         }
@@ -181,7 +181,7 @@ impl Verb {
         queue: "tombstone",
         send: "delete",
         what: "a tombstone",
-        means: ": the key is gone for whoever reads it as a table",
+        means: ", which deletes the key from tables that read the topic",
     };
 }
 
@@ -197,7 +197,7 @@ fn pair(
     let Verb { what, means, .. } = verb;
     let name = &names.topology[topic].name;
     let queue_title = format!(" Queues {what} for `{name}`{means}. `.await` resolves once it is queued.");
-    let send_title = format!(" Sends {what} to `{name}`{means}. Resolves when the brokers have it.");
+    let send_title = format!(" Sends {what} to `{name}`{means}. Resolves when the brokers acknowledge it.");
     let [queue, send] = [verb.queue, verb.send].map(|verb| names.method(verb, topic));
     let [key_parameter, value_parameter] = [&key.declared, &value.declared];
     let (key_format, value_format) = (&key.format, &value.format);
@@ -214,8 +214,8 @@ fn pair(
         #[doc = #queue_title]
         #about
         #[doc = ""]
-        #[doc = " This is the way to send many. What cannot be written later is reported by the next call, by `flush` or by the"]
-        #[doc = " exit code."]
+        #[doc = " Use this method for high throughput. A delivery failure is reported by the next call, by `flush` or"]
+        #[doc = " by the exit code."]
         pub fn #queue #generic(#own, #key_lent #value_lent) -> topology_runtime::Queueing<#lifetime, #key_format, #value_format> {
             self.producer.queue(&#to, #queued_key, #queued_value)
         }
@@ -225,7 +225,7 @@ fn pair(
         #[doc = #send_title]
         #about
         #[doc = ""]
-        #[doc = " One after the other, each costs a round trip."]
+        #[doc = " Each sequential call costs one round trip to the broker."]
         pub async fn #send(&self, #key_parameter #value_parameter) -> Result<Delivery, SendError> {
             self.producer.send(&#to, #sent_key, #sent_value).await
         }
@@ -236,8 +236,8 @@ fn pair(
 fn all(names: &Names<'_>, topic: TopicId, to: &TokenStream, [key, value]: [&Parameter; 2]) -> TokenStream {
     let name = &names.topology[topic].name;
     let [all, stream] = ["queue_all", "queue_stream"].map(|verb| names.method(verb, topic));
-    let all_title = format!(" Queues each pair of key and value for `{name}`.");
-    let stream_title = format!(" Queues each pair of key and value for `{name}` as it comes.");
+    let all_title = format!(" Queues every key-value pair of an iterator for `{name}`.");
+    let stream_title = format!(" Queues every key-value pair of a stream for `{name}` as it arrives.");
     let (key, value) = (&key.owned, &value.owned);
     quote! {
         #[doc = #all_title]

@@ -14,7 +14,7 @@ use super::names::{Names, ident};
 /// `routes.rs`: a type for each topic, with the person's handler in it.
 pub(super) fn module(names: &Names<'_>, service: &Service, consumer: &Consumer) -> syn::File {
     let title = format!(
-        " Leads the records of each topic to the method of [`{}`](crate::{0}) that is for them.",
+        " Routes the records of each topic to the matching method of [`{}`](crate::{0}).",
         head::service_type(&service.name)
     );
     let has_records = consumer.topics.iter().any(|topic| names.has_records(topic.value));
@@ -56,7 +56,7 @@ fn route(names: &Names<'_>, service: &Service, consumer: &Consumer, (topic, rout
         None => (quote!(Handler), quote!(message), message),
         Some(_) => (quote!(BatchHandler), quote!(messages), quote!(Vec<#message>)),
     };
-    let doc = format!(" The records of `{}`.", node.name);
+    let doc = format!(" The route for `{}`.", node.name);
     let (parameter, argument) = if consumer.produces.is_empty() {
         (quote!(_), TokenStream::new())
     } else {

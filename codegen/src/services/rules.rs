@@ -46,12 +46,12 @@ pub(super) fn module(names: &Names<'_>, service: &Service) -> Option<syn::File> 
     };
     let evolved = quote!(<Self as Aggregate>::evolve(#given, event));
     let evolved = if is_whole { quote!(#made(#evolved)) } else { evolved };
-    let title = format!(" The rules of the aggregate `{}`.", service.name);
+    let title = format!(" The decider of the aggregate `{}`.", service.name);
     let about =
-        format!(" The aggregate `{}`. Its rules are in `{}`.", service.name, processor.functions.as_ref()?.path);
+        format!(" The aggregate `{}`. It is implemented in `{}`.", service.name, processor.functions.as_ref()?.path);
     Some(parse_quote! {
         #![doc = #title]
-        #![allow(unused_imports, reason = "not every schema has a type of events")]
+        #![allow(unused_imports, reason = "not every payload has a generated event type")]
 
         use crate::events;
         use topology_runtime::stream::{self, Rejection, Rules};
@@ -60,16 +60,16 @@ pub(super) fn module(names: &Names<'_>, service: &Service) -> Option<syn::File> 
         #[derive(Clone, Copy, Debug)]
         pub struct #name;
 
-        /// What commands lead to, and what events make of the aggregate. Both depend on what they are given alone.
+        /// Turns commands into events, and events into state. Both functions must be pure.
         pub trait Aggregate {
-            /// The events that follow from a command, or why it is refused. `state` is none before the first event.
+            /// Returns the events that a command causes. `state` is `None` before the first event.
             ///
             /// # Errors
             ///
-            /// When the command is refused. Whoever waits for it is told the reason.
+            /// Returns a rejection to refuse the command. A caller that awaits the command receives the reason.
             fn decide(id: &#id, state: Option<&#owned>, command: &#command) -> Result<Vec<#event>, Rejection>;
 
-            /// What the aggregate is after an event. `state` is none for the first one.
+            /// Applies an event and returns the new state. `state` is `None` for the first event.
             fn evolve(state: Option<#owned>, event: &#lent_event) -> #owned;
 
             #methods
@@ -115,14 +115,14 @@ impl Upcasts {
             let (variant, schema) = (ident(&alternative.variant), alternative.schema);
             let of_schema = names.schema(schema);
             let Some(upcast) = processor.upcasts().iter().find(|upcast| upcast.old.value == schema) else {
-                docs.push(format!(" An event `{}`.", names.topology[schema].name));
+                docs.push(format!(" The event `{}`.", names.topology[schema].name));
                 variants.push(variant);
                 types.push(of_schema);
                 continue;
             };
             let [before, after] = [&upcast.old, &upcast.new].map(|schema| &names.topology[schema.value].name);
             let method = ident(&format!("upcast_{}", snake_case(before.as_str()).trim_start_matches("r#")));
-            let doc = format!(" What an event `{before}`, which nobody writes any more, is as `{after}`.");
+            let doc = format!(" Upcasts the legacy event `{before}` to `{after}`.");
             let new = names.schema(upcast.new.value);
             methods.extend(quote!(#[doc = #doc] fn #method(event: #of_schema) -> #new;));
             old.extend(quote! {
@@ -130,7 +130,7 @@ impl Upcasts {
             });
         }
         let doc =
-            format!(" What happens to `{aggregate}`, as its rules see it: old events are what they read as today.");
+            format!(" The events of `{aggregate}`, after legacy events have been upcast.");
         let definition = quote! {
             #[doc = #doc]
             #[derive(Clone, Debug, PartialEq)]

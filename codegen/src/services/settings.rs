@@ -15,7 +15,7 @@ pub(super) fn of(service: &Service) -> Option<TokenStream> {
         return None;
     }
     let name = ident(if service_type(&service.name) == "Settings" { "OwnSettings" } else { "Settings" });
-    let title = format!(" What `{}` is told by its environment.", service.name);
+    let title = format!(" The settings of `{}`, read from environment variables.", service.name);
     let fields = service.settings.iter().map(|setting| {
         let field = ident(&snake_case(setting.name.as_str()));
         let doc = doc::of(setting.doc.as_deref(), &format!("The setting `{}`.", setting.name));
@@ -36,8 +36,8 @@ pub(super) fn of(service: &Service) -> Option<TokenStream> {
         }
 
         impl #name {
-            /// Reads the settings and goes on with them. If any is missing or no value of its type, all that is wrong is
-            /// told at once, and the exit code is 1.
+            /// Reads the settings and passes them to `run`. If any setting is missing or cannot be parsed, reports all
+            /// problems at once and returns exit code 1.
             pub fn with(run: impl FnOnce(Self) -> ExitCode) -> ExitCode {
                 topology_runtime::own_settings::read(|own| Self { #(#reads),* }, run)
             }

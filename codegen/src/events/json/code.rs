@@ -51,7 +51,7 @@ impl Json {
             let name = ident(name);
             let values = self.rust_type(id, shape, Place::Indirect);
             quote! {
-                /// Members that the schema does not name.
+                /// Additional properties that the schema does not declare.
                 #[serde(flatten)]
                 pub #name: ::std::collections::BTreeMap<::std::string::String, #values>,
             }
@@ -74,7 +74,7 @@ impl Json {
 
     fn member(&self, owner: DefinitionId, field: &Field) -> TokenStream {
         let name = &field.ident;
-        let fallback = format!("The member `{}`.", field.key.replace('`', "'"));
+        let fallback = format!("The property `{}`.", field.key.replace('`', "'"));
         let doc = doc::of(field.doc.as_deref(), &fallback);
         let reason = reason(&field.shape);
         let rename = (name.trim_start_matches("r#") != field.key).then(|| {
@@ -102,7 +102,7 @@ impl Json {
         let wanted: Vec<&str> = values.iter().map(String::as_str).collect();
         let pairs: Vec<_> = values.iter().cloned().zip(allocate(&wanted, camel_case, &BTreeSet::new())).collect();
         let variants = pairs.iter().enumerate().map(|(position, (value, variant))| {
-            let doc = doc::lines(&format!("The text `{}`.", doc::plain_text(value).replace('`', "'")));
+            let doc = doc::lines(&format!("The string `{}`.", doc::plain_text(value).replace('`', "'")));
             let default = (position == 0).then(|| quote!(#[default]));
             let rename = (variant != value).then(|| quote!(#[serde(rename = #value)]));
             let variant = ident(variant);

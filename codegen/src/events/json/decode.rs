@@ -79,7 +79,7 @@ impl Json {
         };
         let deserialize = deserialize(&name, &quote!(crate::#reading::object(deserializer)));
         let allow = idents.iter().any(|ident| is_without_letters(&ident.to_string())).then(
-            || quote!(#[allow(clippy::just_underscores_and_digits, reason = "members are called so in the schema")]),
+            || quote!(#[allow(clippy::just_underscores_and_digits, reason = "property names come from the schema")]),
         );
         quote! {
             #deserialize

@@ -1,12 +1,12 @@
-//! How JSON is read: each value as what its schema says, and as nothing else.
+//! Deserializes JSON values strictly according to their schema.
 //!
-//! `serde` alone takes an array for an object by the order of its members, refuses `3.0` as an integer, and of several
-//! branches takes the first that something can be made of.
+//! By default, `serde` accepts an array in place of an object, rejects `3.0` as an integer, and picks the first union
+//! branch that deserializes. This module corrects all three.
 //!
-//! * [`read`]: all of a text.
-//! * [`Object`], [`text`], [`number`]: values of one kind.
-//! * [`List`], [`Map`], [`Nullable`]: what holds integers.
-//! * [`branch`]: which of several branches a value is of.
+//! * [`read`]: a complete document.
+//! * [`Object`], [`text`], [`number`]: objects, string enums and integers.
+//! * [`List`], [`Map`], [`Nullable`]: containers of integers.
+//! * [`branch`]: union branch selection.
 
 pub(crate) mod number;
 pub(crate) mod branch;
@@ -19,10 +19,10 @@ use std::marker::PhantomData;
 use serde::de::{DeserializeOwned, DeserializeSeed, Error, MapAccess, SeqAccess, Unexpected, Visitor};
 use serde::{Deserialize, Deserializer, forward_to_deserialize_any};
 
-/// Reads all of a text.
+/// Reads a complete JSON document.
 ///
-/// Beyond 2^53 a whole number that is written like `1e17` is exact in its digits only. Where one is in the way, the text
-/// is read again with the digits.
+/// An integer above 2^53 in a form such as `1e17` loses precision as an `f64`. If reading fails and the document contains
+/// such a number, the document is read again with the number expanded to digits.
 pub(crate) fn read<T: DeserializeOwned>(text: &[u8]) -> Result<T, serde_json::Error> {
     serde_json::from_slice(text).or_else(|error| match number::with_digits(text) {
         Some(text) => serde_json::from_slice(&text),
@@ -30,7 +30,7 @@ pub(crate) fn read<T: DeserializeOwned>(text: &[u8]) -> Result<T, serde_json::Er
     })
 }
 
-/// The name of a member, where the text has it or copied.
+/// A property name, borrowed from the input if possible.
 pub(crate) struct Name<'de>(Cow<'de, str>);
 
 impl Name<'_> {
@@ -39,7 +39,7 @@ impl Name<'_> {
         &self.0
     }
 
-    /// The name as a text of its own.
+    /// The name as an owned string.
     pub(crate) fn into_string(self) -> String {
         self.0.into_owned()
     }
@@ -52,7 +52,7 @@ impl<'de> Deserialize<'de> for Name<'de> {
             type Value = Name<'de>;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("the name of a member")
+                f.write_str("a property name")
             }
 
             fn visit_borrowed_str<E: Error>(self, name: &'de str) -> Result<Self::Value, E> {
@@ -67,13 +67,13 @@ impl<'de> Deserialize<'de> for Name<'de> {
     }
 }
 
-/// A type that is made of an object.
+/// A type that is deserialized from a JSON object.
 pub(crate) trait Object: Sized {
-    /// Reads the members.
+    /// Reads the properties.
     fn read<'de, A: MapAccess<'de>>(members: A) -> Result<Self, A::Error>;
 }
 
-/// Reads an object, and no array.
+/// Reads an object, and rejects an array.
 pub(crate) fn object<'de, T: Object, D: Deserializer<'de>>(deserializer: D) -> Result<T, D::Error> {
     struct Members<T>(PhantomData<T>);
     impl<'de, T: Object> Visitor<'de> for Members<T> {
@@ -90,12 +90,12 @@ pub(crate) fn object<'de, T: Object, D: Deserializer<'de>>(deserializer: D) -> R
     deserializer.deserialize_map(Members(PhantomData))
 }
 
-/// A member that must be there. One that may be null may be left out, too.
+/// The value of a required property. A nullable property may also be absent.
 pub(crate) fn required<'de, T: Deserialize<'de>, E: Error>(name: &'static str, found: Option<T>) -> Result<T, E> {
     found.map_or_else(|| T::deserialize(Absent(name, PhantomData)), Ok)
 }
 
-/// A member that is not there.
+/// An absent property.
 struct Absent<E>(&'static str, PhantomData<E>);
 
 impl<'de, E: Error> Deserializer<'de> for Absent<E> {
@@ -115,7 +115,7 @@ impl<'de, E: Error> Deserializer<'de> for Absent<E> {
     }
 }
 
-/// Reads one of several texts.
+/// Reads a value of a string enum.
 pub(crate) fn text<'de, T, D>(deserializer: D, texts: &'static [(&'static str, T)]) -> Result<T, D::Error>
 where
     T: Copy,
@@ -126,7 +126,7 @@ where
         type Value = T;
 
         fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-            f.write_str("one of the texts that the schema lists")
+            f.write_str("one of the schema's enum values")
         }
 
         fn visit_str<E: Error>(self, text: &str) -> Result<T, E> {
@@ -165,7 +165,7 @@ impl<'de, S: DeserializeSeed<'de> + Copy> Visitor<'de> for List<S> {
     }
 }
 
-/// Reads an object whose members have no names in the schema.
+/// Reads an object whose properties the schema does not declare, as a map.
 #[derive(Clone, Copy)]
 pub(crate) struct Map<S>(pub(crate) S);
 

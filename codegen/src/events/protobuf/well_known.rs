@@ -28,13 +28,13 @@ pub(super) fn module(messages: &BTreeSet<String>) -> syn::File {
         )
     });
     parse_quote! {
-        #![doc = " The JSON of well-known Protobuf types."]
+        #![doc = " The JSON mapping of well-known Protobuf types."]
 
         use ::topology_codec::serde::{Deserializer, Serializer};
         use ::topology_codec::text::message::Form;
         #plain
 
-        #[doc = " The form of well-known types."]
+        #[doc = " The JSON representation of well-known types."]
         pub(crate) struct WellKnown;
 
         #(#forms)*

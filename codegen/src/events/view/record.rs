@@ -16,7 +16,7 @@ pub(in super::super) fn definition(scope: &Scope<'_>, id: TypeId, fields: &[Fiel
     }
     let owned = ident(&scope.types().path(id).ident);
     let view = ident(&scope.source.companions.view(id).ident);
-    let doc = format!(" [`{owned}`] as a view of its bytes.");
+    let doc = format!(" A zero-copy view of an encoded [`{owned}`].");
     let (mut members, mut copies) = (Vec::new(), Vec::new());
     for (field, rust_field) in fields.iter().zip(scope.types().fields(id)) {
         let (name, rust_type) = (ident(&rust_field.ident), &rust_field.rust_type);
@@ -32,7 +32,7 @@ pub(in super::super) fn definition(scope: &Scope<'_>, id: TypeId, fields: &[Fiel
     let read = if is_recursive { quote!(cursor.nested_view::<#owned, Self>(|cursor| #read)) } else { read };
     let from_bytes = scope.source.roots.contains(&id).then(|| {
         quote! {
-            #[doc = " The view of the record that the bytes are the encoding of. Bytes after it are an error."]
+            #[doc = " Creates a view of an encoded record. Trailing bytes are an error."]
             pub fn from_bytes(bytes: &'a [u8]) -> ::std::result::Result<Self, ::topology_codec::ReadError> {
                 ::topology_codec::view::whole(bytes, Self::decode)
             }
@@ -50,7 +50,7 @@ pub(in super::super) fn definition(scope: &Scope<'_>, id: TypeId, fields: &[Fiel
         impl<'a> #view<'a> {
             #from_bytes
 
-            #[doc = " Reads a view and leaves the cursor behind it."]
+            #[doc = " Reads a view and advances the cursor past it."]
             #inline
             pub fn decode(
                 cursor: &mut ::topology_codec::Cursor<'a>,

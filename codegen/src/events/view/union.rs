@@ -19,7 +19,7 @@ pub(in super::super) fn definition(scope: &Scope<'_>, id: UnionId) -> Option<Tok
     let view_path = companions.view_of_union(id);
     let view = ident(&view_path.ident);
     let former = companions.former_view_of_union(id).map(|former| former_name(view_path, former));
-    let doc = format!(" [`{owned}`] as a view of its bytes.");
+    let doc = format!(" A zero-copy view of an encoded [`{owned}`].");
     let variants = union.variants.iter().map(|variant| {
         let doc = doc::lines(&format!("Branch {} of the union.", variant.branch));
         let (name, view_type) = (ident(&variant.ident), scope.view_type(&variant.rust_type));
@@ -32,10 +32,10 @@ pub(in super::super) fn definition(scope: &Scope<'_>, id: UnionId) -> Option<Tok
     });
     let read = reading(union, |rust_type| scope.view_read(rust_type, &union.place));
     let (name, result, doc_of_null) = match union.null {
-        Some(_) => ("decode_option", quote!(::std::option::Option<Self>), ", `None` for its null,"),
+        Some(_) => ("decode_option", quote!(::std::option::Option<Self>), ", or `None` for the null branch,"),
         None => ("decode", quote!(Self), ""),
     };
-    let (name, doc_of_reading) = (ident(name), format!(" Reads a view{doc_of_null} and leaves the cursor behind it."));
+    let (name, doc_of_reading) = (ident(name), format!(" Reads a view{doc_of_null} and advances the cursor past it."));
     Some(quote! {
         #[doc = #doc]
         #[derive(Clone, Copy, Debug, PartialEq)]

@@ -8,13 +8,13 @@ jobs:
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v4
-        with: { fetch-depth: 0 } # the target branch is compared with
-      - uses: Swatinem/rust-cache@v2 # keeps `topology` too: it is built anew only where its repository has changed
+        with: { fetch-depth: 0 } # `lint --against` needs the target branch
+      - uses: Swatinem/rust-cache@v2 # also caches `topology`, which is rebuilt only when its repository changes
       - name: install topology
         run: cargo install --locked --git "${{ vars.TOPOLOGY_REPOSITORY }}" topology-cli
-      - name: the manifest has no errors, and no schema breaks what reads it
+      - name: lint the manifest and check schema compatibility
         run: topology lint --format github ${{ github.base_ref && format('--against origin/{0}', github.base_ref) }}
-      - name: the generated crates are what the manifest says
+      - name: check that the generated crates are up to date
         run: topology generate --check
-      - name: the services work
+      - name: test the services
         run: cargo test --locked

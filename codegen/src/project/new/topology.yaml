@@ -1,10 +1,10 @@
-# {{name}}: `checkout` writes orders, `revenue` turns the paid ones into payments, `billing` handles payments.
-# Run `topology up` to see it work, and `topology explain` followed by a code to learn what a finding means.
+# {{name}}: `checkout` produces orders, `revenue` turns paid orders into payments, and `billing` consumes payments.
+# Run `topology up` to start the system. Run `topology explain CODE` for details on a lint error or warning.
 topology: {{name}}
 version: 1
 
-environments: # where it runs; the first is the default
-  local: { cluster: { provider: embedded, brokers: 3 } } # part of `topology`: no Java, no Docker; for development only
+environments: # the clusters to run on; the first is the default
+  local: { cluster: { provider: embedded, brokers: 3 } } # built into `topology`, needs no Java or Docker; for development only
   kafka: { cluster: { provider: kafka, version: "4.3.1", brokers: 3 } } # Apache Kafka on this machine: `topology up --env kafka`
   # prod:
   #   cluster:
@@ -13,7 +13,7 @@ environments: # where it runs; the first is the default
   #     security: { protocol: sasl_ssl, mechanism: scram-sha-512, username: "${KAFKA_USER}", password: "${KAFKA_PASSWORD}" }
   #   registry: { url: "https://registry.example.com", username: "${REGISTRY_USER}", password: "${REGISTRY_PASSWORD}" }
 
-defaults: # for every topic that does not say otherwise
+defaults: # apply to every topic unless the topic overrides them
   topics: { partitions: 6, replication_factor: 3, config: { min.insync.replicas: 2 } }
 
 schemas:
@@ -28,16 +28,16 @@ topics:
     retention: 7d
     owner: checkout
   payments:
-    doc: What has been paid, keyed by the order's id.
+    doc: Payments, keyed by order id.
     key: string
     value: payment
     retention: 30d
     owner: revenue
 
-producers: # services/checkout sends records
+producers: # services/checkout produces records
   checkout: { doc: Takes orders from customers., topics: [orders] }
 
-processors: # services/revenue does what its flow says; expressions are Rust over the typed event
+processors: # services/revenue runs this flow; expressions are Rust, with the event's fields in scope
   revenue:
     doc: Turns paid orders into payments.
     flow:
@@ -52,5 +52,5 @@ processors: # services/revenue does what its flow says; expressions are Rust ove
           paid_at: created_at
       out: { from: payment, sink: payments }
 
-consumers: # services/billing handles records; those that fail to the end are kept: `topology dlq list`
+consumers: # services/billing consumes records; after the last retry, a record goes to the dead-letter queue (`topology dlq list`)
   billing: { doc: Sends an invoice for each payment., topics: [payments], on_error: { retries: 5, backoff: 200ms..30s, then: dead_letter } }

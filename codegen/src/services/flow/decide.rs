@@ -21,7 +21,7 @@ impl Flow<'_> {
             )
         };
         let doc = format!(
-            " Stage `{}`: lets `{aggregate}` decide about each command, and passes on its events.",
+            " Stage `{}`: executes each command on `{aggregate}` and emits the resulting events.",
             self.name(index)
         );
         self.stage_function(index, &doc, &self.with_value(from, &body))
@@ -39,7 +39,7 @@ impl Flow<'_> {
             (None, None) => quote!(event),
         };
         let body = quote!(state.#store.happen::<crate::#aggregate>(key, #event_value, output));
-        let doc = format!(" An event of `{aggregate}` again, when its history is gone through.");
+        let doc = format!(" Applies a stored event to `{aggregate}` when its history is replayed.");
         let name = self.stages.again(index);
         self.signature(&quote!(pub(crate) fn #name), &doc, &key, ("event", &event), index, &body)
     }

@@ -27,7 +27,7 @@ impl Method {
             let stage = processor.stage(id);
             let from = processor.inputs(stage).next()?;
             let doc = format!(
-                " Stage `{}`: what becomes of a record of `{}`. Up to {} calls are under way at a time.",
+                " Stage `{}`: enriches a record from `{}`. Up to {} calls are in flight at a time.",
                 stage.name, from.name, enrich.concurrency
             );
             let (key, event, made) =
@@ -49,11 +49,11 @@ impl Flow<'_> {
                 fn #name(&self, key: #key, event: #event) -> impl Future<Output = Result<#made, HandlerError>> + Send;
             }
         });
-        let doc = format!(" What `{}` asks other systems.", self.service.name);
+        let doc = format!(" The external calls of `{}`, with one method per `enrich` stage.", self.service.name);
         let item = quote! {
             #[doc = #doc]
             #[doc = ""]
-            #[doc = " Calls are made ahead of the record in work and in any order; after an error or a crash, some are made again."]
+            #[doc = " Calls run ahead of processing and in any order. After an error or a crash, some are repeated."]
             pub trait #name: Send + Sync + 'static {
                 #(#methods)*
             }
@@ -119,12 +119,12 @@ impl Flow<'_> {
             (true, _) => (quote!(event.map(|_| #answer).transpose()), quote!(answer.as_ref())),
         };
         let onward = self.onward(index, &quote!(key), &passed);
-        let doc = format!(" Stage `{}`: passes on what its method has made of each value.", stage.name);
+        let doc = format!(" Stage `{}`: emits the result of the external call for each record.", stage.name);
         let function = self.stage_function(index, &doc, &quote!(let answer = #answer?; #onward));
         let chosen = self.conditions(index).map(|conditions| {
             let (name, from) = (self.stages.call(index), self.processor.stage(from));
             let (key, event) = (self.names.borrowed(from.key), self.names.borrowed(from.value));
-            let doc = format!(" Stage `{}`: whether a record will come to it.", stage.name);
+            let doc = format!(" Stage `{}`: returns whether a record will reach this stage.", stage.name);
             quote!(#[doc = #doc] pub(crate) fn #name(key: #key, event: #event) -> bool { #conditions })
         });
         quote!(#function #chosen)

@@ -12,7 +12,7 @@ impl Flow<'_> {
     /// Passes on the last value that each key had in a while, or each key and window.
     pub(super) fn suppress(&self, index: usize, from: StageId, wait: Duration) -> TokenStream {
         let (stage, store) = (&self.processor.flow[index], self.stages.stage(index));
-        let doc = format!(" Stage `{}`: passes on the last value of each key that came within {wait:?}.", stage.name);
+        let doc = format!(" Stage `{}`: buffers updates for {wait:?} and emits the latest value per key.", stage.name);
         let kept = self.held(stage.value, self.facts[index].tombstones);
         let is_windowed = self.processor.windows_before(stage).is_some();
         let put = if self.follows_rows(index) {

@@ -95,7 +95,7 @@ impl Flow<'_> {
                 #onward
             }
         };
-        let doc = |read: &str| format!(" Stage `{}`: keeps what `{read}` has for each key.", stage.name);
+        let doc = |read: &str| format!(" Stage `{}`: stores the latest value of `{read}` per key.", stage.name);
         match (stage.operation.source(), stage.inputs.first()) {
             (Some(topic), _) => {
                 let doc = doc(self.names.topology[topic.value].name.as_str());
@@ -148,8 +148,8 @@ impl Flow<'_> {
         (row, other): (&TokenStream, &TokenStream),
     ) -> TokenStream {
         let (stage, table) = (self.name(index), self.name(with.0));
-        let what = if join.on.is_some() { "the key that it names" } else { "its key" };
-        let doc = format!(" Stage `{stage}`: puts each record beside what `{table}` has for {what}.");
+        let what = if join.on.is_some() { "its foreign key" } else { "its key" };
+        let doc = format!(" Stage `{stage}`: joins each record with the row of `{table}` for {what}.");
         let other = match join.kind.value {
             JoinKind::Inner => quote!(let Some(other) = #other else { return Ok(()) };),
             JoinKind::Left | JoinKind::Outer => quote!(let other = #other;),

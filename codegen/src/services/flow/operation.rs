@@ -33,12 +33,12 @@ impl Flow<'_> {
                 Some(quote!(#decide #happen))
             }
             (Operation::Peek { effect }, Some(from)) => {
-                let doc = format!(" Stage `{name}`: evaluates `{}`, and passes on everything.", one_line(&effect.text));
+                let doc = format!(" Stage `{name}`: evaluates `{}` and forwards every record.", one_line(&effect.text));
                 Some(self.peek(index, from, &doc))
             }
             _ if !self.is_reached(index) => None,
             (Operation::Dedupe { within }, Some(_)) => {
-                let doc = format!(" Stage `{name}`: passes on what has not come within {within:?} before.");
+                let doc = format!(" Stage `{name}`: drops duplicates within {within:?}.");
                 let (store, onward) = (self.stages.stage(index), self.onward(index, &quote!(key), &quote!(event)));
                 let is_known = quote!(!state.#store.is_first(key, output.time()));
                 // What deletes a key is no duplicate of what was there.
@@ -54,11 +54,11 @@ impl Flow<'_> {
             (Operation::Suppress { wait }, Some(from)) => Some(self.suppress(index, from, *wait)),
             (Operation::Enrich(_), Some(from)) => Some(self.enrich(index, from)),
             (Operation::Filter { predicate }, Some(from)) => {
-                let doc = format!(" Stage `{name}`: passes on what `{}` holds for.", one_line(&predicate.text));
+                let doc = format!(" Stage `{name}`: forwards the records for which `{}` is true.", one_line(&predicate.text));
                 Some(self.filter(index, from, &doc))
             }
             (Operation::Else, Some(filter)) => {
-                let doc = format!(" Stage `{name}`: passes on what `{}` leaves out.", self.name(filter.0));
+                let doc = format!(" Stage `{name}`: forwards the records that `{}` filters out.", self.name(filter.0));
                 let onward = if self.follows_rows(index) {
                     self.onward_change(index, &quote!(key))
                 } else {
@@ -70,20 +70,20 @@ impl Flow<'_> {
             (Operation::Merge | Operation::ToStream, Some(_)) => {
                 let what =
                     if stage.operation.is_merge() { "the records of several stages" } else { "each change of a row" };
-                let doc = format!(" Stage `{name}`: passes on {what}.");
+                let doc = format!(" Stage `{name}`: forwards {what}.");
                 let onward = self.onward(index, &quote!(key), &quote!(event));
                 Some(self.stage_function(index, &doc, &onward))
             }
             (Operation::Late, Some(aggregate)) => Some(self.late(index, aggregate)),
             (Operation::Map { mapping, into }, Some(from)) => Some(self.map(index, from, mapping, into.value)),
             (Operation::FlatMap { values, into }, Some(from)) => {
-                let doc = format!(" Stage `{name}`: passes on each of `{}`.", one_line(&values.text));
+                let doc = format!(" Stage `{name}`: emits one record per item of `{}`.", one_line(&values.text));
                 Some(self.flat_map(index, from, into.value, &doc))
             }
             (Operation::KeyBy { key, .. }, Some(from)) => {
                 let doc = match key {
-                    Mapping::Expression(key) => format!(" Stage `{name}`: makes `{}` the key.", one_line(&key.text)),
-                    Mapping::Fields(_) => format!(" Stage `{name}`: makes a key of several fields."),
+                    Mapping::Expression(key) => format!(" Stage `{name}`: sets the key to `{}`.", one_line(&key.text)),
+                    Mapping::Fields(_) => format!(" Stage `{name}`: builds a composite key."),
                 };
                 Some(self.key_by(index, from, &doc))
             }
@@ -153,9 +153,9 @@ impl Flow<'_> {
         let stage = &self.processor.flow[index];
         let doc = match into {
             Payload::Schema(schema) => {
-                format!(" Stage `{}`: makes a `{}` of each value.", stage.name, self.names.topology[schema].name)
+                format!(" Stage `{}`: maps each value to `{}`.", stage.name, self.names.topology[schema].name)
             }
-            _ => format!(" Stage `{}`: makes another value of each.", stage.name),
+            _ => format!(" Stage `{}`: maps each value.", stage.name),
         };
         if self.follows_rows(index) {
             return self.changed(index, from, &doc);

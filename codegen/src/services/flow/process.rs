@@ -27,7 +27,7 @@ impl Flow<'_> {
             #call(key, #event, state, output)
         };
         let doc = format!(
-            " Stage `{}`: `{}` for each record, and at the times that it asks for.",
+            " Stage `{}`: evaluates `{}` for each record and whenever a timer fires.",
             self.name(index),
             one_line(&step.text)
         );
@@ -73,7 +73,7 @@ impl Flow<'_> {
             #called
             state.#store.put(key, kept).try_for_each(|event| { #onward })
         };
-        let doc = format!(" Stage `{}`: one call, and what it sends.", self.name(index));
+        let doc = format!(" Stage `{}`: evaluates the expression once and forwards its output.", self.name(index));
         self.signature(&quote!(fn #call), &doc, &key, ("event", &quote!(Option<#event>)), index, &body)
     }
 }

@@ -32,7 +32,7 @@ impl Flow<'_> {
         let both = self.stages.pair(index);
         let questions = self.stages.constant(FlowRole::Questions(StageId(index)));
         let (store, onward) = (self.stages.stage(index), self.onward_change(index, &quote!(key)));
-        let doc = format!(" Stage `{}`: asks for the row that another refers to.", self.name(index));
+        let doc = format!(" Stage `{}`: subscribes to the row that a foreign key refers to.", self.name(index));
         // Every question is answered, as for a left join. A row can leave a reference and return to it while an answer is in
         // flight, and only a second answer corrects that one.
         let body = quote! {
@@ -66,7 +66,7 @@ impl Flow<'_> {
             };
             output.at(time, |output| output.send(&state::#answers, &by, &answer))
         };
-        let doc = format!(" Stage `{}`: answers who asks for a row.", self.name(index));
+        let doc = format!(" Stage `{}`: responds to a subscription.", self.name(index));
         self.own_reader(FlowRole::Questions(StageId(index)), &doc, "question", with, &body)
     }
 
@@ -79,7 +79,7 @@ impl Flow<'_> {
             }
             Ok(())
         };
-        let doc = format!(" Stage `{}`: tells a changed row to all that refer to it.", self.name(index));
+        let doc = format!(" Stage `{}`: sends a changed row to all its subscribers.", self.name(index));
         let (name, key) = (self.stages.other(index), self.names.borrowed(self.processor.stage(with).key));
         let change = self.change_type(with.0);
         self.signature(&quote!(fn #name), &doc, &key, ("change", &quote!(&#change)), with.0, &body)
@@ -99,7 +99,7 @@ impl Flow<'_> {
             }
             output.at(change.time, |output| { #onward })
         };
-        let doc = format!(" Stage `{}`: joins a row with the one that it refers to.", self.name(index));
+        let doc = format!(" Stage `{}`: joins a row with the row that its foreign key refers to.", self.name(index));
         self.own_reader(FlowRole::Answers(StageId(index)), &doc, "answer", StageId(index), &body)
     }
 
@@ -131,10 +131,10 @@ impl Flow<'_> {
     /// What is in such a topic, in words; none for another.
     pub(super) fn reference_doc(&self, role: FlowRole) -> Option<String> {
         let what = match role {
-            FlowRole::Questions(_) => "Who asks for rows",
-            FlowRole::Answers(_) => "What those are that were asked for",
+            FlowRole::Questions(_) => "The subscription topic",
+            FlowRole::Answers(_) => "The response topic",
             _ => return None,
         };
-        Some(format!(" {what} in stage `{}`.", self.name(role.stage().0)))
+        Some(format!(" {what} of the foreign-key join in stage `{}`.", self.name(role.stage().0)))
     }
 }

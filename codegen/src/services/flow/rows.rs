@@ -185,7 +185,7 @@ impl Flow<'_> {
             let other = sides[1 - position];
             let [from, with] = [*side, other].map(|side| self.processor.stage(side).name.as_str());
             let doc =
-                format!(" Stage `{}`: puts each changed row of `{from}` beside that of `{with}`.", self.name(index));
+                format!(" Stage `{}`: joins each changed row of `{from}` with the row of `{with}`.", self.name(index));
             let (row, joined) = (
                 self.look_up_row(other, &quote!(i64::MAX)),
                 if position == 0 {
@@ -224,7 +224,7 @@ impl Flow<'_> {
         let made = self.stored(join.into.value, &made);
         let [first, second, row] = [left.value, right.value, join.into.value].map(|value| self.kept_type(value));
         let (name, key) = (self.stages.pair(index), self.names.borrowed(left.key));
-        let doc = format!(" Stage `{}`: the row that two others make.", self.name(index));
+        let doc = format!(" Stage `{}`: builds the joined row.", self.name(index));
         quote! {
             #[doc = #doc]
             fn #name(key: #key, event: Option<&#first>, other: Option<&#second>) -> Option<#row> {
@@ -322,7 +322,7 @@ impl Flow<'_> {
             (_, None) => return None,
         };
         let (name, key, row) = (self.stages.row(index), self.names.borrowed(stage.key), self.kept_type(stage.value));
-        let doc = format!(" Stage `{}`: the row of a key, and when it came.", stage.name);
+        let doc = format!(" Stage `{}`: looks up the row of a key and its timestamp.", stage.name);
         let state = self.facts[index].state.as_ref()?;
         Some(quote! {
             #[doc = #doc]

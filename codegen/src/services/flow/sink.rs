@@ -13,7 +13,7 @@ impl Flow<'_> {
         let names: Vec<String> =
             sink.topics.iter().map(|topic| format!("`{}`", self.names.topology[topic.value].name)).collect();
         let (what, body) = match sink.choice {
-            None => ("the topic", self.written(index, from, sink, sink.topics[0].value)),
+            None => ("to the topic", self.written(index, from, sink, sink.topics[0].value)),
             Some(_) => ("each record to one of", self.chosen(index, from, sink, &names.join(", "))),
         };
         let doc = format!(" Stage `{}`: writes {what} {}.", self.name(index), names.join(", "));
@@ -22,7 +22,7 @@ impl Flow<'_> {
 
     /// Writes a record to the topic that is chosen for it. A tombstone goes to all: who knows where what it deletes has gone.
     fn chosen(&self, index: usize, from: StageId, sink: &Sink, listed: &str) -> TokenStream {
-        let unlisted = format!("stage `{}` has chosen `{{other}}`, and its topics are {listed}", self.name(index));
+        let unlisted = format!("stage `{}` chose topic `{{other}}`, but can write only to {listed}", self.name(index));
         let names = sink.topics.iter().map(|topic| self.names.topology[topic.value].name.as_str());
         let written: Vec<TokenStream> =
             sink.topics.iter().map(|topic| self.written(index, from, sink, topic.value)).collect();

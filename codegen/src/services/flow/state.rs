@@ -66,12 +66,12 @@ pub(in crate::services) fn module(flow: &Flow<'_>, service: &Service) -> Option<
     });
     let parts = flow.parts.iter().zip(&flow.state.parts);
     let parts = parts.filter_map(|(part, name)| Some(flow.part_state(part, name.as_ref()?, &topics)));
-    let title = format!(" What the flow of `{}` keeps, and the topics of its own.", service.name);
+    let title = format!(" The state stores and internal topics of `{}`.", service.name);
     Some(parse_quote! {
         #![doc = #title]
         #![allow(
             unused_imports, clippy::clone_on_copy,
-            reason = "types of events are named where a stage keeps them, and a number is copied as a record is"
+            reason = "only some stores use event types, and numbers are cloned in the same way as records"
         )]
 
         use crate::events::{self, *};
@@ -100,7 +100,7 @@ impl Flow<'_> {
                     topology_runtime::Topic::new(#name) #pins;
             });
         };
-        let doc = format!(" The records of stage `{}` by their new keys.", self.processor.stage(stage).name);
+        let doc = format!(" The repartition topic of stage `{}`.", self.processor.stage(stage).name);
         let (key, value) = (self.names.format(topic.key), self.names.format(topic.value));
         let value = if self.gives[stage.0] != Gives::Records {
             let change = self.change_type(stage.0);
@@ -142,7 +142,7 @@ impl Flow<'_> {
             let key = results.iter().any(Result::is_fold).then(|| quote!(key: #borrowed,));
             quote! {
                 impl #name {
-                    /// Adds what another one is made of.
+                    /// Merges another accumulator into this one.
                     pub(crate) fn merge(&mut self, #key other: Self) {
                         #(#merges)*
                     }
@@ -150,7 +150,7 @@ impl Flow<'_> {
             }
         });
         let total = self.total(index, name, &results);
-        let doc = format!(" What stage `{}` keeps for a key.", self.processor.flow[index].name);
+        let doc = format!(" The per-key accumulator of stage `{}`.", self.processor.flow[index].name);
         // An aggregate without functions keeps that there was a record.
         let [out, cursor] =
             ["out", "cursor"].map(|name| ident(&if names.is_empty() { format!("_{name}") } else { name.to_owned() }));
@@ -212,7 +212,7 @@ impl Flow<'_> {
             quote!(query.describe(#name, #files);)
         });
         let first = part.stages.first().map(|stage| self.processor.stage(*stage).name.as_str()).unwrap_or_default();
-        let doc = format!(" What the part of the flow from `{first}` on keeps for a partition.");
+        let doc = format!(" The per-partition state of the sub-topology that starts at `{first}`.");
         quote! {
             #[doc = #doc]
             #[derive(Debug)]

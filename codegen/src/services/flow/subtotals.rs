@@ -90,7 +90,7 @@ impl Flow<'_> {
             #(#adds)*
             output.subtotal(&state::#constant, key, kept)
         };
-        let doc = format!(" Stage `{}`: what a record adds, on its way to the partition of its key.", self.name(index));
+        let doc = format!(" Stage `{}`: adds a record to a partial aggregate before repartitioning.", self.name(index));
         let key = self.names.borrowed(self.processor.flow[stage].key);
         let event = ("event", &self.given(StageId(stage)));
         Some(self.signature(&quote!(fn #function), &doc, &key, event, stage, &self.counting(index, &body)))

@@ -57,7 +57,7 @@ impl Flow<'_> {
                 )
             }
             None => (
-                "puts the records of each key together",
+                "aggregates records by key",
                 quote! {
                     let time = output.time();
                     let (kept, time) = state.#store.update(key, time, #change);
@@ -65,7 +65,7 @@ impl Flow<'_> {
                 },
             ),
             Some(Emit::Eager) => (
-                "puts the records of each key and window together",
+                "aggregates records by key and window",
                 quote! {
                     let time = output.time();
                     #windows
@@ -84,7 +84,7 @@ impl Flow<'_> {
                     None => update,
                 };
                 (
-                    "puts the records of each key and window together, and passes on what that is when the window is over",
+                    "aggregates records by key and window, and emits the result when the window closes",
                     quote! {
                         let time = output.time();
                         #windows
@@ -153,7 +153,7 @@ impl Flow<'_> {
                 quote!(output.late(#name); #(#readers?;)*)
             }
             Lateness::DeadLetter => {
-                let reason = format!("it comes too late for the windows of stage `{name}`");
+                let reason = format!("the record is too late for the windows of stage `{name}`");
                 quote!(return Err(HandlerError::reject(#reason));)
             }
         }
@@ -163,7 +163,7 @@ impl Flow<'_> {
     pub(super) fn late(&self, index: usize, aggregate: StageId) -> TokenStream {
         let Stage { name, key, value, .. } = &self.processor.flow[index];
         let aggregate = &self.processor.stage(aggregate).name;
-        let doc = format!(" Stage `{name}`: passes on what comes too late for `{aggregate}`.");
+        let doc = format!(" Stage `{name}`: forwards the records that are too late for `{aggregate}`.");
         let (key, event) = (self.names.borrowed(*key), self.names.borrowed(*value));
         let (function, onward) = (self.stages.stage(index), self.onward(index, &quote!(key), &quote!(event)));
         self.signature(&quote!(fn #function), &doc, &key, ("event", &event), index, &self.counting(index, &onward))
@@ -258,7 +258,7 @@ impl Flow<'_> {
         let (name, kept) = (self.stages.made(index), self.state.kept(index)?);
         let (key, made) = (self.names.borrowed(from), self.names.owned(into));
         let window = aggregate.window.is_some().then(|| quote!(window: stream::Window,));
-        let doc = format!(" Stage `{}`: what its records have come to.", self.name(index));
+        let doc = format!(" Stage `{}`: builds the result from the accumulator.", self.name(index));
         Some(quote! {
             #[doc = #doc]
             pub(crate) fn #name(key: #key, #window kept: &state::#kept) -> #made {

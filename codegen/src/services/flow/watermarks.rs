@@ -129,7 +129,7 @@ impl Flow<'_> {
         };
         let pass = (!matches!(stage.operation, Operation::Join(_))).then(|| quote!(state.#store.pass(time);));
         let (name, state) = (self.stages.tick(index), self.facts[index].state.as_ref()?);
-        let doc = format!(" Stage `{}`: emits what is due at the watermark `time`.", self.name(index));
+        let doc = format!(" Stage `{}`: emits the results that are due at the watermark `time`.", self.name(index));
         Some(quote! {
             #[doc = #doc]
             pub(crate) fn #name(time: i64, state: &mut state::#state, output: &mut Output) -> Result<bool, HandlerError> {

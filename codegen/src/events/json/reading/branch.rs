@@ -1,4 +1,4 @@
-//! Which of several branches of a schema a value is of.
+//! Selects the union branch that matches a JSON value.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use serde_json::{Number, Value};
 
 use super::number::whole;
 
-/// What a schema lets a value be, as far as that tells branches apart.
+/// The constraints of a schema that distinguish one branch from another.
 pub(crate) enum Form {
     /// Any JSON.
     Any,
@@ -21,39 +21,39 @@ pub(crate) enum Form {
     Unsigned,
     /// A number.
     Number,
-    /// A text.
+    /// A string.
     Text,
-    /// One of these texts.
+    /// One of these strings.
     Texts(&'static [&'static str]),
-    /// This or null.
+    /// The inner form, or null.
     Nullable(&'static Form),
     /// An array.
     List(&'static Form),
-    /// An object whose members have no names.
+    /// An object without declared properties.
     Map(&'static Form),
-    /// An object: its members, and what others may be, if there may be others.
+    /// An object: its declared properties, and the form of additional properties if they are allowed.
     Object(&'static [Member], Option<&'static Form>),
-    /// One of several.
+    /// A union of forms.
     OneOf(&'static [Form]),
-    /// That of a type.
+    /// The form of a named type.
     Of(fn() -> &'static Form),
 }
 
-/// A member of an object.
+/// A property of an object.
 pub(crate) struct Member {
     pub(crate) name: &'static str,
     pub(crate) is_required: bool,
     pub(crate) form: Form,
 }
 
-/// A type that a branch may be of.
+/// A type that can be a union branch.
 pub(crate) trait Formed {
-    /// What its values look like.
+    /// The form of the type's values.
     fn form() -> &'static Form;
 }
 
-/// The position of the branch that a value is of: the first by everything that the schema says, else the first that
-/// something can be made of, as records of later versions have members that the schema does not know.
+/// Returns the index of the first branch that matches the value exactly, or else of the first that can deserialize it.
+/// The fallback accepts records from later schema versions, which may have unknown properties.
 pub(crate) fn position<T: Formed, E: Error>(value: &Value) -> Result<usize, E> {
     let branches = match T::form() {
         Form::OneOf(branches) => branches,
@@ -63,10 +63,10 @@ pub(crate) fn position<T: Formed, E: Error>(value: &Value) -> Result<usize, E> {
         let mut comparison = Comparison { is_strict, known: BTreeMap::new() };
         branches.iter().position(|form| comparison.fits(form, value))
     };
-    first(true).or_else(|| first(false)).ok_or_else(|| E::custom("the value is of no branch of its schema"))
+    first(true).or_else(|| first(false)).ok_or_else(|| E::custom("the value matches no branch of its schema"))
 }
 
-/// Reads a value that is there already.
+/// Deserializes a value that is already parsed.
 pub(crate) fn of<'de, S: DeserializeSeed<'de>, E: Error>(seed: S, value: &'de Value) -> Result<S::Value, E> {
     seed.deserialize(value).map_err(E::custom)
 }
@@ -74,7 +74,7 @@ pub(crate) fn of<'de, S: DeserializeSeed<'de>, E: Error>(seed: S, value: &'de Va
 /// A comparison of values with forms.
 struct Comparison {
     is_strict: bool,
-    /// What was found of the branches inside of branches: each value is compared with each once, however deep it is.
+    /// Cached results for nested unions, so that each value is compared with each union only once.
     known: BTreeMap<(*const Value, *const Form), bool>,
 }
 
@@ -125,7 +125,7 @@ impl Comparison {
         if let Some(known) = self.known.get(&key) {
             return *known;
         }
-        // What is a branch of itself is so by another branch.
+        // A recursive union can match only through one of its other branches.
         self.known.insert(key, false);
         let fits = branches.iter().any(|form| self.fits(form, value));
         self.known.insert(key, fits);

@@ -1,23 +1,23 @@
-//! Whole numbers, however they are written: `3`, `3.0` and `3e0` are one integer.
+//! Reads integers in any JSON notation: `3`, `3.0` and `3e0` are the same integer.
 
 use std::fmt;
 
 use serde::Deserializer;
 use serde::de::{DeserializeSeed, Error, Unexpected, Visitor};
 
-/// From here on an `f64` does not tell which whole number was written.
+/// From this magnitude on, an `f64` cannot represent every integer.
 const EXACT: f64 = 9_007_199_254_740_992.0;
 
-/// Reads an `i64`, however a whole number is written.
+/// Reads an `i64` in any notation.
 #[derive(Clone, Copy)]
 pub(crate) struct Signed;
 
-/// Reads a `u64`, however a whole number is written.
+/// Reads a `u64` in any notation.
 #[derive(Clone, Copy)]
 pub(crate) struct Unsigned;
 
-/// The integer that a number with a fraction of zero is, if an `f64` tells it exactly.
-#[allow(clippy::cast_possible_truncation, reason = "it has no fraction and is in the range")]
+/// Converts a number without a fractional part to an integer, if the `f64` is exact.
+#[allow(clippy::cast_possible_truncation, reason = "the number is whole and in range")]
 pub(super) fn whole(number: f64) -> Option<i64> {
     (number.fract() == 0.0 && number.abs() < EXACT).then_some(number as i64)
 }
@@ -34,7 +34,7 @@ impl Visitor<'_> for Signed {
     type Value = i64;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("an integer of 64 bits")
+        f.write_str("a 64-bit integer")
     }
 
     fn visit_i64<E: Error>(self, number: i64) -> Result<i64, E> {
@@ -62,7 +62,7 @@ impl Visitor<'_> for Unsigned {
     type Value = u64;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("an integer of 64 bits that is not negative")
+        f.write_str("a non-negative 64-bit integer")
     }
 
     fn visit_i64<E: Error>(self, number: i64) -> Result<u64, E> {
@@ -79,7 +79,7 @@ impl Visitor<'_> for Unsigned {
     }
 }
 
-/// The text with its large whole numbers in digits alone; `None` if they are.
+/// Expands the large integers of a document to plain digits. Returns `None` if there are none to expand.
 pub(crate) fn with_digits(text: &[u8]) -> Option<Vec<u8>> {
     let mut written = Vec::new();
     let mut copied = 0;
@@ -104,7 +104,7 @@ pub(crate) fn with_digits(text: &[u8]) -> Option<Vec<u8>> {
     (copied > 0).then_some(written)
 }
 
-/// The length of the string that a text begins with, quotes included.
+/// The length of the JSON string at the start of the input, including its quotes.
 fn string_length(text: &[u8]) -> usize {
     let mut at = 1;
     while at < text.len() && text[at] != b'"' {
