@@ -1,4 +1,4 @@
-//! The rules of accounts. `cargo test -p bank-account` runs the tests.
+//! The decider of the `account` aggregate. `cargo test -p bank-account` runs the tests.
 
 use crate::events::{
     Account as State, AccountCommands as Command, Deposited, Opened, PaidIn, Received, Refused, Sent, Withdrawn,
@@ -8,9 +8,9 @@ use crate::{Account, AccountEvent as Event, Aggregate, Rejection};
 impl Aggregate for Account {
     fn decide(id: &str, state: Option<&State>, command: &Command) -> Result<Vec<Event>, Rejection> {
         let account = state.filter(|account| account.owner.is_some());
-        let open = || account.ok_or("nobody has opened this account");
+        let open = || account.ok_or("the account is not open");
         let event: Event = match command {
-            Command::Open(_) if account.is_some() => return Err("the account is open already".into()),
+            Command::Open(_) if account.is_some() => return Err("the account is already open".into()),
             Command::Open(open) => Opened { owner: open.owner.clone() }.into(),
             Command::Deposit(deposit) => {
                 open()?;
@@ -18,13 +18,13 @@ impl Aggregate for Account {
             }
             Command::Withdraw(withdraw) => Withdrawn { amount: covered(open()?, withdraw.amount)? }.into(),
             Command::Transfer(transfer) if transfer.to == id => {
-                return Err("this is the account that it comes from".into());
+                return Err("cannot transfer to the same account".into());
             }
             Command::Transfer(transfer) => {
                 let amount = covered(open()?, transfer.amount)?;
                 Sent { to: transfer.to.clone(), amount }.into()
             }
-            // The money has left the other account: it comes in or goes back, and is never refused.
+            // The money has already left the sender, so a credit is never rejected: it is received or refunded.
             Command::Credit(credit) if account.is_some() => {
                 Received { from: credit.from.clone(), amount: credit.amount }.into()
             }
@@ -50,7 +50,7 @@ impl Aggregate for Account {
 }
 
 fn positive(amount: i64) -> Result<i64, Rejection> {
-    if amount > 0 { Ok(amount) } else { Err("an amount is more than nothing".into()) }
+    if amount > 0 { Ok(amount) } else { Err("the amount must be positive".into()) }
 }
 
 fn covered(account: &State, amount: i64) -> Result<i64, Rejection> {
@@ -79,17 +79,17 @@ mod tests {
     }
 
     #[test]
-    fn nobody_sends_money_to_himself() {
+    fn rejects_a_transfer_to_the_same_account() {
         let account = given::<Account>([opened(), Deposited { amount: 50 }.into()]);
-        account.when("ada", Transfer { to: "ada".to_owned(), amount: 1 }).is_refused("comes from");
+        account.when("ada", Transfer { to: "ada".to_owned(), amount: 1 }).is_refused("same account");
     }
 
     #[test]
-    fn an_account_that_nobody_has_opened_does_nothing_but_send_money_back() {
+    fn an_unopened_account_rejects_deposits_and_refunds_credits() {
         let from_bob = Credit { from: "bob".to_owned(), to: "ada".to_owned(), amount: 5 };
         given::<Account>([])
             .when("ada", Deposit { amount: 5 })
-            .is_refused("nobody has opened")
+            .is_refused("not open")
             .when("ada", from_bob.clone())
             .then([Refused { from: "bob".to_owned(), amount: 5 }.into()])
             .when("ada", Open { owner: "Ada".to_owned() })
@@ -97,6 +97,6 @@ mod tests {
             .when("ada", from_bob)
             .then([Received { from: "bob".to_owned(), amount: 5 }.into()])
             .when("ada", Withdraw { amount: -5 })
-            .is_refused("more than nothing");
+            .is_refused("must be positive");
     }
 }

@@ -1,8 +1,8 @@
-//! What events make of balances.
+//! The projection from account events to balances.
 
 use crate::events::AccountEvents as Event;
 
-/// By how much an event changes what is in its account.
+/// Returns the change in balance that an event causes, in cents.
 pub fn change(event: &Event) -> i64 {
     match event {
         Event::Deposited(deposited) => deposited.amount,

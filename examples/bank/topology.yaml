@@ -1,9 +1,9 @@
-# A bank whose accounts are what their history says. `account` decides about commands and keeps the events; `transfers` takes money
-# from one account to another, whatever crashes in between; `ledger` adds up what the bank has; `wages` pays out of a database.
+# An event-sourced bank. The aggregate `account` turns commands into events. `transfers` is a saga that moves money between
+# accounts exactly once, `ledger` projects the events into balances, and `wages` sends commands through a transactional outbox.
 topology: bank
 version: 1
 
-runtime: { path: ../.. }        # this repository's runtime; a project of your own carries its source in generated/
+runtime: { path: ../.. }        # uses this repository's runtime; by default, the runtime is vendored into generated/
 
 environments:
   local: { cluster: { provider: embedded, brokers: 3 } }
@@ -18,7 +18,7 @@ schemas:
   withdraw:  { file: schemas/account.avdl, type: bank.Withdraw }
   transfer:  { file: schemas/account.avdl, type: bank.Transfer }
   credit:    { file: schemas/account.avdl, type: bank.Credit }
-  # Events are read for as long as the bank is there, by every later version.
+  # Events are retained forever, so every later schema version must be able to read them.
   opened:    { file: schemas/account.avdl, type: bank.Opened, compatibility: backward_transitive }
   deposited: { file: schemas/account.avdl, type: bank.Deposited, compatibility: backward_transitive }
   paid-in:   { file: schemas/account.avdl, type: bank.PaidIn, compatibility: backward_transitive }
@@ -30,42 +30,42 @@ schemas:
 
 topics:
   account-commands:
-    doc: What accounts are asked to do, by account.
+    doc: Commands, keyed by account.
     key: string
     value: [open, deposit, withdraw, transfer, credit]
     subject_name_strategy: topic_record
   account-events:
-    doc: What has happened to accounts, by account. It is never deleted.
+    doc: The event log, keyed by account and retained forever.
     key: string
     value: [opened, deposited, paid-in, withdrawn, sent, received, refused]
     subject_name_strategy: topic_record
     retention: forever
   balances:
-    doc: What is in each account, in cents.
+    doc: The balance of each account, in cents.
     key: string
     value: long
     cleanup: compact
 
 producers:
-  teller: { doc: Sends commands as people at a counter would., topics: [account-commands] }
+  teller: { doc: Simulates customers at a counter., topics: [account-commands] }
   wages:
-    doc: "Pays people. Whom, and how often, is in a database of its own."
+    doc: "Pays wages to the staff in its database."
     topics: [account-commands]
-    outbox: sqlite              # a payment is noted and sent in one transaction
+    outbox: sqlite              # one database transaction records a payment and inserts its command
     settings: { database: "sqlite://wages.db" }
 
 aggregates:
   account:
-    doc: Decides what accounts do.
+    doc: Validates account commands and emits events.
     commands: account-commands
     events: account-events
     state: account
-    upcast: { paid-in: deposited }      # what an old event is today
+    upcast: { paid-in: deposited }      # reads the legacy event as the current one
     functions: account.rs
     tests:
-      nobody can send what is not there:
+      a transfer cannot exceed the balance:
         given:
-          - { in: account-events, key: ada, value: { Opened: { owner: Ada } } }       # what has happened before
+          - { in: account-events, key: ada, value: { Opened: { owner: Ada } } }       # the existing history
           - { in: account-events, key: ada, value: { PaidIn: { euros: 1 } } }
           - { in: account-commands, key: ada, value: { Transfer: { to: bob, amount: 130 } } }
           - crash
@@ -73,7 +73,7 @@ aggregates:
         expect:
           account-events: [{ key: ada, value: { Sent: { to: bob, amount: 30 } } }]
         rejected: [{ key: ada, error: only 100 cents }]
-      money for an account that nobody has opened goes back:
+      a credit to an unopened account is refused:
         given:
           - { in: account-commands, key: dan, value: { Credit: { from: ada, to: dan, amount: 30 } } }
         expect:
@@ -82,7 +82,7 @@ aggregates:
 
 processors:
   transfers:
-    doc: Takes money that was sent to its account, and back if there is none.
+    doc: Credits each transfer to its target account, or refunds it if that account is not open.
     guarantee: exactly_once
     functions: transfers.rs
     flow:
@@ -95,7 +95,7 @@ processors:
       refunds: { from: by-from, flat_map: "refund(event)", into: deposit }
       back:    { from: refunds, sink: account-commands }
   ledger:
-    doc: Adds up what is in each account.
+    doc: Computes the balance of each account.
     functions: ledger.rs
     flow:
       events:   { source: account-events }

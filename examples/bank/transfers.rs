@@ -1,20 +1,20 @@
-//! What becomes of money that is on its way.
+//! The steps of the transfer saga.
 
 use crate::events::{AccountEvents as Event, Credit, Deposit};
 
-/// The command for the account that money was sent to.
+/// Returns the command that credits the target account of a transfer.
 pub fn sent(from: &str, event: &Event) -> Option<Credit> {
     let Event::Sent(sent) = event else { return None };
     Some(Credit { from: from.to_owned(), to: sent.to.clone(), amount: sent.amount })
 }
 
-/// Who gets money back.
+/// Returns the account to refund after a refused credit.
 pub fn payer(event: &Event) -> Option<&str> {
     let Event::Refused(refused) = event else { return None };
     Some(&refused.from)
 }
 
-/// The command that brings it back.
+/// Returns the command that refunds a refused credit.
 pub fn refund(event: &Event) -> Option<Deposit> {
     let Event::Refused(refused) = event else { return None };
     Some(Deposit { amount: refused.amount })

@@ -1,16 +1,16 @@
-# A parcel service with every format: the counter takes parcels in (Protobuf) and complaints (JSON Schema), the desk turns
-# them into what happened to a parcel (two Avro event types in one topic), notifications (JSON Schema) and claims (Protobuf).
+# A parcel service that uses every schema format. `counter` produces dispatches (Protobuf) and complaints (JSON Schema). `desk`
+# turns them into tracking events (two Avro event types in one topic), notifications (JSON Schema) and claims (Protobuf).
 # Every key is a Protobuf message.
 topology: parcels
 version: 1
 
-runtime: { path: ../.. }        # this repository's runtime; a project of your own carries its source in generated/
+runtime: { path: ../.. }        # uses this repository's runtime; by default, the runtime is vendored into generated/
 
 environments:
   local: { cluster: { provider: embedded, brokers: 1 } }
   kafka: { cluster: { provider: kafka, version: "4.3.1", brokers: 1 } }
 
-allow: { topic::not-enforced: Apache Kafka takes any bytes; the embedded cluster shows what enforcing does }
+allow: { topic::not-enforced: Apache Kafka does not validate records; the embedded cluster demonstrates validation }
 
 defaults:
   topics: { partitions: 3, replication_factor: 1 }
@@ -29,30 +29,30 @@ topics:
     doc: Parcels that customers hand in.
     key: parcel
     value: dispatch
-    validate: true              # the embedded cluster refuses records of any other schema
+    validate: true              # the embedded cluster rejects records with any other schema
     owner: counter
   complaints:
-    doc: What customers are unhappy about.
+    doc: Customer complaints.
     key: parcel
     value: complaint
     validate: true
     owner: counter
   tracking:
-    doc: What happened to each parcel, one event type beside the other.
+    doc: The tracking events of each parcel, with two event types in one topic.
     key: parcel
     value: [sent, lost]
     subject_name_strategy: record
     validate: true
     owner: desk
-  notifications: { doc: What customers are told., key: parcel, value: notification, owner: desk }
-  claims:        { doc: What is paid for lost parcels., key: parcel, value: claim, owner: desk }
+  notifications: { doc: Notifications to customers., key: parcel, value: notification, owner: desk }
+  claims:        { doc: Compensation for lost parcels., key: parcel, value: claim, owner: desk }
 
 producers:
   counter: { doc: Takes parcels and complaints., topics: [dispatches, complaints] }
 
 processors:
   desk:
-    doc: Turns what comes in into what others need, each in its own format.
+    doc: Converts dispatches and complaints into tracking events, notifications and claims.
     on_error: { then: skip }
     flow:
       dispatches: { source: dispatches }
@@ -66,7 +66,7 @@ processors:
           express: event.speed() == protobuf::parcels::v1::Speed::Express
           at: TimestampMillis(at.as_ref().map_or(0, |at| at.seconds * 1_000))
       tracked: { from: sent, sink: tracking }
-      told:                     # Protobuf to JSON Schema; `urgent` is not required and may be left out
+      told:                     # Protobuf to JSON Schema; `urgent` is optional and can be omitted
         from: addressed
         into: notification
         map:
@@ -87,7 +87,7 @@ processors:
         into: lost
         map: { parcel: key.number.as_str(), customer: customer, reason: message }
       tracked-too: { from: lost, sink: tracking }
-      claim:                    # JSON Schema to Protobuf; `account` and `voucher` are of one oneof
+      claim:                    # JSON Schema to Protobuf; `account` and `voucher` belong to the same oneof
         from: gone
         into: claim
         map:
@@ -98,4 +98,4 @@ processors:
       claimed: { from: claim, sink: claims }
 
 consumers:
-  helpdesk: { doc: Writes down what customers ask about., topics: [tracking, notifications, claims], on_error: { retries: 5, backoff: 200ms..30s, then: skip } }
+  helpdesk: { doc: Logs parcel activity for customer support., topics: [tracking, notifications, claims], on_error: { retries: 5, backoff: 200ms..30s, then: skip } }

@@ -1,9 +1,9 @@
-# An order system: `checkout` writes orders, `revenue` turns the paid ones into payments, `billing` handles payments, and
-# `report` sums them up by region and minute and counts the words of customers' notes, which `board` shows.
+# An order system. `checkout` produces orders, `revenue` turns paid orders into payments, and `billing` consumes payments.
+# `report` sums payments by region and minute and counts the words in order notes; `board` shows the results.
 topology: shop
 version: 1
 
-runtime: { path: ../.. }        # this repository's runtime; a project of your own carries its source in generated/
+runtime: { path: ../.. }        # uses this repository's runtime; by default, the runtime is vendored into generated/
 
 environments:                   # the first is the default
   local:  { cluster: { provider: embedded, brokers: 3 } }
@@ -26,23 +26,23 @@ topics:
     partitions: 12
     retention: 7d
     owner: checkout
-    traffic: { rate: 500/s, peak: 3, size: 300B }     # what `topology cost` makes an estimate from
+    traffic: { rate: 500/s, peak: 3, size: 300B }     # input for the estimate of `topology cost`
   payments:
-    doc: What has been paid, keyed by the order's id.
+    doc: Payments, keyed by order id.
     key: string
     value: payment
     retention: 30d
     owner: revenue
     traffic: { rate: 400/s, peak: 3, size: 200B }
   revenue-per-minute:
-    doc: What each region has paid, once the minute is over.
+    doc: Revenue per region, emitted when each one-minute window closes.
     key: string
     value: revenue
     retention: 30d
     owner: report
     traffic: { rate: 5/m, size: 60B }
   note-words:
-    doc: How often each word stands in the notes of orders.
+    doc: How often each word occurs in order notes.
     key: string
     value: long
     cleanup: compact
@@ -69,9 +69,9 @@ processors:
           paid_at: created_at
       out:    { from: payment, sink: payments }
   report:
-    doc: Sums up payments, and counts the words of notes.
-    on_error: { then: skip }      # what it cannot read is among the dead letters of `billing`
-    idle: 30s                     # a minute ends also where no more payments come
+    doc: Sums payments and counts the words in order notes.
+    on_error: { then: skip }      # `billing` already dead-letters payments that cannot be deserialized
+    idle: 30s                     # idle timeout: windows close even when no more payments arrive
     flow:
       payments:  { source: payments }
       by-region: { from: payments, key_by: region }
@@ -88,21 +88,21 @@ processors:
       counts:    { from: by-word, aggregate: count(), into: long }
       count:     { from: counts, sink: note-words }
     tests:
-      a minute is told once it is over:
+      a minute is emitted when its window closes:
         given:
           - { in: payments, key: o1, at: 0s, value: &payment { order_id: o1, customer: ada, region: EU, amount: 12.5, paid_at: 2026-01-01T00:00:00Z } }
           - { in: payments, key: o2, at: 59s, value: { <<: *payment, order_id: o2, amount: 7.5 } }
-          - crash                       # what the minute came to so far is kept
+          - crash                       # the open window survives the crash
           - { in: payments, key: o3, at: 65s, value: { <<: *payment, order_id: o3 } }
         expect:
           revenue-per-minute: [{ key: EU, value: { minute: 2026-01-01T00:00:00Z, total: 20, payments: 2 } }]
-      a payment that comes later than the grace is left out:
+      a payment after the grace period is dropped:
         given:
           - { in: payments, key: o1, at: 65s, value: *payment }
           - { in: payments, key: o2, at: 59s, value: *payment }
         expect:
           revenue-per-minute: []
-      words are counted whatever their case:
+      word counts ignore case:
         given:
           - { in: orders, key: o1, value: &order { id: o1, customer: ada, region: EU, amount: 12.5, status: PAID, created_at: 2026-01-01T00:00:00Z, note: Tea and tea } }
           - { in: orders, key: o2, value: { <<: *order, id: o2, note: null } }
@@ -110,7 +110,7 @@ processors:
           note-words: { tea: 2, and: 1, coffee: null }
 
 consumers:
-  # A payment that fails is tried again after 1 and after 10 minutes, and is a dead letter in the end: see `topology dlq list`.
+  # A failed payment is retried in place, then after 1 and 10 minutes, and is finally dead-lettered: see `topology dlq list`.
   billing: { doc: Sends an invoice for each payment., topics: [payments],
     on_error: { retries: 5, backoff: 200ms..30s, retry_topics: [1m, 10m], then: dead_letter } }
-  board: { doc: Shows what `report` makes of it., topics: [revenue-per-minute, note-words] }
+  board: { doc: Shows the results of `report`., topics: [revenue-per-minute, note-words] }

@@ -1,4 +1,4 @@
-//! What `inventory` does about pieces that stay away. `cargo test -p warehouse-inventory` runs the tests.
+//! Timer-based shortage reminders for `inventory`. `cargo test -p warehouse-inventory` runs the tests.
 
 use std::time::Duration;
 
@@ -6,7 +6,7 @@ use topology_runtime::stream::Stage;
 
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// Tells how many pieces are still missing two days after the first was, and then each day until there are enough.
+/// Emits the number of missing pieces two days after a shortage begins, and then daily until it ends.
 pub fn overdue(missing: Option<i64>, kept: &mut Option<i64>, stage: &mut Stage<i64>) {
     match (missing, *kept) {
         (Some(0), _) => {
@@ -31,7 +31,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn more_that_goes_missing_does_not_put_it_off() {
+    fn a_growing_shortage_does_not_postpone_the_timer() {
         let (mut kept, mut stage) = (None, Stage::new(0));
         overdue(Some(5), &mut kept, &mut stage);
         let first = stage.wakes_at();

@@ -1,12 +1,12 @@
-//! What `till` calculates with. `cargo test -p warehouse-till` runs the tests.
+//! Functions for the expressions of `till`. `cargo test -p warehouse-till` runs the tests.
 
-/// What so many pieces cost, in cents: from ten on, a tenth less.
+/// Returns the total price in cents, with a 10% discount for ten or more pieces.
 pub fn total(pieces: i64, price: i64) -> i64 {
     let full = pieces * price;
     if pieces >= 10 { full - full / 10 } else { full }
 }
 
-/// What was sold so far and this many pieces, as a text.
+/// Appends a quantity to a comma-separated list.
 pub fn list(before: Option<String>, pieces: i64) -> String {
     before.map_or_else(|| pieces.to_string(), |before| format!("{before}, {pieces}"))
 }

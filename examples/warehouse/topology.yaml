@@ -1,9 +1,9 @@
-# A warehouse that is all tables: what is on its shelves, who supplies it, and what it costs. Processors keep the tables, join them
-# and add them up; `topology test` says what they make of which records.
+# A warehouse modelled as tables of shelves, suppliers and prices. The processors show joins, aggregations, windows and timers.
+# `topology test` runs the tests that each processor declares.
 topology: warehouse
 version: 1
 
-runtime: { path: ../.. }        # this repository's runtime; a project of your own carries its source in generated/
+runtime: { path: ../.. }        # uses this repository's runtime; by default, the runtime is vendored into generated/
 
 environments:
   local: { cluster: { provider: embedded, brokers: 1 } }
@@ -26,40 +26,40 @@ topics:
   suppliers: { key: long, value: supplier, cleanup: compact, partitions: 2 }
   shelves:   { key: string, value: shelf, cleanup: compact }
   prices:    { doc: "In cents, by article.", key: string, value: long, cleanup: compact }
-  sales:     { doc: "Pieces that were sold, by article.", key: string, value: long }
+  sales:     { doc: "Pieces sold, by article.", key: string, value: long }
   offers:    { key: string, value: offer, cleanup: compact }
   stock:     { key: string, value: stock, cleanup: compact }
-  places:    { doc: "Where an article was put last.", key: string, value: shelf, cleanup: compact }
-  orders:    { doc: "Pieces that have to be ordered, by article.", key: string, value: long, cleanup: compact }
+  places:    { doc: "The shelf that each article was last put on.", key: string, value: shelf, cleanup: compact }
+  orders:    { doc: "Pieces to reorder, by article.", key: string, value: long, cleanup: compact }
   reminders: { doc: "Pieces that have been missing for days, by article.", key: string, value: long }
   takings:   { doc: "In cents, by article.", key: string, value: long }
-  receipts:  { doc: "What customers get, by article.", key: string, value: string }
-  demand:    { doc: "Pieces that are usually sold at once, by article.", key: string, value: long, cleanup: compact }
-  rushes:    { doc: "What was sold of an article without a pause, one sale after the other.", key: string, value: string }
+  receipts:  { doc: "Receipt lines, by article.", key: string, value: string }
+  demand:    { doc: "Moving average of pieces per sale, by article.", key: string, value: long, cleanup: compact }
+  rushes:    { doc: "The sales in each session window, by article.", key: string, value: string }
   deliveries: { doc: "By article.", key: string, value: delivery }
   postage:   { doc: "In cents, by article.", key: string, value: long }
-  loads:     { doc: "Pieces that have left within ten seconds, by town.", key: string, value: long }
-  days:      { doc: "Pieces that have left on a day so far, by town.", key: string, value: long }
+  loads:     { doc: "Pieces shipped per ten-second window, by town.", key: string, value: long }
+  days:      { doc: "Running total of pieces shipped per day, by town.", key: string, value: long }
   moves:     { doc: "By article.", key: string, value: moves, cleanup: compact }
-  owed:      { doc: "In cents, what was sold and has not left, by article.", key: string, value: long, cleanup: compact }
+  owed:      { doc: "Value of pieces sold but not yet shipped, in cents, by article.", key: string, value: long, cleanup: compact }
   repricings: { doc: "How many prices an article has had.", key: string, value: long, cleanup: compact }
-  vans:      { doc: "Small deliveries, in a partition for each ramp.", key: string, value: delivery }
-  trucks:    { doc: "Large ones, likewise.", key: string, value: delivery }
+  vans:      { doc: "Small deliveries, with one partition per loading ramp.", key: string, value: delivery }
+  trucks:    { doc: "Large deliveries, with one partition per loading ramp.", key: string, value: delivery }
 
 producers:
-  office: { doc: Keeps the tables., topics: [articles, suppliers, shelves, prices, sales, deliveries] }
+  office: { doc: Produces the master data and the sales., topics: [articles, suppliers, shelves, prices, sales, deliveries] }
 
 processors:
   catalogue:
-    doc: Puts the name of its supplier to each article.
+    doc: Joins each article with its supplier.
     flow:
       articles:  { table: articles }
-      listed:    { from: articles, filter: is_listed }     # what is listed no more is gone from here on
+      listed:    { from: articles, filter: is_listed }     # a delisted article becomes a tombstone downstream
       suppliers: { table: suppliers }
       offers:
         from: listed
         join: suppliers
-        on: supplier                    # the key of the other row
+        on: supplier                    # the foreign key
         into: offer
         map: { title: event.title.as_str(), supplier: other.name.as_str(), days: other.days }
       out:       { from: offers, sink: offers }
@@ -77,12 +77,12 @@ processors:
           offers: { tea: { title: Green tea, supplier: Ada, days: 2 }, rice: null }
 
   inventory:
-    doc: Adds up what is on the shelves, and says what is running out.
+    doc: Totals the stock on all shelves and reports shortages.
     state: disk
     standby: true
     functions: overdue.rs
     idle: 1h
-    allow: { flow::wrong-deletion: "`places` is where an article was put last, even if it has gone since" }
+    allow: { flow::wrong-deletion: "`places` records the last shelf of an article, even after the article is removed" }
     flow:
       shelves:    { table: shelves }
       by-article: { from: shelves, key_by: article }
@@ -90,12 +90,12 @@ processors:
       stock:      { from: by-article, into: stock, aggregate: { shelves: count(), pieces: sum(pieces) } }
       stock-out:  { from: stock, sink: stock }
       missing:    { from: stock, into: long, map: (20 - pieces).max(0) }
-      settled:    { from: missing, suppress: 1m }          # shelves are filled one after the other
+      settled:    { from: missing, suppress: 1m }          # drops intermediate totals while shelves are restocked
       orders:     { from: settled, sink: orders }
       overdue:    { from: missing, process: "overdue(event, kept, stage)", keeps: long, into: long }
       reminders:  { from: overdue, sink: reminders }
     tests:
-      a shelf that is filled anew counts once:
+      a restocked shelf counts once:
         given:
           - { in: shelves, key: a1, value: { article: tea, pieces: 5 } }
           - { in: shelves, key: a2, at: 10s, value: { article: tea, pieces: 7 } }
@@ -105,7 +105,7 @@ processors:
           stock: { tea: { shelves: 1, pieces: 7 }, rice: { shelves: 1, pieces: 50 }, salt: { shelves: 1 } }
           places: { tea: { pieces: 7 }, rice: { pieces: 50 } }
           orders: { tea: 13 }
-      nobody forgets what is missing for days:
+      a lasting shortage triggers daily reminders:
         given:
           - { in: shelves, key: a1, value: { article: tea, pieces: 5 } }
           - { in: shelves, key: a2, value: { article: rice, pieces: 9 } }
@@ -119,19 +119,19 @@ processors:
           reminders: [{ key: tea, at: 2d, value: 12 }, { key: tea, at: 3d, value: 12 }]
 
   till:
-    doc: Says what was taken, at the prices of the time, and how much is usually sold; prints receipts.
+    doc: Computes takings at the price valid at each sale, tracks demand and prints receipts.
     functions: pricing.rs
     flow:
       prices: { table: prices, history: 1d }
       sales:  { source: sales }
       paid:   { from: sales, join: prices, into: long, map: "total(event, other)" }
       out:    { from: paid, sink: takings }
-      articles: { global: articles }                       # each instance has all of them
+      articles: { global: articles }                       # a global table: every instance has all rows
       named:    { from: sales, join: articles, into: string, map: "format!(\"{event} x {}\", other.title)" }
       receipts: { from: named, sink: receipts }
       bulk:   { from: sales, filter: event >= 100 }
       told:   { from: bulk, peek: "tracing::info!(article = key, pieces = event, \"sold in bulk\")" }
-      retail: { else: bulk }                               # what is sold in bulk says nothing about the others
+      retail: { else: bulk }                               # bulk sales would distort the average
       usual:  { from: retail, into: long, aggregate: "fold((3 * before.unwrap_or(event) + event) / 4)" }
       demand: { from: usual, sink: demand }
       rush:
@@ -141,7 +141,7 @@ processors:
         aggregate: "fold(list(before, event), merge = before + \", \" + &other)"
       rushes: { from: rush, sink: rushes }
     tests:
-      a sale that is told late has the price of its time:
+      an out-of-order sale uses the price at its event time:
         given:
           - { in: prices, key: tea, at: 0s, value: 300 }
           - { in: prices, key: tea, at: 10m, value: 350 }
@@ -152,7 +152,7 @@ processors:
           takings: [{ key: tea, value: 700 }, { key: tea, value: 2700 }]
           receipts: [{ key: tea, value: 10 x Green tea }]
           demand: { tea: 4 }
-      a sale between two rushes makes one of them:
+      a sale between two sessions merges them:
         given:
           - { in: sales, key: tea, at: 0s, value: 1 }
           - { in: sales, key: tea, at: 8m, value: 2 }
@@ -163,8 +163,8 @@ processors:
           demand: { tea: 1 }
 
   shipping:
-    doc: Asks the carrier what deliveries cost, and adds up what has left.
-    idle: 2s                                               # time goes on when nothing is scanned
+    doc: Looks up the postage of each delivery and totals the pieces shipped.
+    idle: 2s                                               # idle timeout: the watermark advances without input
     flow:
       deliveries: { source: deliveries, time: left_at }
       sent:       { from: deliveries, filter: 'header("carrier").is_some()' }
@@ -177,14 +177,14 @@ processors:
       seldom:     { from: days, suppress: 1m }
       days-out:   { from: seldom, sink: days }
     tests:
-      what a carrier takes has its price:
+      only a delivery with a carrier is charged postage:
         given:
           - { in: deliveries, key: tea, value: &parcel { town: Bonn, pieces: 2, left_at: 2026-01-01T00:00:01Z }, headers: { carrier: post } }
           - { in: deliveries, key: tea, value: *parcel }
         expect:
           postage: [{ key: tea, value: 450, headers: { carrier: post, currency: EUR } }]
           loads: []
-      the last load of a day counts although nothing comes after it:
+      the last window closes when the input is idle:
         given:
           - { in: deliveries, key: tea, value: { <<: *parcel, left_at: 2025-12-30T23:59:45Z } }
           - { in: deliveries, key: tea, value: { <<: *parcel, left_at: 2025-12-30T23:59:55Z } }
@@ -196,7 +196,7 @@ processors:
           days: [{ key: Bonn, value: 4 }, { key: Bonn, value: 7 }]
 
   dispatch:
-    doc: Says what customers still wait for, and sends each delivery to its ramp.
+    doc: Values the unshipped sales and routes each delivery to its ramp.
     flow:
       sales:      { source: sales }
       deliveries: { source: deliveries }
@@ -205,11 +205,11 @@ processors:
         into: moves
         aggregate: { sold: sales.sum(event), left: deliveries.sum(pieces), town: deliveries.last(town) }
       moves-out:  { from: moves, sink: moves }
-      latest:     { to_table: moves }                      # so that a new price counts as well as a new sale
+      latest:     { to_table: moves }                      # a table-table join updates on new prices too
       prices:     { table: prices }
       owed:       { from: latest, join: prices, into: long, map: (sold - left) * other }
       owed-out:   { from: owed, sink: owed }
-      changes:    { to_stream: prices }                    # a table has one price for each article
+      changes:    { to_stream: prices }                    # counts price changes rather than rows
       repricings: { from: changes, aggregate: count(), into: long }
       counted:    { from: repricings, sink: repricings }
       ramps:
@@ -218,7 +218,7 @@ processors:
         choose: if pieces < 100 { "vans" } else { "trucks" }
         partition: match town { "Bonn" => 0, "Kiel" => 1, _ => 2 }
     tests:
-      what is owed follows sales, deliveries and prices:
+      the amount owed follows sales, deliveries and prices:
         given:
           - { in: prices, key: tea, value: 300 }
           - { in: sales, key: tea, value: 5 }
@@ -240,5 +240,5 @@ processors:
           trucks: [{ key: rice }]
 
 consumers:
-  shop: { doc: Shows what can be bought., topics: [offers, stock, places, orders, reminders, takings, receipts, demand, rushes] }
+  shop: { doc: Shows offers and stock levels., topics: [offers, stock, places, orders, reminders, takings, receipts, demand, rushes] }
   accounts: { doc: Pays the carriers., topics: [postage, loads, days, moves, owed, repricings, vans, trucks] }

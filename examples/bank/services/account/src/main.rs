@@ -1,4 +1,4 @@
-//! The service `account`. What it does is what `account.rs` says.
+//! The service `account`. Its logic is defined in `account.rs`.
 
 use std::process::ExitCode;
 

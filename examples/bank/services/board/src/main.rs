@@ -8,7 +8,7 @@ fn main() -> ExitCode {
     bank_board::run(Handlers)
 }
 
-/// Logs every record; put here what the service shall do.
+/// Logs every record. Replace this with your own logic.
 struct Handlers;
 
 impl Board for Handlers {

@@ -1,4 +1,4 @@
-//! The service `ledger`. What it does is its flow in the manifest.
+//! The service `ledger`. Its logic is defined in the manifest.
 
 use std::process::ExitCode;
 

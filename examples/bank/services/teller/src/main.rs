@@ -1,4 +1,4 @@
-//! The service `teller`: people who come to a counter, one each second.
+//! The service `teller`: simulates one customer per second.
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -16,7 +16,7 @@ async fn serve(teller: Teller, context: Context) -> Result<(), HandlerError> {
     for (account, owner) in PEOPLE {
         match teller.ask_account(account, Open { owner: owner.to_owned() }).await {
             Ok(_) => teller.queue_account_commands(account, Deposit { amount: 10_000 }).await?,
-            // It is open since the last time.
+            // The account was opened in an earlier run.
             Err(CommandError::Refused { .. }) => {}
             Err(error) => return Err(error.into()),
         }
@@ -27,7 +27,7 @@ async fn serve(teller: Teller, context: Context) -> Result<(), HandlerError> {
         match turn % 5 {
             0 => teller.queue_account_commands(from, Deposit { amount }).await?,
             1 => teller.queue_account_commands(from, Withdraw { amount }).await?,
-            // Now and then somebody sends money to himself, or to an account that nobody has.
+            // Some transfers deliberately target the sender's own account or an unopened one.
             2 => teller.queue_account_commands(from, Transfer { to: "dan".to_owned(), amount }).await?,
             _ => teller.queue_account_commands(from, Transfer { to: to.to_owned(), amount }).await?,
         }

@@ -1,4 +1,4 @@
-//! The service `transfers`. What it does is its flow in the manifest.
+//! The service `transfers`. Its logic is defined in the manifest.
 
 use std::process::ExitCode;
 

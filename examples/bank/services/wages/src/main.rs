@@ -1,4 +1,4 @@
-//! The service `wages`: pays everybody in its database, each second.
+//! The service `wages`: pays all staff in its database once per second.
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -17,7 +17,7 @@ async fn pay(wages: Wages, context: Context) -> Result<(), HandlerError> {
     wages.create_tables().await?;
     sqlx::raw_sql(STAFF).execute(wages.database()).await?;
     let mut transaction = wages.database().begin().await?;
-    // The bank refuses it where the account is open.
+    // The aggregate rejects this command if the account is already open.
     wages.insert_account_commands(&mut transaction, "fay", Open { owner: "Fay".to_owned() }).await?;
     transaction.commit().await?;
     while tokio::time::timeout(Duration::from_secs(1), context.stopping()).await.is_err() {
@@ -28,7 +28,7 @@ async fn pay(wages: Wages, context: Context) -> Result<(), HandlerError> {
         for (account, amount) in staff {
             wages.insert_account_commands(&mut transaction, &account, Deposit { amount }).await?;
         }
-        // Nobody is paid whose payment is not noted, nor the other way round.
+        // The payment counters and the commands in the outbox are committed atomically.
         transaction.commit().await?;
     }
     Ok(())

@@ -1,4 +1,4 @@
-//! The service `counter`: takes a parcel every 200 ms, and a complaint about every fifth.
+//! The service `counter`: produces a dispatch every 200 ms, and a complaint for every fifth parcel.
 
 use std::process::ExitCode;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};

@@ -1,4 +1,4 @@
-//! The service `desk`. What it does is its flow in the manifest.
+//! The service `desk`. Its logic is defined in the manifest.
 
 use std::process::ExitCode;
 

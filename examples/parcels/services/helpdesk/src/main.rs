@@ -1,6 +1,6 @@
-//! The service `helpdesk`: writes down what customers ask about.
+//! The service `helpdesk`: logs parcel activity for customer support.
 //!
-//! A handler gets the type of its topic whatever the format; of a topic with several types it is an enum.
+//! A handler receives a typed value in every schema format. For a topic with several event types, the value is an enum.
 
 use std::process::ExitCode;
 
@@ -31,7 +31,7 @@ impl Helpdesk for Journal {
     async fn claims(&self, message: Message<Parcel, Claim>, _: &Context) -> Result<(), HandlerError> {
         let claim = message.value;
         let Some(amount) = &claim.amount else {
-            // Trying again would not put an amount in.
+            // A retry cannot supply the missing amount, so reject the record.
             return Err(HandlerError::reject(format!("the claim of {} has no amount", claim.customer)));
         };
         let (cents, currency) = (amount.cents, &amount.currency);

@@ -1,7 +1,7 @@
 //! The service `billing`: sends an invoice for each payment.
 //!
-//! The mail is a line in the log here. A payment may come twice after a crash, so an invoice carries the order's id
-//! for its receiver to know it by.
+//! This example logs the invoice instead of mailing it. A payment may be redelivered after a crash, so the invoice
+//! carries the order id, which lets the recipient detect duplicates.
 
 use std::process::ExitCode;
 
@@ -17,8 +17,8 @@ impl Billing for Invoices {
     async fn payments(&self, message: Message<String, events::Payment>, _: &Context) -> Result<(), HandlerError> {
         let payment = message.value;
         if payment.amount <= 0.0 {
-            // Trying again would not make it payable.
-            return Err(HandlerError::reject(format!("order {} was paid with nothing", payment.order_id)));
+            // A retry cannot fix the amount, so reject the record.
+            return Err(HandlerError::reject(format!("order {} has no positive amount", payment.order_id)));
         }
         let events::Payment { order_id, customer, region, amount, .. } = payment;
         tracing::info!("invoice to {customer} ({region}): {amount:.2} EUR for {order_id}");
@@ -36,7 +36,7 @@ mod tests {
     fn a_payment_of_nothing_is_given_up_without_another_try() {
         let mut harness = Harness::from(shop_billing::consumer(Invoices));
         let payment = events::Payment::new("o1", "ada", events::Region::Eu, 0.0, events::TimestampMillis::now());
-        let reason = "order o1 was paid with nothing".to_owned();
+        let reason = "order o1 has no positive amount".to_owned();
         assert_eq!(harness.send(&topics::PAYMENTS, "o1", &payment), Outcome::GivenUp(reason));
         assert_eq!(harness.dead_letters()[0].tries, 1);
     }

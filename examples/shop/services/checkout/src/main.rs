@@ -15,8 +15,8 @@ fn main() -> ExitCode {
     shop_checkout::run(place_orders)
 }
 
-/// Queues orders; a slow cluster slows the shop down instead of filling its memory. An order that cannot be delivered
-/// closes the shop: its customer must not wait for nothing.
+/// Queues orders. A slow cluster applies backpressure, so memory use stays bounded. A delivery failure stops the
+/// service, so that no order is lost silently.
 async fn place_orders(checkout: Checkout, context: Context) -> Result<(), HandlerError> {
     let rate = orders_per_second()?;
     let mut ticks = tokio::time::interval(Duration::from_secs_f64(1.0 / rate));
@@ -47,7 +47,7 @@ fn orders_per_second() -> Result<f64, HandlerError> {
     }
 }
 
-/// The order of this number since the shop opened: any two differ, and each is the same whenever it is made.
+/// Builds a sample order. Apart from the timestamp, its content is derived from `opened` and the sequence number.
 fn order(opened: u64, number: u64) -> Order {
     let dice = number.wrapping_mul(0x9E37_79B9_7F4A_7C15) >> 32;
     let lines = lines(dice);
@@ -55,7 +55,7 @@ fn order(opened: u64, number: u64) -> Order {
     let customer = format!("customer-{:03}", dice % 500);
     let region = Region::ALL[pick(dice, Region::ALL.len())];
     let amount = lines.iter().map(|line| f64::from(line.quantity) * line.price).sum();
-    // Fields that the schema gets later have their defaults.
+    // Fields that are added to the schema later get their defaults.
     Order {
         // Six of ten are paid, three are new, one is cancelled.
         status: match dice % 10 {
@@ -82,7 +82,7 @@ fn lines(dice: u64) -> Vec<Line> {
         .collect()
 }
 
-/// A position below `count`.
+/// Returns an index below `count`.
 fn pick(dice: u64, count: usize) -> usize {
     usize::try_from(dice).unwrap_or_default() % count
 }

@@ -1,4 +1,4 @@
-//! The service `report`. What it does is its flow in the manifest.
+//! The service `report`. Its logic is defined in the manifest.
 
 use std::process::ExitCode;
 

@@ -1,4 +1,4 @@
-//! The service `revenue`. What it does is its flow in the manifest.
+//! The service `revenue`. Its logic is defined in the manifest.
 
 use std::process::ExitCode;
 

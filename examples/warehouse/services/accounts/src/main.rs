@@ -8,7 +8,7 @@ fn main() -> ExitCode {
     warehouse_accounts::run(Handlers)
 }
 
-/// Logs every record; put here what the service shall do.
+/// Logs every record. Replace this with your own logic.
 struct Handlers;
 
 impl Accounts for Handlers {

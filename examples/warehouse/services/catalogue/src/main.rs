@@ -1,4 +1,4 @@
-//! The service `catalogue`. What it does is its flow in the manifest.
+//! The service `catalogue`. Its logic is defined in the manifest.
 
 use std::process::ExitCode;
 

@@ -1,4 +1,4 @@
-//! The service `dispatch`. What it does is its flow in the manifest.
+//! The service `dispatch`. Its logic is defined in the manifest.
 
 use std::process::ExitCode;
 

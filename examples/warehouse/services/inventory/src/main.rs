@@ -1,4 +1,4 @@
-//! The service `inventory`. What it does is its flow in the manifest.
+//! The service `inventory`. Its logic is defined in the manifest.
 
 use std::process::ExitCode;
 

@@ -1,4 +1,4 @@
-//! The service `shipping`: what its flow asks other systems.
+//! The service `shipping`: the external calls of its `enrich` stages.
 
 use std::process::ExitCode;
 
@@ -18,7 +18,7 @@ struct Carrier {
 impl Shipping for Carrier {
     async fn postage(&self, _: &str, delivery: &Delivery) -> Result<i64, HandlerError> {
         if delivery.town.is_empty() {
-            return Err(HandlerError::reject("nobody knows where it goes"));
+            return Err(HandlerError::reject("the delivery has no destination"));
         }
         Ok(self.base + self.piece * delivery.pieces)
     }

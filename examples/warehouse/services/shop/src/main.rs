@@ -1,4 +1,4 @@
-//! The service `shop`: says what can be bought, and what has to be ordered.
+//! The service `shop`: logs offers, stock levels and reorders.
 
 use std::process::ExitCode;
 
@@ -14,7 +14,7 @@ impl Shop for Board {
     async fn offers(&self, message: Message<String, Option<events::Offer>>, _: &Context) -> Result<(), HandlerError> {
         match message.value {
             Some(offer) => tracing::info!("{}, from {} in {} days", offer.title, offer.supplier, offer.days),
-            None => tracing::info!("{} is sold no more", message.key),
+            None => tracing::info!("{} is no longer sold", message.key),
         }
         Ok(())
     }

@@ -1,4 +1,4 @@
-//! The service `till`. What it does is its flow in the manifest.
+//! The service `till`. Its logic is defined in the manifest.
 
 use std::process::ExitCode;
 
