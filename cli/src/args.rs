@@ -1,4 +1,4 @@
-//! The words that the command line understands; those of the larger commands are in modules of their own.
+//! Defines the command line. The arguments of larger commands have their own modules; [`groups`] orders `--help`.
 
 mod access;
 mod aggregates;
@@ -7,6 +7,7 @@ mod console;
 mod cost;
 mod dlq;
 mod export;
+mod groups;
 mod offsets;
 mod processors;
 mod provisioning;
@@ -22,7 +23,7 @@ mod transfer;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::{Args, Parser, Subcommand, ValueEnum};
+use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 use clap_complete::Shell;
 
 pub(crate) use self::access::{AccessArgs, AccessCommand, Deed, WhoCanArgs, WhyArgs};
@@ -66,8 +67,8 @@ pub(crate) use self::transfer::{ExportArgs, ImportArgs, RegistryAddress};
 /// Declarative event-driven systems on Apache Kafka.
 #[derive(Debug, Parser)]
 #[command(name = "topology", version, max_term_width = 100, propagate_version = true)]
-#[command(after_help = "Exit codes: 0 done · 1 the project has errors · 2 usage (or changes, with plan \
-                        --detailed-exitcode) · 3 the world failed (network, disk, a missing program)")]
+#[command(after_help = "Exit codes: 0 success · 1 the project has errors · 2 usage error (or changes, with plan \
+                        --detailed-exitcode) · 3 environment error (network, disk, a missing program)")]
 pub(crate) struct Cli {
     #[command(flatten)]
     pub(crate) global: Global,
@@ -75,22 +76,30 @@ pub(crate) struct Cli {
     pub(crate) command: Command,
 }
 
-/// What every command takes.
+impl Cli {
+    /// Parses the arguments of this process, and exits after printing help or a usage error.
+    pub(crate) fn from_process() -> Self {
+        let mut matches = groups::with_grouped_help(Self::command()).get_matches();
+        Self::from_arg_matches_mut(&mut matches).unwrap_or_else(|error| error.exit())
+    }
+}
+
+/// Options that every command accepts.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct Global {
-    /// The manifest. Without it, topology.yaml is looked for in this folder and upwards.
+    /// Path to the manifest. Default: topology.yaml in the current directory or a parent directory.
     #[arg(long, global = true, value_name = "FILE", env = "TOPOLOGY_MANIFEST", help_heading = "Global options")]
     pub(crate) manifest: Option<PathBuf>,
-    /// The environment. Without it, the first of the manifest.
+    /// Environment to use. Default: the first one in the manifest.
     #[arg(long, global = true, value_name = "NAME", env = "TOPOLOGY_ENV", help_heading = "Global options")]
     pub(crate) env: Option<String>,
-    /// When to colour. `auto` colours terminals unless `NO_COLOR` is set.
+    /// When to use colour. `auto` colours terminal output unless `NO_COLOR` is set.
     #[arg(long, global = true, value_enum, default_value_t = Color::Auto, help_heading = "Global options")]
     pub(crate) color: Color,
-    /// Say less: only findings, failures and results.
+    /// Print only findings, errors and results.
     #[arg(short, long, global = true, conflicts_with = "verbose", help_heading = "Global options")]
     pub(crate) quiet: bool,
-    /// Say more.
+    /// Print more detail, including broker logs.
     #[arg(short, long, global = true, help_heading = "Global options")]
     pub(crate) verbose: bool,
 }
@@ -104,119 +113,122 @@ pub(crate) enum Color {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Make a new project that `up` runs as it is
+    /// Create a project that is ready to run
     New(NewArgs),
-    /// Make a project of the topics and schemas that a cluster has
+    /// Create a project from an existing cluster or from another tool's files
     Import(ImportProjectArgs),
-    /// Check the manifest and its schemas
+    /// Check the manifest and its schemas for errors
     #[command(visible_alias = "check")]
     Lint(LintArgs),
-    /// Say what a finding's code means, why it matters and how to mend it
+    /// Explain a lint code and how to fix the problem
     Explain(ExplainArgs),
-    /// Write the crates that follow from the manifest
+    /// Generate Rust crates from the manifest
     Generate(GenerateArgs),
-    /// Build the services; rustc's errors in expressions are shown in the manifest
+    /// Build the services, and report expression errors at their manifest lines
     Build(BuildArgs),
-    /// Run the tests that processors have in the manifest, without a cluster
+    /// Run the processor tests in the manifest, without a cluster
     Test(TestArgs),
-    /// Show the difference between the manifest and a cluster with its registry
+    /// Preview the changes that apply would make
     Plan(PlanArgs),
-    /// Make a cluster and its registry match the manifest
+    /// Create and update topics, schemas, ACLs, users and quotas to match the manifest
     Apply(ApplyArgs),
-    /// Show what has changed on a cluster since the manifest was applied
+    /// Show changes to the cluster since the last apply
     Drift(DriftArgs),
-    /// Delete what the manifest has made on a cluster
+    /// Delete all resources that the manifest owns
     Destroy(DestroyArgs),
-    /// Make what the manifest declares, and the cluster had before, the manifest's own
+    /// Take ownership of existing resources that the manifest declares
     Adopt(AdoptArgs),
-    /// Let the cluster forget that the manifest has made something; it stays
+    /// Give up ownership of resources without deleting them
     Release(ReleaseArgs),
-    /// Show what has been applied to a cluster: when, by whom, and what came of it
+    /// List earlier applies with their time, author and result
     Runs(RunsArgs),
-    /// Return what such a run has changed
+    /// Revert the changes of an earlier apply
     Undo(UndoArgs),
-    /// Check, generate, start the cluster, build, apply, and run every service
+    /// Build and run the whole system: cluster, schema registry and services
     Up(UpArgs),
-    /// Stop what `up` started, in reverse order; the data stays
+    /// Stop everything that `up` started, and keep the data
     Down(DownArgs),
-    /// Start services that are down, as `up` built them last
+    /// Start stopped services without rebuilding them
     Start(ServicesArgs),
-    /// Stop services; they stay down until `start` or another `up`
+    /// Stop services until the next `start` or `up`
     Stop(ServicesArgs),
-    /// Stop services and start them again
+    /// Restart services
     Restart(ServicesArgs),
-    /// Change how many instances of a service run, until the next `up`
+    /// Change the number of instances of a service, until the next `up`
     Scale(ScaleArgs),
-    /// Show every process and the lag of every consumer group
+    /// Show the state of each process and the lag of each consumer group
     Status(StatusArgs),
-    /// Show the running system in a browser
+    /// Serve the web console
     Console(ConsoleArgs),
-    /// Show what processes wrote
+    /// Show the logs of services and other processes
     Logs(LogsArgs),
-    /// Topics by hand: records are read and written as their schemas say, leaders elected
+    /// Consume and produce records, elect leaders and reassign partitions
     Topic(TopicArgs),
-    /// Where services are in their topics: shown, moved, saved; a failing record is skipped here
+    /// Show, reset, skip, export or import consumer group offsets
     Offsets(OffsetsArgs),
-    /// Let a service handle records again
+    /// Reprocess records, or rebuild the state of a processor (backfill)
     Replay(ReplayArgs),
-    /// What stream processors keep: shown, and forgotten to begin anew
+    /// Inspect or reset the state of a stream processor
     Processors(ProcessorsArgs),
-    /// Ask a stream processor what it keeps, while it runs
+    /// Query the state stores of a running processor (interactive queries)
     Query(QueryArgs),
-    /// Show what has happened to an aggregate, and what it was after each event
+    /// Show the events of an aggregate and its state after each one
     History(HistoryArgs),
-    /// Aggregates: asked to do something, and checked against their history
+    /// Send commands to event-sourced aggregates; verify or rebuild their state
     Aggregates(AggregatesArgs),
-    /// Dead letters: the records that services have given up
+    /// List, replay or purge the records in dead-letter queues
     Dlq(DlqArgs),
-    /// Who may do what on the cluster, and why
+    /// Show which principals have access through ACLs, and why
     Access(AccessArgs),
-    /// A Kafka cluster of this program's own, without Java or Docker; never for production
+    /// Run an embedded Kafka cluster without Java or Docker (not for production)
     Cluster(ClusterArgs),
-    /// Draw the system
+    /// Draw a diagram of the system
     Graph(GraphArgs),
-    /// Estimate what the system costs a month, by provider
+    /// Estimate the monthly cost of the system for each provider
     Cost(CostArgs),
-    /// Write what other programs need to run the system, to watch it, and to speak to it
+    /// Export files for Kubernetes, Docker, systemd, Grafana or AsyncAPI
     Export {
         #[command(subcommand)]
         command: ExportCommand,
     },
-    /// Compare, print and lay out schemas: files, git revisions, standard input
+    /// Check compatibility of schemas; compare, format or fingerprint them
     Schema(SchemaArgs),
-    /// The schema registry
+    /// Run, export or import a schema registry
     Registry(RegistryArgs),
-    /// Print the completions of a shell
+    /// Print a shell completion script
     Completions {
-        /// The shell.
+        /// Shell to generate completions for.
         shell: Shell,
     },
-    /// Print the manual page, or write the pages of all commands
+    /// Print the man page, or write man pages for all commands
     Man {
-        /// The folder for the pages. Without it, the page of `topology` goes to stdout.
+        /// Directory to write the pages to. Default: print the page of `topology` to stdout.
+        #[arg(value_name = "DIR")]
         folder: Option<PathBuf>,
     },
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct NewArgs {
-    /// The folder to make; its last part names the topology (a-z, 0-9 and -).
+    /// Directory to create. Its last component is the name of the topology (a-z, 0-9 and -).
+    #[arg(value_name = "DIR")]
     pub(crate) folder: PathBuf,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct LintArgs {
-    /// `human` goes to stderr, the others to stdout.
+    /// Output format. `human` goes to stderr, the others to stdout.
     #[arg(long, value_enum, default_value_t = LintFormat::Human)]
     pub(crate) format: LintFormat,
-    /// Compare every subject's schema with that of a git revision, and say in which order services must roll out.
+    /// Check every subject for compatibility with its schema at a git revision, and report the rollout order of the
+    /// services.
     #[arg(long, value_name = "REVISION")]
     pub(crate) against: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum LintFormat {
-    /// Source excerpts for people.
+    /// Text with source excerpts.
     Human,
     /// One JSON document.
     Json,
@@ -228,39 +240,39 @@ pub(crate) enum LintFormat {
 
 #[derive(Debug, Args)]
 pub(crate) struct ExplainArgs {
-    /// The code, such as `topic::too-many-replicas`. Without it, all codes are listed.
+    /// Lint code, such as `topic::too-many-replicas`. Default: list all codes.
     pub(crate) code: Option<String>,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct GenerateArgs {
-    /// Write nothing; fail with a diff where a generated file is missing, stale or left over.
+    /// Do not write files; fail with a diff if a generated file is missing, outdated or obsolete.
     #[arg(long)]
     pub(crate) check: bool,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct BuildArgs {
-    /// Optimise.
+    /// Build with optimisations.
     #[arg(long)]
     pub(crate) release: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Format {
-    /// Text for people.
+    /// Human-readable text.
     Human,
     /// One JSON document on stdout.
     Json,
 }
 
-/// How to reach a cluster other than the environment's.
+/// Options that override the addresses of the environment.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct Endpoints {
-    /// Use this cluster instead of the environment's.
+    /// Bootstrap servers to use instead of the environment's.
     #[arg(long, value_name = "HOST:PORT,...", env = "TOPOLOGY_BOOTSTRAP_SERVERS", value_parser = servers)]
     pub(crate) bootstrap_servers: Option<String>,
-    /// Use this schema registry instead of the environment's.
+    /// Schema registry to use instead of the environment's.
     #[arg(long, value_name = "URL", env = "TOPOLOGY_SCHEMA_REGISTRY_URL")]
     pub(crate) registry_url: Option<String>,
 }
@@ -268,73 +280,78 @@ pub(crate) struct Endpoints {
 #[derive(Debug, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag of its own, and any may be with any other")]
 pub(crate) struct UpArgs {
-    /// Build the services with optimisation.
+    /// Build the services with optimisations.
     #[arg(long)]
     pub(crate) release: bool,
-    /// Choose free ports where the remembered ones are taken.
+    /// Use free ports if the previously used ones are taken.
     #[arg(long, env = "TOPOLOGY_ANY_PORT", value_parser = clap::builder::FalseyValueParser::new())]
     pub(crate) any_port: bool,
-    /// Leave out the console, which shows the running system in a browser.
+    /// Do not start the web console.
     #[arg(long, env = "TOPOLOGY_NO_CONSOLE", value_parser = clap::builder::FalseyValueParser::new())]
     pub(crate) no_console: bool,
-    /// Let the console move consumer groups and partitions, restart services, replay dead letters and elect leaders. Without it, it only shows.
+    /// Allow the console to reset offsets, reassign partitions, restart services, replay DLQ records and elect leaders.
+    /// By default it is read-only.
     #[arg(long)]
     pub(crate) allow_writes: bool,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct DownArgs {
-    /// Remove the environment's data too: brokers' logs, registry, ports.
+    /// Also delete the environment's data: broker logs, registered schemas and port assignments.
     #[arg(long)]
     pub(crate) purge: bool,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct ServicesArgs {
-    /// The services, each with all its instances; or single processes, such as `billing-2`.
+    /// Services (all of their instances) or single processes, such as `billing-2`.
     #[arg(required = true, value_name = "NAME")]
     pub(crate) names: Vec<String>,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct ScaleArgs {
-    /// The services, each with the number of its instances, such as `billing=3`.
+    /// Services and their instance counts, such as `billing=3`.
     #[arg(required = true, value_name = "NAME=COUNT", value_parser = scale)]
     pub(crate) services: Vec<(String, u32)>,
 }
 
 fn scale(text: &str) -> Result<(String, u32), &'static str> {
-    let (name, count) = text.split_once('=').ok_or("write NAME=COUNT, such as `billing=3`")?;
+    let (name, count) = text.split_once('=').ok_or("expected NAME=COUNT, such as `billing=3`")?;
     let count = count.parse().ok().filter(|count| (1..=1000).contains(count));
-    count.map(|count| (name.to_owned(), count)).ok_or("the count is a number from 1 to 1000; `topology stop` ends all")
+    count
+        .map(|count| (name.to_owned(), count))
+        .ok_or("the count must be from 1 to 1000; use `topology stop` to stop all instances")
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct StatusArgs {
+    /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     pub(crate) format: Format,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct LogsArgs {
-    /// The services, each with all its instances, or single processes; all that run without a name.
+    /// Services (all of their instances) or single processes. Default: all running processes.
     pub(crate) names: Vec<String>,
-    /// Keep showing new lines.
+    /// Wait for new lines and print them.
     #[arg(short, long)]
     pub(crate) follow: bool,
-    /// How many lines back to begin, for each process.
+    /// Number of most recent lines to show for each process.
     #[arg(short = 'n', long, default_value_t = 100, value_name = "LINES")]
     pub(crate) tail: usize,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct GraphArgs {
+    /// Output format.
     #[arg(long, value_enum, default_value_t = GraphFormat::Mermaid)]
     pub(crate) format: GraphFormat,
-    /// What to draw. Without it: brokers, registry, topics and services in one picture.
+    /// View to draw. Default: brokers, registry, topics and services in one diagram.
     #[arg(long, value_enum)]
     pub(crate) view: Option<GraphView>,
-    /// The topic of `lineage`; the topic, schema or service of `impact`.
+    /// Topic for `--view lineage`; topic, schema or service for `--view impact`.
     #[arg(required_if_eq_any([("view", "lineage"), ("view", "impact")]))]
     pub(crate) name: Option<String>,
 }
@@ -345,9 +362,9 @@ pub(crate) enum GraphFormat {
     Mermaid,
     /// Graphviz.
     Dot,
-    /// A picture for browsers.
+    /// An SVG image.
     Svg,
-    /// A page of one file, with a search, lineage by a click, and a table.
+    /// A self-contained HTML page with search, clickable lineage and a table.
     Html,
     /// One JSON document.
     Json,
@@ -355,17 +372,17 @@ pub(crate) enum GraphFormat {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum GraphView {
-    /// What runs in the environment: brokers, registry, monitoring, services.
+    /// The processes of the environment: brokers, registry, monitoring and services.
     System,
-    /// Who writes and reads what.
+    /// The services that produce to and consume from each topic.
     DataFlow,
-    /// All that a topic comes from, and all that comes from it.
+    /// Everything upstream and downstream of a topic.
     Lineage,
-    /// What is touched if a topic, a schema or a service changes.
+    /// Everything that a change to a topic, schema or service affects.
     Impact,
 }
 
-/// Addresses of brokers, as they were written.
+/// Validates a list of broker addresses and returns it unchanged.
 fn servers(text: &str) -> Result<String, String> {
     let is_address = |server: &str| {
         server
@@ -374,7 +391,7 @@ fn servers(text: &str) -> Result<String, String> {
     };
     // To the console, an empty variable means none.
     match text.split(',').map(str::trim).find(|server| !text.is_empty() && !is_address(server)) {
-        Some(other) => Err(format!("`{other}` is no address of a broker: write its host and port, such as kafka:9092")),
+        Some(other) => Err(format!("`{other}` is not a broker address; expected HOST:PORT, such as kafka:9092")),
         None => Ok(text.to_owned()),
     }
 }
@@ -390,13 +407,14 @@ fn size(text: &str) -> Result<usize, String> {
         "mb" => 1_000_000,
         "g" | "gib" => 1 << 30,
         "gb" => 1_000_000_000,
-        unit => return Err(format!("`{unit}` is not a unit of size: B, kB, KiB, MB, MiB, GB and GiB are")),
+        unit => return Err(format!("`{unit}` is not a size unit; use B, kB, KiB, MB, MiB, GB or GiB")),
     };
-    let number: usize = digits.trim().parse().map_err(|_| "a size is a whole number with a unit: 4MiB".to_owned())?;
+    let number: usize =
+        digits.trim().parse().map_err(|_| "expected a whole number with a unit, such as 4MiB".to_owned())?;
     number
         .checked_mul(factor)
         .filter(|size| *size > 0)
-        .ok_or_else(|| "a size is at least 1 and fits in memory".to_owned())
+        .ok_or_else(|| "the size must be at least 1 byte and fit in memory".to_owned())
 }
 
 /// A duration whose milliseconds fit a Kafka `long`.

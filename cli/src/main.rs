@@ -50,7 +50,6 @@ mod command;
 
 use std::process::ExitCode;
 
-use clap::Parser;
 use tikv_jemallocator::Jemalloc;
 
 /// Answers about thousands of topics are large. It gives their room back; the one of glibc keeps it for as long as a console runs.
@@ -58,7 +57,7 @@ use tikv_jemallocator::Jemalloc;
 static ALLOCATOR: Jemalloc = Jemalloc;
 
 fn main() -> ExitCode {
-    let cli = args::Cli::parse();
+    let cli = args::Cli::from_process();
     let terminal = terminal::Terminal::new(&cli.global);
     match command::run(cli, terminal) {
         Ok(_) if terminal::lost() => exit::ExitStatus::World.into(),

@@ -1,11 +1,11 @@
-//! The words of `access`: who may do what, and why.
+//! Arguments of `access`.
 
 use clap::{Args, Subcommand, ValueEnum};
 
 use super::{Endpoints, Format};
 
 #[derive(Debug, Args)]
-#[command(after_help = "The manifest answers, and the cluster beside it where one can be reached.")]
+#[command(after_help = "The answer is based on the manifest. If the cluster is reachable, its ACLs are checked too.")]
 pub(crate) struct AccessArgs {
     #[command(subcommand)]
     pub(crate) command: AccessCommand,
@@ -13,26 +13,27 @@ pub(crate) struct AccessArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AccessCommand {
-    /// Show who may read or write a topic
+    /// List the principals that can read or write a topic
     WhoCan(WhoCanArgs),
-    /// Show what a principal or a service may do, and what each right is for
+    /// List the ACLs of a principal or service, with the reason for each
     Why(WhyArgs),
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct WhoCanArgs {
-    /// What is done with the topic.
-    #[arg(value_enum, value_name = "DEED")]
+    /// Operation on the topic.
+    #[arg(value_enum, value_name = "OPERATION")]
     pub(crate) deed: Deed,
-    /// The topic.
+    /// Name of the topic.
     pub(crate) topic: String,
+    /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     pub(crate) format: Format,
     #[command(flatten)]
     pub(crate) endpoints: Endpoints,
 }
 
-/// What is done with a topic.
+/// An operation on a topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Deed {
     Read,
@@ -41,9 +42,10 @@ pub(crate) enum Deed {
 
 #[derive(Debug, Args)]
 pub(crate) struct WhyArgs {
-    /// The principal, such as `User:analytics`, or a service.
+    /// Principal, such as `User:analytics`, or the name of a service.
     #[arg(value_name = "PRINCIPAL")]
     pub(crate) who: String,
+    /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     pub(crate) format: Format,
     #[command(flatten)]

@@ -1,4 +1,4 @@
-//! The words of `cluster`.
+//! Arguments of `cluster`.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -15,53 +15,53 @@ pub(crate) struct ClusterArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ClusterCommand {
-    /// Start a cluster for development and tests; it needs no manifest
+    /// Start a cluster for development and tests; no manifest is needed
     Up(ClusterUpArgs),
-    /// Show the cluster that runs
+    /// Show the status of the running cluster
     Status(ClusterStatusArgs),
-    /// Stop the cluster; the data stays
+    /// Stop the cluster and keep its data
     Down(ClusterDownArgs),
-    /// Make the running cluster misbehave, to see what clients do
+    /// Inject faults into the running cluster to test clients
     Fault(ClusterFaultArgs),
-    /// Serve a cluster as another process wants it: what `up` and `cluster up --detach` start
+    /// Run the cluster process that `up` and `cluster up --detach` start
     #[command(hide = true)]
     Serve(ClusterServeArgs),
 }
 
-/// The folder of a cluster.
+/// Selects a cluster by its data directory.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct ClusterFolder {
-    /// The cluster's folder. Default: that of the project's running `up`, else topology/cluster in the user's state
-    /// folder (`$XDG_STATE_HOME`, ~/.local/state).
+    /// Data directory of the cluster. Default: the cluster of this project's running `up`, otherwise topology/cluster
+    /// in `$XDG_STATE_HOME` or ~/.local/state.
     #[arg(long, value_name = "DIR", env = "TOPOLOGY_CLUSTER_DATA")]
     pub(crate) data: Option<PathBuf>,
 }
 
-/// How a cluster is to be, whoever starts it.
+/// Options shared by `cluster up` and `cluster serve`.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct ClusterShape {
-    /// Keep the data in memory; it is gone when the cluster stops.
+    /// Store data in memory only; it is lost when the cluster stops.
     #[arg(long)]
     pub(crate) ephemeral: bool,
-    /// A broker setting as in Kafka's server.properties, such as num.partitions=6; may come several times.
+    /// Broker config as in server.properties, such as num.partitions=6. Can be repeated.
     #[arg(long, value_name = "KEY=VALUE", value_parser = setting)]
     pub(crate) config: Vec<(String, String)>,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct ClusterUpArgs {
-    /// How many brokers it answers as, each in a rack of its own. Default: as many as its data has, or 3.
+    /// Number of brokers, each in its own rack. Default: the number in the existing data, or 3.
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u16).range(1..=100))]
     pub(crate) brokers: Option<u16>,
-    /// The port of the first broker; the others follow. 0 takes free ones.
+    /// Port of the first broker; the others use consecutive ports. 0 picks free ports.
     #[arg(long, default_value_t = crate::local::embedded::FIRST_PORT)]
     pub(crate) port: u16,
-    /// Where its data lives. Default: topology/cluster in the user's state folder (`$XDG_STATE_HOME`, ~/.local/state).
+    /// Data directory. Default: topology/cluster in `$XDG_STATE_HOME` or ~/.local/state.
     #[arg(long, value_name = "DIR", env = "TOPOLOGY_CLUSTER_DATA")]
     pub(crate) data: Option<PathBuf>,
     #[command(flatten)]
     pub(crate) shape: ClusterShape,
-    /// Return as soon as every broker answers; `cluster down` stops it.
+    /// Run in the background, and return when all brokers are ready. Stop it with `cluster down`.
     #[arg(long)]
     pub(crate) detach: bool,
 }
@@ -70,6 +70,7 @@ pub(crate) struct ClusterUpArgs {
 pub(crate) struct ClusterStatusArgs {
     #[command(flatten)]
     pub(crate) folder: ClusterFolder,
+    /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     pub(crate) format: Format,
 }
@@ -78,7 +79,7 @@ pub(crate) struct ClusterStatusArgs {
 pub(crate) struct ClusterDownArgs {
     #[command(flatten)]
     pub(crate) folder: ClusterFolder,
-    /// Remove its data too.
+    /// Also delete the cluster's data.
     #[arg(long)]
     pub(crate) purge: bool,
 }
@@ -93,130 +94,131 @@ pub(crate) struct ClusterFaultArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum FaultCommand {
-    /// Shut a broker down: its port refuses, its leaders move
+    /// Stop a broker: it refuses connections and its partitions get new leaders
     Stop(BrokerArg),
-    /// Start a stopped broker again, on the port that it had
+    /// Restart a stopped broker on its previous port
     Start(BrokerArg),
-    /// Let a broker hang: it takes requests and answers none
+    /// Freeze a broker: it accepts requests but never responds
     Freeze(BrokerArg),
-    /// Let a frozen broker go on
+    /// Resume a frozen broker
     Thaw(BrokerArg),
-    /// Cut a broker off from the other brokers, not from clients
+    /// Disconnect a broker from the other brokers, but not from clients
     Isolate(BrokerArg),
-    /// Let an isolated broker see the others again
+    /// Reconnect an isolated broker to the other brokers
     Rejoin(BrokerArg),
     /// Delay requests
     Delay {
-        /// How long, such as 500ms or 2s.
+        /// Delay, such as 500ms or 2s.
         #[arg(value_parser = duration)]
         by: Duration,
         #[command(flatten)]
         requests: RequestArgs,
     },
-    /// Answer requests with an error
+    /// Fail requests with an error code
     Fail {
-        /// The error by Kafka's name, such as `NOT_LEADER_OR_FOLLOWER`, or its number.
+        /// Kafka error name, such as `NOT_LEADER_OR_FOLLOWER`, or its numeric code.
         #[arg(value_name = "ERROR", allow_hyphen_values = true)]
         error: String,
         #[command(flatten)]
         requests: RequestArgs,
     },
-    /// Cut the connections of requests
+    /// Close the connection when a request arrives
     Disconnect {
         #[command(flatten)]
         requests: RequestArgs,
     },
-    /// Handle requests, and cut their connections instead of an answer
+    /// Process requests, then close the connection without responding
     LoseAnswer {
         #[command(flatten)]
         requests: RequestArgs,
     },
-    /// Let appends fail as on a full disk
+    /// Fail appends as if the disk were full
     FillDisk {
-        /// The broker; every broker without it.
+        /// Broker id. Default: all brokers.
         broker: Option<i32>,
     },
-    /// Make room on the disk again
+    /// Undo `fill-disk`
     FreeDisk {
-        /// The broker, as it was filled.
+        /// Broker id, if one was given to `fill-disk`.
         broker: Option<i32>,
     },
-    /// Let another in-sync replica lead a partition
+    /// Move the leadership of a partition to another in-sync replica
     MoveLeader {
-        /// The topic.
+        /// Name of the topic.
         topic: String,
-        /// The partition.
+        /// Partition number.
         partition: i32,
-        /// The new leader; the next in-sync replica without it.
+        /// New leader. Default: the next in-sync replica.
         #[arg(long, value_name = "BROKER")]
         to: Option<i32>,
     },
-    /// Let a coordinator lose its memory and read it back from its log
+    /// Make a coordinator drop its in-memory state and reload it from its log
     ForgetCoordinator {
-        /// What it coordinates.
+        /// Type of coordinator.
         kind: CoordinatorKind,
-        /// The group, or the transactional id.
+        /// Group id or transactional id.
         key: String,
     },
-    /// Set the cluster's clock forward, or back: timeouts, retention and expiry follow
+    /// Move the cluster's clock forward or back, which affects timeouts, retention and expiry
     JumpClock {
-        /// By how much, such as 7d, 1h or -10m.
+        /// Amount, such as 7d, 1h or -10m.
         #[arg(value_parser = signed_duration, allow_hyphen_values = true)]
         by: i64,
     },
     /// Run retention and compaction now
     Clean,
-    /// Show the faults in force
+    /// List the active faults
     List {
+        /// Output format.
         #[arg(long, value_enum, default_value_t = Format::Human)]
         format: Format,
     },
-    /// Lift a fault by its number, or all; the clock stays where it is
+    /// Clear one fault or all faults; the clock is not reset
     Clear {
-        /// The number that `list` shows; without it, every fault.
+        /// Fault id, as shown by `list`. Default: all faults.
         id: Option<u32>,
     },
 }
 
 #[derive(Clone, Copy, Debug, Args)]
 pub(crate) struct BrokerArg {
-    /// The broker's id; the first is 1.
+    /// Broker id, starting at 1.
     pub(crate) broker: i32,
 }
 
-/// Which requests are meant; what is not given matches all.
+/// Selects requests; an omitted option matches all.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct RequestArgs {
-    /// Only those of this API, by Kafka's name: Produce, Fetch, FindCoordinator, ...
+    /// Only requests of this Kafka API: Produce, Fetch, FindCoordinator, ...
     #[arg(long, value_name = "NAME")]
     pub(crate) api: Option<String>,
-    /// Only those to this broker.
+    /// Only requests to this broker.
     #[arg(long, value_name = "ID")]
     pub(crate) broker: Option<i32>,
-    /// Only those of this client.id.
+    /// Only requests with this client.id.
     #[arg(long, value_name = "CLIENT_ID")]
     pub(crate) client: Option<String>,
-    /// Only so many; then the fault is over.
+    /// Clear the fault after this many requests.
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) times: Option<u32>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum CoordinatorKind {
-    /// Of a consumer group.
+    /// Group coordinator.
     Group,
-    /// Of a transactional id.
+    /// Transaction coordinator.
     Transaction,
-    /// Of a share group's state.
+    /// Share coordinator.
     Share,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct ClusterServeArgs {
-    /// The port of each broker; 0 for a free one.
+    /// Port of each broker; 0 picks a free port.
     #[arg(long, value_delimiter = ',', required = true)]
     pub(crate) ports: Vec<u16>,
-    /// The cluster's folder.
+    /// Data directory of the cluster.
     #[arg(long, value_name = "DIR")]
     pub(crate) data: PathBuf,
     #[command(flatten)]
@@ -231,6 +233,6 @@ fn signed_duration(text: &str) -> Result<i64, String> {
 }
 
 fn setting(text: &str) -> Result<(String, String), String> {
-    let (key, value) = text.split_once('=').ok_or("a setting is written KEY=VALUE")?;
-    if key.is_empty() { Err("the name is missing".to_owned()) } else { Ok((key.to_owned(), value.to_owned())) }
+    let (key, value) = text.split_once('=').ok_or("expected KEY=VALUE")?;
+    if key.is_empty() { Err("the key is empty".to_owned()) } else { Ok((key.to_owned(), value.to_owned())) }
 }

@@ -1,4 +1,4 @@
-//! The words of `dlq`: dead letters.
+//! Arguments of `dlq`.
 
 use clap::{Args, Subcommand};
 use records::Place;
@@ -13,35 +13,36 @@ pub(crate) struct DlqArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum DlqCommand {
-    /// List the records that services have given up, and why
+    /// List dead-lettered records with their errors
     List(DlqListArgs),
-    /// Show them whole: key, value, headers
+    /// Show the key, value and headers of dead-lettered records
     Show(DlqShowArgs),
-    /// Let the service handle them again; nobody else sees them
+    /// Send dead-lettered records back to the service; other consumers do not see them
     Replay(DlqReplayArgs),
-    /// Delete them for good
+    /// Permanently delete the dead-lettered records of a service
     Purge(DlqPurgeArgs),
 }
 
-/// Which dead letters are meant.
+/// Selects DLQ records.
 #[derive(Debug, Args)]
 pub(crate) struct Chosen {
-    /// Only those of these records, such as `orders:3:1234`.
+    /// Only the DLQ entries for these source records, such as `orders:3:1234`.
     #[arg(value_name = "TOPIC:PARTITION:OFFSET")]
     pub(crate) records: Vec<Place>,
-    /// Only those that failed so: `poison`, `rejected`, `failed`, `panicked`, `refused` or `oversized`. Several are allowed.
+    /// Only this kind of failure: `poison`, `rejected`, `failed`, `panicked`, `refused` or `oversized`. Can be
+    /// repeated.
     #[arg(long)]
     pub(crate) kind: Vec<String>,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct DlqListArgs {
-    /// The service, or any consumer group. Default: all services that keep dead letters.
+    /// Service or consumer group. Default: all services with a dead-letter queue.
     #[arg(value_name = "SERVICE")]
     pub(crate) service: Option<String>,
     #[command(flatten)]
     pub(crate) chosen: Chosen,
-    /// `json` gives one object a line.
+    /// Output format. `json` prints one object per line.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     pub(crate) format: Format,
     #[command(flatten)]
@@ -50,12 +51,12 @@ pub(crate) struct DlqListArgs {
 
 #[derive(Debug, Args)]
 pub(crate) struct DlqShowArgs {
-    /// The service, or any consumer group.
+    /// Service or consumer group.
     #[arg(value_name = "SERVICE")]
     pub(crate) service: String,
     #[command(flatten)]
     pub(crate) chosen: Chosen,
-    /// `json` gives one object a line.
+    /// Output format. `json` prints one object per line.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     pub(crate) format: Format,
     #[command(flatten)]
@@ -64,15 +65,15 @@ pub(crate) struct DlqShowArgs {
 
 #[derive(Debug, Args)]
 pub(crate) struct DlqReplayArgs {
-    /// The service, or any consumer group.
+    /// Service or consumer group.
     #[arg(value_name = "SERVICE")]
     pub(crate) service: String,
     #[command(flatten)]
     pub(crate) chosen: Chosen,
-    /// Also those that were replayed before.
+    /// Include records that were already replayed.
     #[arg(long)]
     pub(crate) again: bool,
-    /// Say how many it would be, and change nothing.
+    /// Count the matching records without replaying them.
     #[arg(long)]
     pub(crate) dry_run: bool,
     #[command(flatten)]
@@ -81,10 +82,10 @@ pub(crate) struct DlqReplayArgs {
 
 #[derive(Debug, Args)]
 pub(crate) struct DlqPurgeArgs {
-    /// The service, or any consumer group.
+    /// Service or consumer group.
     #[arg(value_name = "SERVICE")]
     pub(crate) service: String,
-    /// Do not ask.
+    /// Do not prompt for confirmation.
     #[arg(short, long)]
     pub(crate) yes: bool,
     #[command(flatten)]

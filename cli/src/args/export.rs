@@ -1,4 +1,4 @@
-//! The words of `export`.
+//! Arguments of `export`.
 
 use std::path::PathBuf;
 
@@ -8,12 +8,13 @@ use crate::command::export::Image;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ExportCommand {
-    /// Write a dashboard for Grafana and alert rules for Prometheus, over the metrics of the console and the services
+    /// Write a Grafana dashboard and Prometheus alert rules for the console and service metrics
     Grafana {
-        /// The folder for `dashboard.json` and `alerts.yaml`, which are replaced.
+        /// Directory for `dashboard.json` and `alerts.yaml`. Existing files are overwritten.
+        #[arg(value_name = "DIR")]
         folder: PathBuf,
     },
-    /// Write resources for Kubernetes: the services, how they scale, and Kafka with its topics and users for Strimzi
+    /// Write Kubernetes resources: workloads, KEDA autoscaling, and Strimzi clusters, topics and users
     #[command(after_help = "Examples:\n  topology export kubernetes | kubectl apply -f -\n  \
                             topology export kubernetes --env prod --image registry.example.com/shop/{service}:1.4.0 -o deploy")]
     Kubernetes {
@@ -29,24 +30,24 @@ pub(crate) enum ExportCommand {
         #[command(flatten)]
         output: ExportOutput,
     },
-    /// Write the system for Docker Compose: the services, and Kafka and a registry where the environment has none elsewhere
+    /// Write a Docker Compose file for the services, plus Kafka and a registry unless they are external
     Compose {
         #[command(flatten)]
         image: ExportImage,
         #[command(flatten)]
         output: ExportOutput,
     },
-    /// Write a unit of systemd for each service
+    /// Write a systemd unit for each service instance
     Systemd {
         #[command(flatten)]
         output: ExportOutput,
     },
-    /// Write an AsyncAPI 3 document: topics, the schemas of their records, and who reads and writes them
+    /// Write an AsyncAPI 3 document with the topics, their schemas, producers and consumers
     Asyncapi {
-        /// The version of the system that the document is of.
+        /// API version to put in the document.
         #[arg(long, value_name = "VERSION", default_value = "1.0.0")]
         api_version: String,
-        /// How it is written.
+        /// Output format.
         #[arg(long, value_enum, default_value_t = AsyncapiFormat::Yaml)]
         format: AsyncapiFormat,
         #[command(flatten)]
@@ -64,15 +65,14 @@ pub(crate) enum AsyncapiFormat {
 
 #[derive(Debug, Args)]
 pub(crate) struct ExportImage {
-    /// What the images of services are called, with `{service}` where the name of each belongs. Default:
-    /// TOPOLOGY-{service}:latest.
+    /// Image name pattern, in which `{service}` is replaced by the service name. Default: TOPOLOGY-{service}:latest.
     #[arg(long = "image", value_name = "NAME")]
     pub(crate) name: Option<Image>,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct ExportOutput {
-    /// The folder for the files, which are replaced. Default: all go to stdout.
-    #[arg(short = 'o', long = "output", value_name = "FOLDER")]
+    /// Directory to write the files to; existing files are overwritten. Default: print to stdout.
+    #[arg(short = 'o', long = "output", value_name = "DIR")]
     pub(crate) folder: Option<PathBuf>,
 }

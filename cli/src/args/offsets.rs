@@ -1,4 +1,4 @@
-//! The words of `offsets` and `replay`: where consumer groups are, and where they go.
+//! Arguments of `offsets`.
 
 use std::path::PathBuf;
 
@@ -15,36 +15,39 @@ pub(crate) struct OffsetsArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum OffsetsCommand {
-    /// Show where services are in each partition, where it ends, and how far they are behind
+    /// Show the committed offset, end offset and lag of each partition
     Show(OffsetsShowArgs),
-    /// Send a service to another place in its topics
+    /// Reset the committed offsets of a service or consumer group
     Reset(OffsetsResetArgs),
-    /// Step over the one record that a service is stuck at
+    /// Skip the record that a service is stuck on
     Skip(OffsetsSkipArgs),
-    /// Write positions to a file
+    /// Export committed offsets to a file
     Export(OffsetsExportArgs),
-    /// Take positions from a file
+    /// Import committed offsets from a file
     Import(OffsetsImportArgs),
 }
 
-/// How positions are moved.
+/// Options of the commands that change committed offsets.
 #[derive(Clone, Copy, Debug, Args)]
 pub(crate) struct MoveArgs {
-    /// Show where the service would go, and change nothing.
+    /// Show the result without changing anything.
     #[arg(long)]
     pub(crate) dry_run: bool,
-    /// Stop the service that `up` runs, and start it again afterwards: positions only move while nobody reads.
+    /// If `up` runs the service, stop it first and start it again afterwards. Offsets can change only while the group
+    /// is inactive.
     #[arg(long)]
     pub(crate) restart: bool,
+    /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     pub(crate) format: Format,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct OffsetsShowArgs {
-    /// The service, or any consumer group. Default: all services that read.
+    /// Service or consumer group. Default: all services that consume.
     #[arg(value_name = "SERVICE")]
     pub(crate) service: Option<String>,
+    /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     pub(crate) format: Format,
     #[command(flatten)]
@@ -53,17 +56,17 @@ pub(crate) struct OffsetsShowArgs {
 
 #[derive(Debug, Args)]
 pub(crate) struct OffsetsResetArgs {
-    /// The service, or any consumer group.
+    /// Service or consumer group.
     #[arg(value_name = "SERVICE")]
     pub(crate) service: String,
-    /// Where to: `earliest`, `latest`, `-N` or `+N` from where it is, a duration such as `10m` (so long ago), a time such as
-    /// `2026-03-01T09:30:00Z`, or, in a single partition, an offset.
+    /// Target: `earliest`, `latest`, `-N` or `+N` relative to the committed offset, a duration such as `10m` (that long
+    /// ago), a timestamp such as `2026-03-01T09:30:00Z`, or an offset (for a single partition).
     #[arg(long, value_name = "POINT", allow_hyphen_values = true)]
     pub(crate) to: Point,
     /// Only this topic.
     #[arg(long)]
     pub(crate) topic: Option<String>,
-    /// Only this partition; several are allowed.
+    /// Only this partition. Can be repeated.
     #[arg(long, value_name = "NUMBER", requires = "topic")]
     pub(crate) partition: Vec<i32>,
     #[command(flatten)]
@@ -74,19 +77,19 @@ pub(crate) struct OffsetsResetArgs {
 
 #[derive(Debug, Args)]
 pub(crate) struct OffsetsSkipArgs {
-    /// The service, or any consumer group.
+    /// Service or consumer group.
     #[arg(value_name = "SERVICE")]
     pub(crate) service: String,
-    /// The record as the log of the service names it, such as `orders:3:1234`.
+    /// Record to skip, as shown in the service's log, such as `orders:3:1234`.
     #[arg(value_name = "TOPIC:PARTITION:OFFSET", required_unless_present = "topic")]
     pub(crate) record: Option<Place>,
-    /// The record's topic, in place of TOPIC:PARTITION:OFFSET.
+    /// Topic of the record; an alternative to TOPIC:PARTITION:OFFSET.
     #[arg(long, conflicts_with = "record", requires_all = ["partition", "offset"])]
     pub(crate) topic: Option<String>,
-    /// Its partition.
+    /// Partition of the record.
     #[arg(long, value_name = "NUMBER", requires = "topic")]
     pub(crate) partition: Option<i32>,
-    /// Its offset.
+    /// Offset of the record.
     #[arg(long, value_name = "NUMBER", requires = "topic")]
     pub(crate) offset: Option<i64>,
     #[command(flatten)]
@@ -97,10 +100,10 @@ pub(crate) struct OffsetsSkipArgs {
 
 #[derive(Debug, Args)]
 pub(crate) struct OffsetsExportArgs {
-    /// The service, or any consumer group. Default: all services that read.
+    /// Service or consumer group. Default: all services that consume.
     #[arg(value_name = "SERVICE")]
     pub(crate) service: Option<String>,
-    /// The file. Default: stdout.
+    /// File to write. Default: stdout.
     #[arg(long, value_name = "FILE")]
     pub(crate) file: Option<PathBuf>,
     #[command(flatten)]
@@ -109,10 +112,10 @@ pub(crate) struct OffsetsExportArgs {
 
 #[derive(Debug, Args)]
 pub(crate) struct OffsetsImportArgs {
-    /// The service, or any consumer group. Default: all that are in the file.
+    /// Service or consumer group. Default: all groups in the file.
     #[arg(value_name = "SERVICE")]
     pub(crate) service: Option<String>,
-    /// The file that `offsets export` wrote. Default: stdin.
+    /// File written by `offsets export`. Default: stdin.
     #[arg(long, value_name = "FILE")]
     pub(crate) file: Option<PathBuf>,
     #[command(flatten)]

@@ -1,4 +1,4 @@
-//! The words of `processors`: what stream processors keep.
+//! Arguments of `processors`.
 
 use clap::{Args, Subcommand, ValueEnum};
 use records::Point;
@@ -13,20 +13,22 @@ pub(crate) struct ProcessorsArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ProcessorsCommand {
-    /// Show the internal topics of a processor, and the watermarks of its stages while it runs
+    /// Show the internal topics of a processor and, if it is running, the watermark of each stage
     Describe(ProcessorsDescribeArgs),
-    /// Let a processor forget everything that it keeps, and begin anew
+    /// Delete the state of a processor and reset its offsets
     Reset(ProcessorsResetArgs),
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct ProcessorsDescribeArgs {
-    /// The processor.
+    /// Name of the processor.
     #[arg(value_name = "PROCESSOR")]
     pub(crate) processor: String,
+    /// Output format.
     #[arg(long, value_enum, default_value_t = FlowFormat::Human)]
     pub(crate) format: FlowFormat,
-    /// Ask the instance with this HTTP port for its watermarks; repeat it for each instance. Default: those that `up` runs.
+    /// HTTP address of an instance to read watermarks from; repeat for each instance. Default: the instances that `up`
+    /// runs.
     #[arg(long, value_name = "HOST:PORT")]
     pub(crate) at: Vec<String>,
     #[command(flatten)]
@@ -35,29 +37,29 @@ pub(crate) struct ProcessorsDescribeArgs {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum FlowFormat {
-    /// Text for people.
+    /// Human-readable text.
     Human,
     /// One JSON document on stdout.
     Json,
-    /// The whole flow as a Mermaid flowchart, which Markdown viewers draw.
+    /// The flow as a Mermaid flowchart.
     Mermaid,
 }
 
 #[derive(Debug, Args)]
 #[command(
-    after_help = "The topics that the processor has for itself are deleted and made again, and it reads its sources from \
-                        --to on. What it has written to other topics stays: whoever reads those sees the new results \
-                        after the old ones."
+    after_help = "Deletes and recreates the processor's internal topics, and resets its source offsets to --to. \
+                  Records that it already wrote to other topics are not deleted, so downstream consumers see the new \
+                  results after the old ones."
 )]
 pub(crate) struct ProcessorsResetArgs {
-    /// The processor.
+    /// Name of the processor.
     #[arg(value_name = "PROCESSOR")]
     pub(crate) processor: String,
-    /// Where it begins in its sources: `earliest`, `latest`, a duration such as `2h` (so long ago), or a time such as
-    /// `2026-03-01T09:30:00Z`.
+    /// Where to start in the source topics: `earliest`, `latest`, a duration such as `2h` (that long ago), or a
+    /// timestamp such as `2026-03-01T09:30:00Z`.
     #[arg(long, value_name = "POINT", default_value = "earliest", allow_hyphen_values = true)]
     pub(crate) to: Point,
-    /// Do not ask.
+    /// Do not prompt for confirmation.
     #[arg(short, long)]
     pub(crate) yes: bool,
     #[command(flatten)]

@@ -1,4 +1,4 @@
-//! The words of `registry`; those of copying one are in `transfer`.
+//! Arguments of `registry`; those of `export` and `import` are in `transfer`.
 
 use std::num::NonZeroU32;
 use std::path::PathBuf;
@@ -16,41 +16,42 @@ pub(crate) struct RegistryArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum RegistryCommand {
-    /// Serve Confluent's REST API over a cluster; the schemas live in its compacted topic _schemas
+    /// Run a Confluent-compatible schema registry that stores schemas in a Kafka topic
     ///
-    /// The settings, the endpoints, and how to run several instances are in docs/registry.md.
+    /// Schemas are stored in a compacted topic, _schemas by default. Several instances can share the topic: one is the
+    /// leader, and the others forward writes to it.
     Serve(ServeArgs),
-    /// Print a line for the file of users (`serve --auth`); the password is read from standard input
+    /// Print an entry for the user file of `serve --auth`; the password is read from stdin
     User(UserArgs),
-    /// Write everything that a registry holds to a folder: texts, ids, references, settings
+    /// Back up a registry to a directory: schemas, ids, references and settings
     Export(ExportArgs),
-    /// Put an export into a registry with the same ids and versions; what is there already is left alone
+    /// Restore an export with the same ids and versions, skipping versions that already exist
     Import(ImportArgs),
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct ServeArgs {
-    /// The cluster.
+    /// Bootstrap servers of the Kafka cluster.
     #[arg(long, value_name = "HOST:PORT,...")]
     pub(crate) bootstrap_servers: String,
-    /// The address to listen on. Any but 127.0.0.1 lets other machines in: give it users and a certificate.
+    /// Address to listen on. Any address other than 127.0.0.1 exposes the registry to other machines, so also set
+    /// --auth and --tls-cert.
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:8081")]
     pub(crate) listen: std::net::SocketAddr,
-    /// The topic of the log.
+    /// Topic that stores the schemas.
     #[arg(long, default_value = "_schemas")]
     pub(crate) topic: String,
-    /// Settings of the Kafka client, as for Kafka's tools: security.protocol, sasl.mechanism, sasl.jaas.config, PEM
-    /// files; librdkafka's names work too.
+    /// Kafka client properties file, as for Kafka's command-line tools: security.protocol, sasl.mechanism,
+    /// sasl.jaas.config, PEM files. librdkafka property names work too.
     #[arg(long, value_name = "FILE")]
     pub(crate) command_config: Option<PathBuf>,
-    /// The URL under which other registries on the same topic reach this one. Default: made of --listen.
+    /// URL that other instances use to reach this one. Default: derived from --listen.
     #[arg(long, value_name = "URL")]
     pub(crate) advertise: Option<String>,
-    /// Trust other registries on the same topic whose certificates are of this authority, beside those that the system
-    /// trusts: PEM.
+    /// CA certificates (PEM) to trust for connections to other instances, in addition to the system's.
     #[arg(long, value_name = "FILE")]
     pub(crate) tls_ca: Option<PathBuf>,
-    /// Never lead: forward every write to a registry that does.
+    /// Never become the leader; forward all writes to it.
     #[arg(long)]
     pub(crate) follow: bool,
     #[command(flatten)]
@@ -60,53 +61,55 @@ pub(crate) struct ServeArgs {
 #[derive(Debug, Args)]
 #[command(next_help_heading = "HTTP")]
 pub(crate) struct HttpArgs {
-    /// Ask for a user name and a password; the file has lines `NAME:BCRYPT-HASH:ROLE`, with read, write or admin as role.
+    /// Require HTTP basic authentication. Each line of the file is `NAME:BCRYPT-HASH:ROLE`, where ROLE is read, write
+    /// or admin.
     #[arg(long, value_name = "FILE", env = "TOPOLOGY_REGISTRY_AUTH")]
     pub(crate) auth: Option<PathBuf>,
-    /// Encrypt with this certificate, and the ones that lead to its authority: PEM. Read again when it changes.
+    /// Serve TLS with this certificate chain (PEM). The file is reloaded when it changes.
     #[arg(long, value_name = "FILE", requires = "tls_key")]
     pub(crate) tls_cert: Option<PathBuf>,
-    /// The certificate's private key: PEM.
+    /// Private key of the certificate (PEM).
     #[arg(long, value_name = "FILE", requires = "tls_cert")]
     pub(crate) tls_key: Option<PathBuf>,
-    /// Refuse everything that changes something, with 42205.
+    /// Reject all writes with error code 42205.
     #[arg(long)]
     pub(crate) read_only: bool,
-    /// Confluent's release whose error codes are answered: an incompatible schema is 409 up to 7, 40901 from 8.
+    /// Confluent major version whose error codes to use: an incompatible schema is 409 in version 7 and 40901 in
+    /// version 8.
     #[arg(long, value_name = "RELEASE", default_value_t = 8, value_parser = clap::value_parser!(u8).range(7..=8))]
     pub(crate) api_level: u8,
-    /// The largest body of a request: 500kB, 4MiB, or a number of bytes.
+    /// Maximum size of a request body: 500kB, 4MiB, or a number of bytes.
     #[arg(long, value_name = "SIZE", default_value = "4MiB", value_parser = size)]
     pub(crate) max_body: usize,
-    /// How many connections are served at once; one more takes the place of one that waits for a request.
+    /// Maximum number of open connections. At the limit, a new connection replaces an idle one.
     #[arg(long, value_name = "NUMBER", default_value = "4096")]
     pub(crate) max_connections: NonZeroU32,
-    /// How many requests one address may send in a second, before 429. Without it, as many as it likes.
+    /// Maximum requests per second from one address; further requests get 429. Default: unlimited.
     #[arg(long, value_name = "NUMBER")]
     pub(crate) rate_limit: Option<NonZeroU32>,
-    /// How many checks of schemas may wait for a processor, before 503.
+    /// Maximum number of schema checks waiting for a CPU; further requests get 503.
     #[arg(long, value_name = "NUMBER", default_value_t = 256)]
     pub(crate) max_waiting_checks: u16,
-    /// How long a connection may be silent.
+    /// Close connections that are idle for this long.
     #[arg(long, value_name = "DURATION", default_value = "60s", value_parser = duration)]
     pub(crate) idle_timeout: Duration,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct UserArgs {
-    /// The user's name.
+    /// User name.
     pub(crate) name: String,
-    /// What the user may do.
+    /// Role of the user.
     #[arg(long, value_enum, default_value_t = UserRole::Read)]
     pub(crate) role: UserRole,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum UserRole {
-    /// Read, and compare without storing.
+    /// Read schemas and check compatibility.
     Read,
-    /// Register as well, and delete so that it can be had back.
+    /// Also register and soft-delete schemas.
     Write,
-    /// Everything: configurations, modes, and deletion for good.
+    /// Also change configs and modes, and delete permanently.
     Admin,
 }

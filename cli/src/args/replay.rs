@@ -1,4 +1,4 @@
-//! The words of `replay`.
+//! Arguments of `replay`.
 
 use clap::Args;
 use records::Point;
@@ -7,32 +7,33 @@ use super::{Endpoints, MoveArgs};
 
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Without --from, all that a processor keeps is made anew: a process beside the running ones handles everything \
-                        again, with the flow of the working folder. Only when it has caught up do the instances stop for a moment, \
-                        and go on with the new state. --dry-run says how many rows would be others.\n\n\
-                        With --from, the service goes back there and handles everything from then on again. With --to, \
-                        the records between the two are copied to its retry topic, which it reads besides: it needs \
-                        `on_error: { then: dead_letter }`, and goes on where it is. Of a compacted topic, only the records \
-                        that are still there are handled again."
+    after_help = "Without --from, rebuilds the state of a processor (backfill). A separate process reprocesses all \
+                  source records with the flow in this directory while the instances keep running. When it has \
+                  caught up, the instances pause briefly and continue with the new state. --dry-run reports how many \
+                  rows would change.\n\n\
+                  With --from, resets the offsets of the service to that point, so that it reprocesses every later \
+                  record. With --from and --to, copies the records in that range to the service's retry topic and \
+                  leaves its offsets unchanged; this requires `on_error: { then: dead_letter }`. In a compacted \
+                  topic, only the records that survived compaction are reprocessed."
 )]
 pub(crate) struct ReplayArgs {
-    /// The service, or any consumer group.
+    /// Service or consumer group.
     #[arg(value_name = "SERVICE")]
     pub(crate) service: String,
-    /// The first record to handle again: `earliest`, `-N` from where the service is, a duration such as `10m` (so long ago), a
-    /// time such as `2026-03-01T09:30:00Z`, or, in a single partition, an offset.
+    /// First record to reprocess: `earliest`, `-N` relative to the committed offset, a duration such as `10m` (that
+    /// long ago), a timestamp such as `2026-03-01T09:30:00Z`, or an offset (for a single partition).
     #[arg(long, value_name = "POINT", allow_hyphen_values = true)]
     pub(crate) from: Option<Point>,
-    /// The record to end before, likewise. Default: there is none.
+    /// Stop before this point, written like --from. Default: no end.
     #[arg(long, value_name = "POINT", allow_hyphen_values = true, requires = "from")]
     pub(crate) to: Option<Point>,
     /// Only this topic.
     #[arg(long, requires = "from")]
     pub(crate) topic: Option<String>,
-    /// Only this partition; several are allowed.
+    /// Only this partition. Can be repeated.
     #[arg(long, value_name = "NUMBER", requires = "topic")]
     pub(crate) partition: Vec<i32>,
-    /// Do not ask where something cannot be as it was.
+    /// Do not prompt when the rebuilt state may differ, for example because source records have expired.
     #[arg(short, long, conflicts_with = "from")]
     pub(crate) yes: bool,
     #[command(flatten)]

@@ -1,4 +1,4 @@
-//! The words of `schema`.
+//! Arguments of `schema`.
 
 use std::path::PathBuf;
 
@@ -14,28 +14,28 @@ pub(crate) struct SchemaArgs {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum SchemaCommand {
-    /// Check whether a new schema may follow an old one
+    /// Check whether a new schema is compatible with an old one
     Check(SchemaCheckArgs),
-    /// Show every difference between two schemas, and what it does to readers on both sides
+    /// List the differences between two schemas and their effect on compatibility
     Diff(SchemaDiffArgs),
-    /// Lay schema files out; only white space changes
+    /// Format schema files; only whitespace changes
     Fmt(SchemaFmtArgs),
-    /// Print the text that registries store
+    /// Print the canonical form of a schema, as a registry stores it
     Canonical(SchemaCanonicalArgs),
-    /// Print what a schema is known by: MD5, GUID, and Avro's fingerprints
+    /// Print the MD5, GUID and Avro fingerprints of a schema
     Fingerprint(SchemaFingerprintArgs),
     /// Explain a compatibility rule
     Explain(SchemaExplainArgs),
 }
 
-/// How a schema is read that no manifest describes.
+/// Options for reading a schema outside a manifest.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct SchemaTextArgs {
-    /// The format; without it, the file's extension says: .avsc, .avdl, .avpr, .proto or .json.
+    /// Schema format. Default: inferred from the extension (.avsc, .avdl, .avpr, .proto or .json).
     #[arg(long = "type", value_enum, value_name = "TYPE")]
     pub(crate) schema_type: Option<SchemaType>,
-    /// A text that the schema refers to by this name; may come several times. What Protobuf files import and JSON Schemas
-    /// refer to is found by itself beside the file or above it.
+    /// Schema reference: a name and the file that defines it. Can be repeated. Protobuf imports and JSON Schema
+    /// references are found automatically in the schema's directory and its parents.
     #[arg(long, value_name = "NAME=FILE", value_parser = reference)]
     pub(crate) reference: Vec<(String, PathBuf)>,
 }
@@ -59,29 +59,30 @@ Examples:
   topology schema check --against registry --registry-url URL  the same, against what is registered
   topology schema check order.avsc --against registry --subject orders-value --registry-url URL")]
 pub(crate) struct SchemaCheckArgs {
-    /// The schema in use and the one to follow it, or with `--against` the latter alone: files, `git:REVISION:FILE`, or -
-    /// for standard input. Without any, `--against` checks every schema of the manifest.
+    /// Old and new schema, or only the new one with `--against`. Each is a file, `git:REVISION:FILE`, or - for stdin.
+    /// With `--against` and no schema, every schema of the manifest is checked.
     #[arg(value_name = "SCHEMA", num_args = 0..=2)]
     pub(crate) schemas: Vec<String>,
-    /// What the schema is compared with: `git:REVISION` or `registry`.
+    /// Baseline to compare with: `git:REVISION` or `registry`.
     #[arg(long, value_name = "WHAT", value_parser = against)]
     pub(crate) against: Option<CheckAgainst>,
-    /// The subject whose versions a file is compared with, for `--against registry`.
+    /// Subject to compare the file with, for `--against registry`.
     #[arg(long, value_name = "SUBJECT")]
     pub(crate) subject: Option<String>,
-    /// The registry, unless it is that of the manifest's environment.
+    /// Schema registry to use instead of the environment's.
     #[arg(long, value_name = "URL", env = "TOPOLOGY_SCHEMA_REGISTRY_URL")]
     pub(crate) registry_url: Option<String>,
-    /// A PEM file of certificate authorities that are trusted besides the system's, for `--registry-url`.
+    /// CA certificates (PEM) to trust for `--registry-url`, in addition to the system's.
     #[arg(long, value_name = "FILE", requires = "registry_url")]
     pub(crate) ca_file: Option<PathBuf>,
-    /// What must be kept. Default: what the manifest or the registry asks for, or backward.
+    /// Compatibility level. Default: the level in the manifest or the registry, otherwise backward.
     #[arg(long, value_enum, ignore_case = true)]
     pub(crate) level: Option<LevelName>,
-    /// How JSON Schemas are judged: `lenient` lets optional properties come and go in open content models.
+    /// Compatibility policy for JSON Schema. `lenient` allows adding and removing optional properties in open content
+    /// models.
     #[arg(long, value_enum)]
     pub(crate) policy: Option<PolicyName>,
-    /// `human` goes to stderr, the others to stdout.
+    /// Output format. `human` goes to stderr, the others to stdout.
     #[arg(long, value_enum, default_value_t = LintFormat::Human)]
     pub(crate) format: LintFormat,
     #[command(flatten)]
@@ -101,26 +102,26 @@ fn against(text: &str) -> Result<CheckAgainst, String> {
     match text.strip_prefix("git:") {
         Some(revision) if !revision.is_empty() => Ok(CheckAgainst::Git(revision.to_owned())),
         None if text == "registry" => Ok(CheckAgainst::Registry),
-        _ => Err("write `git:REVISION` or `registry`".to_owned()),
+        _ => Err("expected `git:REVISION` or `registry`".to_owned()),
     }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 #[value(rename_all = "snake_case")]
 pub(crate) enum LevelName {
-    /// Nothing.
+    /// No compatibility check.
     None,
-    /// The new schema reads old data.
+    /// The new schema can read data written with the previous version.
     Backward,
-    /// The new schema reads data of all versions.
+    /// The new schema can read data written with any earlier version.
     BackwardTransitive,
-    /// Old schemas read new data.
+    /// The previous version can read data written with the new schema.
     Forward,
-    /// Schemas of all versions read new data.
+    /// All earlier versions can read data written with the new schema.
     ForwardTransitive,
-    /// Both.
+    /// Backward and forward.
     Full,
-    /// Both, for all versions.
+    /// Backward and forward, against all earlier versions.
     FullTransitive,
 }
 
@@ -128,19 +129,20 @@ pub(crate) enum LevelName {
 pub(crate) enum PolicyName {
     /// Every document that was valid must stay valid.
     Strict,
-    /// Optional properties may come and go.
+    /// Optional properties can be added and removed.
     Lenient,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct SchemaDiffArgs {
-    /// The old schema: a file, `git:REVISION:FILE`, or - for standard input.
+    /// Old schema: a file, `git:REVISION:FILE`, or - for stdin.
     pub(crate) old: String,
-    /// The new schema.
+    /// New schema, in the same forms.
     pub(crate) new: String,
-    /// How JSON Schemas are judged.
+    /// Compatibility policy for JSON Schema.
     #[arg(long, value_enum, default_value_t = PolicyName::Strict)]
     pub(crate) policy: PolicyName,
+    /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     pub(crate) format: Format,
     #[command(flatten)]
@@ -149,19 +151,19 @@ pub(crate) struct SchemaDiffArgs {
 
 #[derive(Debug, Args)]
 pub(crate) struct SchemaFmtArgs {
-    /// The files: .avsc, .avdl, .avpr, .proto or .json.
+    /// Files to format: .avsc, .avdl, .avpr, .proto or .json.
     #[arg(required = true)]
     pub(crate) files: Vec<PathBuf>,
-    /// Write nothing; name the files that are laid out otherwise, and exit with 1 if there are any.
+    /// Do not write; list the files that need formatting, and exit with 1 if there are any.
     #[arg(long)]
     pub(crate) check: bool,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct SchemaCanonicalArgs {
-    /// The schema: a file, `git:REVISION:FILE`, or - for standard input.
+    /// Schema: a file, `git:REVISION:FILE`, or - for stdin.
     pub(crate) file: String,
-    /// Which form.
+    /// Form to print.
     #[arg(long, value_enum, default_value_t = CanonicalForm::Stored)]
     pub(crate) form: CanonicalForm,
     #[command(flatten)]
@@ -170,13 +172,13 @@ pub(crate) struct SchemaCanonicalArgs {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum CanonicalForm {
-    /// What a registry stores.
+    /// The form that a registry stores.
     Stored,
-    /// What a registry stores under `normalize=true`.
+    /// The form that a registry stores with `normalize=true`.
     Normalized,
     /// Avro, with every reference inlined.
     Resolved,
-    /// Avro's Parsing Canonical Form, which fingerprints are made of.
+    /// Avro's Parsing Canonical Form, the input of fingerprints.
     Parsing,
     /// Protobuf, as a `FileDescriptorProto` in base64.
     Serialized,
@@ -185,7 +187,7 @@ pub(crate) enum CanonicalForm {
 }
 
 impl CanonicalForm {
-    /// The registry's word, of those that are its output formats.
+    /// The name of this form in the registry's `format` parameter.
     pub(crate) fn registry_name(self) -> &'static str {
         match self {
             Self::Stored => "default",
@@ -200,8 +202,9 @@ impl CanonicalForm {
 
 #[derive(Debug, Args)]
 pub(crate) struct SchemaFingerprintArgs {
-    /// The schema: a file, `git:REVISION:FILE`, or - for standard input.
+    /// Schema: a file, `git:REVISION:FILE`, or - for stdin.
     pub(crate) file: String,
+    /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     pub(crate) format: Format,
     #[command(flatten)]
@@ -210,7 +213,7 @@ pub(crate) struct SchemaFingerprintArgs {
 
 #[derive(Debug, Args)]
 pub(crate) struct SchemaExplainArgs {
-    /// The rule, such as `READER_FIELD_MISSING_DEFAULT_VALUE`. Without it, all rules are listed.
+    /// Rule name, such as `READER_FIELD_MISSING_DEFAULT_VALUE`. Default: list all rules.
     pub(crate) rule: Option<String>,
 }
 
@@ -248,9 +251,9 @@ impl From<PolicyName> for schema::compatibility::Policy {
 }
 
 fn reference(text: &str) -> Result<(String, PathBuf), String> {
-    let (name, file) = text.split_once('=').ok_or("a reference is written NAME=FILE")?;
+    let (name, file) = text.split_once('=').ok_or("expected NAME=FILE")?;
     if name.is_empty() || file.is_empty() {
-        return Err("a reference is written NAME=FILE".to_owned());
+        return Err("expected NAME=FILE".to_owned());
     }
     Ok((name.to_owned(), PathBuf::from(file)))
 }

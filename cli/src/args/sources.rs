@@ -1,4 +1,4 @@
-//! The words of `import`.
+//! Arguments of `import`.
 
 use std::path::PathBuf;
 
@@ -9,23 +9,25 @@ use super::{Endpoints, Format};
 
 #[derive(Debug, Args)]
 #[command(
-    override_usage = "topology import [OPTIONS] <FOLDER>\n       topology import [OPTIONS] --from <TOOL> <FILE>...",
-    after_help = "Nothing on the cluster is changed. Where it asks for a password, import with a manifest that has its environment:\n  \
-                        topology import shop --manifest clusters.yaml --env prod\n\
-                  With the files of another tool no cluster is needed. What cannot be carried over is listed with its line and the reason:\n  \
-                        topology import --from strimzi topics.yaml users.yaml"
+    override_usage = "topology import [OPTIONS] <DIR>\n       topology import [OPTIONS] --from <TOOL> <FILE>...",
+    after_help = "The cluster is not modified. If it requires authentication, use a manifest that defines its \
+                  environment:\n  \
+                  topology import shop --manifest clusters.yaml --env prod\n\
+                  Files of another tool need no cluster. Skipped items are listed with their line and the reason:\n  \
+                  topology import --from strimzi topics.yaml users.yaml"
 )]
 pub(crate) struct ImportProjectArgs {
-    /// The folder to make; its last part names the topology (a-z, 0-9 and -). With `--from`, the files to read.
-    #[arg(required = true, value_name = "FOLDER|FILE")]
+    /// Directory to create; its last component is the name of the topology (a-z, 0-9 and -). With `--from`, the files
+    /// to read.
+    #[arg(required = true, value_name = "DIR|FILE")]
     pub(crate) paths: Vec<PathBuf>,
-    /// Read the files of another tool, and no cluster.
+    /// Import the files of another tool instead of a cluster.
     #[arg(long, value_enum, value_name = "TOOL")]
     pub(crate) from: Option<SourceTool>,
-    /// The folder to make of these files. Without it, the manifest comes into this one.
-    #[arg(long, value_name = "FOLDER", requires = "from")]
+    /// Directory to create for `--from`. Default: write the manifest to the current directory.
+    #[arg(long, value_name = "DIR", requires = "from")]
     pub(crate) to: Option<PathBuf>,
-    /// How to tell what is left out of these files.
+    /// Format of the report of skipped items.
     #[arg(long, value_enum, default_value_t = Format::Human, requires = "from")]
     pub(crate) format: Format,
     #[command(flatten)]
@@ -34,7 +36,7 @@ pub(crate) struct ImportProjectArgs {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum SourceTool {
-    /// JulieOps, once the Kafka Topology Builder: descriptors and plans.
+    /// JulieOps (formerly Kafka Topology Builder): descriptors and plans.
     Julie,
     /// kafka-gitops: state files.
     KafkaGitops,
@@ -44,7 +46,7 @@ pub(crate) enum SourceTool {
     Terraform,
     /// Strimzi: topics and users.
     Strimzi,
-    /// AsyncAPI 2 and 3, with bindings for Kafka.
+    /// AsyncAPI 2 and 3 with Kafka bindings.
     Asyncapi,
 }
 

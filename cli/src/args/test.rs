@@ -1,22 +1,23 @@
-//! The words of `test`.
+//! Arguments of `test`.
 
 use clap::Args;
 
 use super::Format;
 
 #[derive(Debug, Args)]
-#[command(
-    after_help = "Exit codes: 0 every test passed · 1 a test failed, a value does not fit its schema, or the services \
-                        cannot be built · 2 usage, such as a name that no test has · 3 the world failed\n\n\
-                        Examples:\n  topology test\n  topology test report\n  topology test 'is told once'\n  \
-                        topology test --format json | jq '.tests[] | select(.passed | not)'"
-)]
+#[command(after_help = "Exit codes: 0 every test passed · 1 a test failed, a value does not match its schema, or the \
+                  services cannot be built · 2 usage error, such as an unknown test name · 3 environment error\n\n\
+                  Examples:\n  \
+                  topology test\n  \
+                  topology test report\n  \
+                  topology test 'late record'\n  \
+                  topology test --format json | jq '.tests[] | select(.passed | not)'")]
 pub(crate) struct TestArgs {
-    /// Only the tests of these processors, or those with these words in their names.
+    /// Run only the tests of these processors, or the tests whose names contain these strings.
     #[arg(value_name = "NAME")]
     pub(crate) names: Vec<String>,
-    /// `human` goes to stderr, `json` to stdout: `format_version`, `tests` (`processor`, `name`, `file`, `line`, `passed`,
-    /// `failures`) and `summary`.
+    /// Output format. `human` goes to stderr; `json` goes to stdout, with the fields `format_version`, `tests`
+    /// (`processor`, `name`, `file`, `line`, `passed`, `failures`) and `summary`.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     pub(crate) format: Format,
 }

@@ -1,4 +1,4 @@
-//! The words of `registry export` and `registry import`.
+//! Arguments of `registry export` and `registry import`.
 
 use std::path::PathBuf;
 
@@ -6,14 +6,14 @@ use clap::Args;
 
 use super::Format;
 
-/// How a registry is reached.
+/// Options for connecting to a registry.
 #[derive(Clone, Debug, Args)]
 pub(crate) struct RegistryAddress {
-    /// The registry: ours, Confluent's, Karapace, Apicurio (…/apis/ccompat/v7) or Redpanda. A user name and a password
-    /// come from `TOPOLOGY_SCHEMA_REGISTRY_USERNAME` and `TOPOLOGY_SCHEMA_REGISTRY_PASSWORD`.
+    /// URL of the registry: `topology registry serve`, Confluent, Karapace, Apicurio (…/apis/ccompat/v7) or Redpanda.
+    /// Credentials are read from `TOPOLOGY_SCHEMA_REGISTRY_USERNAME` and `TOPOLOGY_SCHEMA_REGISTRY_PASSWORD`.
     #[arg(long, value_name = "URL", env = "TOPOLOGY_SCHEMA_REGISTRY_URL")]
     pub(crate) registry_url: String,
-    /// A PEM file of certificate authorities that are trusted besides the system's.
+    /// CA certificates (PEM) to trust in addition to the system's.
     #[arg(long, value_name = "FILE")]
     pub(crate) ca_file: Option<PathBuf>,
 }
@@ -22,9 +22,10 @@ pub(crate) struct RegistryAddress {
 pub(crate) struct ExportArgs {
     #[command(flatten)]
     pub(crate) registry: RegistryAddress,
-    /// The folder to write: a new one, an empty one, or an earlier export, which is replaced as a whole.
+    /// Directory to write. It must be new, empty or an earlier export, which is replaced entirely.
+    #[arg(value_name = "DIR")]
     pub(crate) folder: PathBuf,
-    /// Only subjects that begin with this; `:.staging:` is a context. Default: all of every context.
+    /// Only subjects with this prefix; `:.staging:` selects a context. Default: all subjects of all contexts.
     #[arg(long, value_name = "PREFIX", default_value = ":*:", hide_default_value = true)]
     pub(crate) subject_prefix: String,
 }
@@ -33,17 +34,19 @@ pub(crate) struct ExportArgs {
 pub(crate) struct ImportArgs {
     #[command(flatten)]
     pub(crate) registry: RegistryAddress,
-    /// A folder that `registry export` wrote.
+    /// Directory written by `registry export`.
+    #[arg(value_name = "DIR")]
     pub(crate) folder: PathBuf,
-    /// Say what would be written, and write nothing.
+    /// Show the changes without applying them.
     #[arg(long)]
     pub(crate) dry_run: bool,
-    /// Leave configurations and modes as they are.
+    /// Do not import configs and modes.
     #[arg(long)]
     pub(crate) no_settings: bool,
-    /// Do not ask.
+    /// Do not prompt for confirmation.
     #[arg(short, long)]
     pub(crate) yes: bool,
+    /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     pub(crate) format: Format,
 }
