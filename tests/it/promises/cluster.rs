@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use topology_tests::poll;
 
 use super::servers::{Cluster, Registry};
-use super::{is_recording, pack, unpack};
+use super::{is_recording, pack, released, unpack};
 
 /// When the records were made, by their own word.
 const MOMENT: i64 = 1_796_083_200_000;
@@ -29,18 +29,21 @@ const JSON: &str = r#"{"type":"object","properties":{"page":{"type":"string"}}}"
 
 #[test]
 fn a_released_cluster_opens_with_its_records_transactions_offsets_and_schemas() {
-    let folder = tempfile::tempdir().expect("a temporary folder can be made");
     if is_recording() {
+        let folder = tempfile::tempdir().expect("a temporary folder can be made");
         story::tell(folder.path());
         return pack(folder.path(), "cluster.tar.gz");
     }
-    unpack("cluster.tar.gz", folder.path());
-    let cluster = Cluster::start(folder.path());
-    records_are_what_they_were(&cluster);
-    groups_go_on_where_they_were(&cluster);
-    an_abandoned_transaction_does_not_hinder_the_next(&cluster);
-    schemas_keep_their_ids(&Registry::start(&cluster));
-    cluster.stop();
+    for archive in released("cluster.tar.gz") {
+        let folder = tempfile::tempdir().expect("a temporary folder can be made");
+        unpack(&archive, folder.path());
+        let cluster = Cluster::start(folder.path());
+        records_are_what_they_were(&cluster);
+        groups_go_on_where_they_were(&cluster);
+        an_abandoned_transaction_does_not_hinder_the_next(&cluster);
+        schemas_keep_their_ids(&Registry::start(&cluster));
+        cluster.stop();
+    }
 }
 
 fn records_are_what_they_were(cluster: &Cluster) {

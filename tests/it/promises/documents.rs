@@ -64,11 +64,13 @@ fn every_released_field_and_exit_code_is_still_there() {
 pub(super) struct Told(pub(super) BTreeSet<String>);
 
 impl Told {
-    /// Runs a command with `--format json`.
-    fn run(&mut self, folder: &Path, name: &str, words: &[&str]) {
+    /// Runs a command with `--format json`, which prints one document or one per line.
+    pub(super) fn run(&mut self, folder: &Path, name: &str, words: &[&str]) {
         let outcome = binary::run(folder, &[words, &["--format", "json"]].concat());
-        let document = serde_json::from_str(&outcome.stdout);
-        self.read(name, &document.unwrap_or_else(|error| panic!("{name}: {error}: {}", outcome.transcript())));
+        assert!(!outcome.stdout.is_empty(), "{name}: {}", outcome.transcript());
+        for document in serde_json::Deserializer::from_str(&outcome.stdout).into_iter() {
+            self.read(name, &document.unwrap_or_else(|error| panic!("{name}: {error}: {}", outcome.transcript())));
+        }
         self.0.insert(format!("{name} can end with {}", outcome.code));
     }
 

@@ -10,7 +10,7 @@ use topology_tests::up::Up;
 use topology_tests::{binary, poll};
 
 use super::documents::Told;
-use super::{assert_kept, evidence, is_recording, pack, unpack};
+use super::{assert_kept, evidence, is_recording, pack, released, unpack};
 
 /// What the services say about the records of the only order, whatever its offset is.
 const SAID: [&str; 11] = [
@@ -38,7 +38,8 @@ fn a_released_project_runs_with_the_services_that_people_wrote_for_it() {
         fs::copy(binary::repository().join("examples/parcels").join(file), depot.join(file)).expect("it is there");
     }
     if !is_recording() {
-        unpack("left.tar.gz", &depot);
+        // Each run compiles the services, so only the oldest release is checked.
+        unpack(&released("left.tar.gz")[0], &depot);
     }
     let mut up = Up::start(&depot, &[]);
     up.wait_for("ended normally", 0, 900);

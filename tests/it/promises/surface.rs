@@ -20,8 +20,11 @@ fn collect(command: &[String], surface: &mut BTreeSet<String>) {
     words.push("-h");
     let help = binary::run(&binary::repository(), &words).expect_code(0).stdout;
     let name = command.join(" ");
+    let mut position = 0;
     for (section, entry) in entries(&help) {
-        match section {
+        // The top-level help lists its commands in several sections, by task.
+        let is_group = command.is_empty() && !section.to_lowercase().contains("options");
+        match if is_group { "Commands" } else { section } {
             "Commands" => {
                 let inner = entry.split_whitespace().next().expect("an entry has a word");
                 if inner != "help" {
@@ -38,7 +41,10 @@ fn collect(command: &[String], surface: &mut BTreeSet<String>) {
             "Options" if !command.is_empty() && entry.contains("Print version") => {}
             "Arguments" => {
                 let argument = entry.split_whitespace().next().expect("an entry has a word");
-                surface.insert(format!("{name} {argument}"));
+                // Scripts depend on an argument's position and brackets, but not on its name.
+                position += 1;
+                let brackets = argument.replace(|letter| !"<>[].".contains(letter), "");
+                surface.insert(format!("{name} argument {position} {brackets}"));
             }
             _ => surface.extend(option(&entry).into_iter().map(|line| format!("{name} {line}").trim().to_owned())),
         }

@@ -1,0 +1,37 @@
+//! The metrics and environment variables of services.
+//!
+//! No single service exposes all of them, so this test searches the runtime's source instead of running services.
+//! `names.txt` lists the `"topology_…"` and `"TOPOLOGY_…"` literals in the released runtime, except for the variables
+//! that only tests and the CLI set.
+
+use std::fs;
+use std::path::Path;
+
+use topology_tests::binary;
+
+use super::released_lines;
+
+#[test]
+fn the_runtime_still_has_every_released_metric_and_variable() {
+    let source = source(&binary::repository().join("runtime/src"));
+    let mut gone = released_lines("names.txt");
+    gone.retain(|name| {
+        // The Prometheus encoder may add the prefix of a metric and the suffix of a counter.
+        let short = name.trim_start_matches("topology_");
+        let spellings = [name.as_str(), short].into_iter().flat_map(|name| [name, name.trim_end_matches("_total")]);
+        !spellings.into_iter().any(|spelling| source.contains(&format!("\"{spelling}\"")))
+    });
+    assert!(gone.is_empty(), "released, and gone now: {gone:?}");
+}
+
+/// The concatenated Rust source under `path`, without unit tests.
+fn source(path: &Path) -> String {
+    if path.file_stem().is_some_and(|stem| stem == "tests") {
+        return String::new();
+    }
+    if let Ok(entries) = fs::read_dir(path) {
+        return entries.map(|entry| source(&entry.expect("the folder can be listed").path())).collect();
+    }
+    let text = fs::read_to_string(path).unwrap_or_default();
+    text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default().to_owned()
+}

@@ -1,0 +1,209 @@
+//! The JSON of commands that inspect a cluster, the routes and JSON of the console, and the metrics of both servers.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::io::{BufRead, BufReader};
+use std::path::Path;
+use std::process::{Child, Stdio};
+use std::time::{Duration, Instant};
+
+use rdkafka::ClientConfig;
+use rdkafka::admin::{AdminClient, AdminOptions};
+use rdkafka::client::DefaultClientContext;
+use rdkafka::message::{Header, OwnedHeaders};
+use rdkafka::producer::{BaseProducer, BaseRecord, Producer};
+use topology_tests::{binary, poll, project};
+
+use super::documents::Told;
+use super::servers::{Cluster, Registry};
+use super::{assert_kept, check_kept, is_recording};
+
+const MANIFEST: &str = r"
+topology: shop
+version: 1
+environments: { local: { cluster: { provider: embedded, brokers: 1 } } }
+defaults: { topics: { partitions: 1, replication_factor: 1 } }
+schemas: { order: order.avsc }
+topics:
+  orders: { key: string, value: order, retention: 7d, traffic: { rate: 10/s, size: 100B } }
+  counts: { key: string, value: long, cleanup: compact, traffic: { rate: 10/s, size: 20B, keys: 100 } }
+  notes:  { value: string, traffic: { rate: 1/s, size: 20B } }
+producers: { checkout: { topics: [orders, notes] } }
+consumers: { billing: { topics: [orders], on_error: { then: dead_letter } } }
+processors:
+  report:
+    flow:
+      orders: { source: orders }
+      counts: { from: orders, aggregate: count(), into: long }
+      out:    { from: counts, sink: counts }
+";
+
+const ORDER: &str = r#"{"type":"record","name":"Order","fields":[{"name":"id","type":"string"}]}"#;
+
+/// A topic that `import` converts, and a resource that it skips.
+const STRIMZI: &str = "\
+{ apiVersion: kafka.strimzi.io/v1beta2, kind: KafkaTopic, metadata: { name: a }, spec: { partitions: 1, replicas: 1 } }
+---
+{ apiVersion: kafka.strimzi.io/v1beta2, kind: KafkaConnector, metadata: { name: b }, spec: {} }
+";
+
+/// Commands that connect to the cluster, in the order in which they run.
+const ONLINE: [&str; 12] = [
+    r#"topic produce orders --key o-1 --header source=till {"id":"o-1"} {"id":"o-2"}"#,
+    "topic tail orders --from earliest --until-end",
+    "topic reassignments",
+    "offsets reset billing --to latest",
+    "offsets show",
+    "replay billing --from earliest --dry-run",
+    "offsets reset billing --to earliest",
+    "dlq list",
+    "dlq show billing",
+    "processors describe report",
+    "runs",
+    "drift --detailed-exitcode",
+];
+
+/// Commands that read only files.
+const OFFLINE: [&str; 5] = [
+    "access who-can read orders",
+    "access why billing",
+    "cost",
+    "graph",
+    "import --from strimzi strimzi.yaml --to ../imported",
+];
+
+/// The console's routes for `GET`.
+const ROUTES: &str = "/ /graph /topics /topics/orders /groups /groups/shop-billing /services /dead-letters /schemas \
+    /schemas/orders-value /brokers /api/brokers /api/dead-letters /api/schemas /api/schemas/orders-value /api/system \
+    /api/groups /api/groups/shop-billing /api/graph /api/topics/orders/records /metrics";
+
+#[test]
+fn operations_keep_their_released_fields_routes_and_metrics() {
+    let folder = tempfile::tempdir().expect("a temporary folder can be made");
+    let shop = folder.path().join("shop");
+    project::copy(project::manifest(MANIFEST).path(), &shop);
+    for (name, text) in [("order.avsc", ORDER), ("strimzi.yaml", STRIMZI)] {
+        fs::write(shop.join(name), text).expect("the folder is writable");
+    }
+    let cluster = Cluster::start(&folder.path().join("cluster"));
+    let registry = Registry::start(&cluster);
+    let live = ["--bootstrap-servers", &cluster.servers, "--registry-url", &registry.url];
+    binary::run(&shop, &[&["apply", "--yes"], &live[..]].concat()).expect_code(0);
+    write_dead_letter(&cluster);
+    delete_topic(&cluster, "notes");
+
+    let mut told = Told::default();
+    for (commands, flags) in [(&ONLINE[..], &live[..]), (&OFFLINE[..], &[])] {
+        for command in commands {
+            let words: Vec<&str> = command.split(' ').chain(flags.iter().copied()).collect();
+            told.run(&shop, command.split(" --").next().unwrap_or(command), &words);
+        }
+    }
+    let (_, metrics) = get(&format!("{}/metrics", registry.url));
+    told.0.extend(families("registry", &metrics));
+    assert_kept("operations.txt", &told.0);
+
+    // The console reads the cluster in the background, so its first answers are incomplete.
+    let (console, started) = (Console::start(&shop, &live), Instant::now());
+    poll::until("the console serves everything that was released", 60, || {
+        if is_recording() && started.elapsed() < Duration::from_secs(10) {
+            return Err("the console is starting".to_owned());
+        }
+        check_kept("console.txt", &console.surface())
+    });
+}
+
+/// Writes a record with the headers that a service gives a dead letter.
+fn write_dead_letter(cluster: &Cluster) {
+    let headers = [
+        ("topology-topic", "orders"),
+        ("topology-partition", "0"),
+        ("topology-offset", "0"),
+        ("topology-timestamp", "1767225600000"),
+        ("topology-tries", "1"),
+        ("topology-kind", "poison"),
+        ("topology-error", "not Avro"),
+        ("topology-service", "billing"),
+        ("topology-failed-at", "1767225601000"),
+    ];
+    let headers =
+        headers.iter().fold(OwnedHeaders::new(), |all, &(key, value)| all.insert(Header { key, value: Some(value) }));
+    let producer: BaseProducer = client(cluster).create().expect("a client can be made");
+    let record = BaseRecord::to("shop-billing-dead-letters").key("o-1").payload("tea").headers(headers);
+    producer.send(record).map_err(|(error, _)| error).expect("the queue has room");
+    producer.flush(Duration::from_secs(20)).expect("the cluster runs");
+}
+
+/// Deletes a topic directly, so that `drift` has something to report.
+fn delete_topic(cluster: &Cluster, topic: &str) {
+    let admin: AdminClient<DefaultClientContext> = client(cluster).create().expect("a client can be made");
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime can be made");
+    let mut deleted = runtime.block_on(admin.delete_topics(&[topic], &AdminOptions::new())).expect("the cluster runs");
+    deleted.remove(0).expect("the topic exists");
+}
+
+fn client(cluster: &Cluster) -> ClientConfig {
+    let mut config = ClientConfig::new();
+    config.set("bootstrap.servers", &cluster.servers);
+    config
+}
+
+/// The status and the body of the response to a `GET`.
+fn get(url: &str) -> (u16, String) {
+    let agent: ureq::Agent = ureq::Agent::config_builder().http_status_as_error(false).build().into();
+    let mut response = agent.get(url).call().expect("the server answers");
+    (response.status().as_u16(), response.body_mut().read_to_string().expect("the body is UTF-8"))
+}
+
+/// One line for the name of each sample in a Prometheus exposition, and one for each of its labels.
+fn families(server: &str, metrics: &str) -> BTreeSet<String> {
+    let mut lines = BTreeSet::new();
+    for sample in metrics.lines().filter(|line| !line.starts_with('#')) {
+        let (name, rest) = sample.split_once(['{', ' ']).unwrap_or((sample, ""));
+        lines.insert(format!("{server} metric {name}"));
+        let labels = rest.split("\",").filter_map(|label| label.split_once("=\""));
+        lines.extend(labels.map(|(label, _)| format!("{server} metric {name} {{{label}}}")));
+    }
+    lines
+}
+
+/// A running console, which is killed on drop.
+struct Console {
+    process: Child,
+    url: String,
+}
+
+impl Console {
+    fn start(folder: &Path, flags: &[&str]) -> Self {
+        let mut command = binary::command();
+        command.args(["console", "--port", "0"]).args(flags).current_dir(folder);
+        let mut process = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().expect("the binary starts");
+        let mut lines = BufReader::new(process.stdout.take().expect("stdout is piped")).lines();
+        Self { url: lines.next().and_then(Result::ok).expect("it prints its address"), process }
+    }
+
+    /// One line for the status of each route, for each JSON field and for each metric.
+    fn surface(&self) -> BTreeSet<String> {
+        let mut told = Told::default();
+        for route in ROUTES.split_whitespace() {
+            let (status, body) = get(&format!("{}{route}", self.url));
+            told.0.insert(format!("GET {route}: {status}"));
+            if route == "/metrics" {
+                told.0.extend(families("console", &body));
+            } else if let Ok(document) = serde_json::from_str(&body) {
+                told.read(route, &document);
+            }
+        }
+        // Some maps have an entry per topic or per Kafka setting. One topic is enough to show their structure.
+        let is_other_topic = |line: &str| line.contains(" .topics .") && !line.contains(" .topics .orders");
+        told.0.retain(|line| !is_other_topic(line) && !line.contains(" .defaults ."));
+        told.0
+    }
+}
+
+impl Drop for Console {
+    fn drop(&mut self) {
+        drop(self.process.kill());
+        drop(self.process.wait());
+    }
+}
