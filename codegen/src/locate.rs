@@ -140,7 +140,7 @@ impl<'a, 'm> Found<'a, 'm> {
     fn place(&self, message: &Message) -> (Location, String) {
         let labelled = |span: &RustcSpan| span.label.clone().filter(|label| !label.is_empty());
         let first = message.spans.iter().find(|span| span.is_primary).and_then(labelled);
-        let first = first.unwrap_or_else(|| "this expression does not compile".to_owned());
+        let first = first.unwrap_or_else(|| "the compiler rejects this".to_owned());
         if let Some(location) = self.function.tokens(self.primary.range()) {
             return (location, first);
         }
