@@ -16,6 +16,7 @@ const RULES: &[(&str, &[&str], &str)] = &[
     ("topology", NETWORK, "a topology is a value in memory"),
     ("topology", &["topology-runtime", "topology-codegen"], "the IR knows none of its readers"),
     ("topology-codegen", NETWORK, "generation is a function of its inputs"),
+    ("topology-export", NETWORK, "an export is a function of its inputs"),
     (
         "topology-runtime",
         &["topology-schema", "topology", "topology-codegen", "granit-parser"],

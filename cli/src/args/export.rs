@@ -3,8 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
-
-use crate::command::export::Image;
+use export::ImagePattern;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ExportCommand {
@@ -67,7 +66,7 @@ pub(crate) enum AsyncapiFormat {
 pub(crate) struct ExportImage {
     /// Image name pattern, in which `{service}` is replaced by the service name. Default: TOPOLOGY-{service}:latest.
     #[arg(long = "image", value_name = "NAME")]
-    pub(crate) name: Option<Image>,
+    pub(crate) name: Option<ImagePattern>,
 }
 
 #[derive(Debug, Args)]

@@ -1,55 +1,56 @@
-//! YAML for people who will read it and change it: in blocks, with comments.
+//! Writes block-style YAML with comments, for files that users read and edit.
 //!
-//! Whatever reads it, a text comes back as this text: also with readers of YAML 1.1, to whom `no` and `12:30` are no texts.
+//! Strings are quoted so that every parser reads them back as strings, including YAML 1.1 parsers, for which `no` and
+//! `12:30` are not.
 
 use std::fmt::Write as _;
 
 use serde_json::{Map, Value};
 
-/// A document of YAML.
+/// A YAML document.
 #[derive(Clone, Debug)]
-pub(super) struct Document {
+pub(crate) struct Document {
     value: Value,
-    /// Comments, each with the place that it stands before, as a JSON pointer.
+    /// Comments, each with the JSON pointer of the value that it precedes.
     notes: Vec<(String, String)>,
 }
 
 impl Document {
-    pub(super) fn new(value: Value) -> Self {
+    pub(crate) fn new(value: Value) -> Self {
         Self { value, notes: Vec::new() }
     }
 
-    /// With a comment before what a JSON pointer names; `""` is the document.
-    pub(super) fn note(mut self, place: &str, text: impl Into<String>) -> Self {
-        debug_assert!(self.value.pointer(place).is_some(), "nothing is at {place}");
-        self.notes.push((place.to_owned(), text.into()));
+    /// Adds a comment before the value at a JSON pointer; `""` is the whole document.
+    pub(crate) fn note(mut self, pointer: &str, text: impl Into<String>) -> Self {
+        debug_assert!(self.value.pointer(pointer).is_some(), "nothing is at {pointer}");
+        self.notes.push((pointer.to_owned(), text.into()));
         self
     }
 
-    fn comment(&self, place: &str, indent: usize, out: &mut String) {
-        for line in self.notes.iter().filter(|(at, _)| at == place).flat_map(|(_, text)| text.lines()) {
+    fn comment(&self, pointer: &str, indent: usize, out: &mut String) {
+        for line in self.notes.iter().filter(|(at, _)| at == pointer).flat_map(|(_, text)| text.lines()) {
             line_of(out, indent, &comment(line));
         }
     }
 
-    fn mapping(&self, entries: &Map<String, Value>, place: &str, indent: usize, out: &mut String) {
+    fn mapping(&self, entries: &Map<String, Value>, pointer: &str, indent: usize, out: &mut String) {
         for (key, value) in entries {
-            let place = format!("{place}/{}", key.replace('~', "~0").replace('/', "~1"));
-            self.comment(&place, indent, out);
-            self.entry(&format!("{}:", text(key)), value, &place, indent, out);
+            let pointer = format!("{pointer}/{}", key.replace('~', "~0").replace('/', "~1"));
+            self.comment(&pointer, indent, out);
+            self.entry(&format!("{}:", text(key)), value, &pointer, indent, out);
         }
     }
 
-    /// A value behind its key.
-    fn entry(&self, key: &str, value: &Value, place: &str, indent: usize, out: &mut String) {
+    /// Writes a key and its value.
+    fn entry(&self, key: &str, value: &Value, pointer: &str, indent: usize, out: &mut String) {
         match value {
             Value::Object(entries) if !entries.is_empty() => {
                 line_of(out, indent, key);
-                self.mapping(entries, place, indent + 2, out);
+                self.mapping(entries, pointer, indent + 2, out);
             }
             Value::Array(items) if !items.is_empty() => {
                 line_of(out, indent, key);
-                self.list(items, place, indent + 2, out);
+                self.list(items, pointer, indent + 2, out);
             }
             Value::String(text) if is_block(text) => {
                 let end = if text.ends_with('\n') { "" } else { "-" };
@@ -60,17 +61,17 @@ impl Document {
         }
     }
 
-    fn list(&self, items: &[Value], place: &str, indent: usize, out: &mut String) {
+    fn list(&self, items: &[Value], pointer: &str, indent: usize, out: &mut String) {
         for (index, item) in items.iter().enumerate() {
-            let place = format!("{place}/{index}");
-            self.comment(&place, indent, out);
+            let pointer = format!("{pointer}/{index}");
+            self.comment(&pointer, indent, out);
             let begin = out.len();
             match item {
-                Value::Object(entries) if !entries.is_empty() => self.mapping(entries, &place, indent + 2, out),
-                Value::Array(items) if !items.is_empty() => self.list(items, &place, indent + 2, out),
+                Value::Object(entries) if !entries.is_empty() => self.mapping(entries, &pointer, indent + 2, out),
+                Value::Array(items) if !items.is_empty() => self.list(items, &pointer, indent + 2, out),
                 _ => line_of(out, indent + 2, &scalar(item)),
             }
-            // The first line of an item that is no comment has the dash of it.
+            // The dash goes on the item's first line that is not a comment.
             let lines = out[begin..].split_inclusive('\n');
             let comments: usize = lines.take_while(|line| line.trim_start().starts_with('#')).map(str::len).sum();
             let dash = begin + comments + indent;
@@ -92,8 +93,8 @@ impl std::fmt::Display for Document {
     }
 }
 
-/// A line of a comment.
-pub(super) fn comment(line: &str) -> String {
+/// Formats one comment line.
+pub(crate) fn comment(line: &str) -> String {
     if line.is_empty() { "#".to_owned() } else { format!("# {line}") }
 }
 
@@ -108,10 +109,10 @@ fn scalar(value: &Value) -> String {
     }
 }
 
-/// A text, in quotes unless every reader takes it for one without.
+/// Quotes a string unless every parser reads it as a string without quotes.
 fn text(text: &str) -> String {
-    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || " ._/-:(),=+$".contains(letter);
-    let begins = text.starts_with(|letter: char| letter.is_ascii_alphabetic() || matches!(letter, '/' | '$'));
+    let is_plain = |character: char| character.is_ascii_alphanumeric() || " ._/-:(),=+$".contains(character);
+    let begins = text.starts_with(|character: char| character.is_ascii_alphabetic() || matches!(character, '/' | '$'));
     let words = ["y", "n", "yes", "no", "on", "off", "true", "false", "null"];
     let is_word = words.iter().any(|word| word.eq_ignore_ascii_case(text));
     let is_cut = text.contains(": ") || text.ends_with([':', ' ']);
@@ -122,32 +123,32 @@ fn text(text: &str) -> String {
     }
 }
 
-/// Whether a text is a number with a unit, such as `10Gi` or `30s`: no number of YAML's ends like that.
+/// Whether a string is a quantity such as `10Gi` or `30s`, which YAML never reads as a number.
 fn is_amount(text: &str) -> bool {
-    let unit = text.trim_start_matches(|letter: char| letter.is_ascii_digit());
+    let unit = text.trim_start_matches(|character: char| character.is_ascii_digit());
     unit.len() < text.len() && matches!(unit, "s" | "m" | "Ki" | "Mi" | "Gi")
 }
 
-/// In the quotes of JSON, which YAML has too. What YAML 1.1 takes for the end of a line, or refuses, is escaped.
+/// Quotes a string as JSON does, and escapes the characters that YAML 1.1 rejects or treats as line breaks.
 fn quoted(text: &str) -> String {
-    let escaped = |letter: char| match letter {
-        letter if is_shown(letter) => letter.to_string(),
-        letter => format!("\\u{:04x}", u32::from(letter)),
+    let escaped = |character: char| match character {
+        character if is_printable(character) => character.to_string(),
+        character => format!("\\u{:04x}", u32::from(character)),
     };
     Value::from(text).to_string().chars().map(escaped).collect()
 }
 
-fn is_shown(letter: char) -> bool {
-    !letter.is_control() && !matches!(letter, '\u{2028}' | '\u{2029}' | '\u{feff}' | '\u{fffe}' | '\u{ffff}')
+fn is_printable(character: char) -> bool {
+    !character.is_control() && !matches!(character, '\u{2028}' | '\u{2029}' | '\u{feff}' | '\u{fffe}' | '\u{ffff}')
 }
 
-/// Whether a text reads best as it is, line by line.
+/// Whether a string can be written as a literal block scalar.
 fn is_block(text: &str) -> bool {
     let ends_once = !text.trim_end_matches('\n').is_empty() && !text.ends_with("\n\n");
     text.trim_end_matches('\n').contains('\n')
         && ends_once
         && !text.starts_with([' ', '\t', '\n'])
-        && text.chars().all(|letter| matches!(letter, '\n' | '\t') || is_shown(letter))
+        && text.chars().all(|character| matches!(character, '\n' | '\t') || is_printable(character))
 }
 
 #[cfg(test)]
@@ -157,7 +158,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn is_written_in_blocks_with_comments_before_what_they_are_about() {
+    fn writes_block_style_with_comments_before_their_values() {
         let value = json!({ "a": { "b": [1, { "c": "x", "d": [] }, ["z"]] }, "e/f": "one\ntwo\n", "g": {} });
         let document = Document::new(value).note("", "All.").note("/a/b/1", "An item.").note("/a/b/1/c", "A key.");
         let document = document.note("/e~1f", "Two\nlines.");
@@ -167,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn a_text_stays_one() {
+    fn ambiguous_strings_are_quoted() {
         let plain = ["orders", "/ready", "http://registry:8081", "a (b), c=d", "10Gi"];
         assert_eq!(plain.map(text), plain);
         for other in [

@@ -1,11 +1,10 @@
-//! Kafka in Kubernetes, run by Strimzi: the cluster, its topics, and its users with their ACLs.
+//! Renders Strimzi resources: the Kafka cluster, its topics, and its users with their ACLs.
 //!
-//! Strimzi's operators make of these resources what `topology apply` makes of the manifest. A cluster `shop` is reached at
-//! `shop-kafka-bootstrap`, so an environment with such an address says which cluster its topics belong to.
+//! Strimzi's operators create the same topics and ACLs from them as `topology apply`. A cluster `shop` has the address
+//! `shop-kafka-bootstrap`, so the bootstrap address of an environment identifies its Strimzi cluster.
 
 mod acls;
 
-use provision::desired::{Desired, DesiredTopic};
 use serde_json::{Value, json};
 use topology::Topology;
 use topology::access::DeclaredAcl;
@@ -13,30 +12,30 @@ use topology::ir::{Clients, Cluster, Environment, Limit, SaslMechanism, Security
 use topology::name::PrincipalName;
 
 use self::acls::principals;
-use super::super::yaml::Document;
-use super::super::{name, service};
-use crate::failure::Failure;
+use crate::resources::TopicSpec;
+use crate::yaml::Document;
+use crate::{Error, name, service};
 
 const API: &str = "kafka.strimzi.io/v1";
 
-/// Which Kafka cluster of Strimzi's an environment has.
+/// The Strimzi cluster of an environment.
 #[derive(Clone, Debug)]
 pub(super) struct Kafka {
     /// The name of the resource.
     pub(super) name: String,
-    /// Where it is, if that is not where the services are.
+    /// The namespace, if the address names one.
     namespace: Option<String>,
     port: u16,
-    /// How clients log in.
+    /// The security settings of clients.
     security: Option<Security>,
-    /// Whether it is this system's own.
+    /// Whether the cluster is named after this topology, and so is exported with it.
     is_own: bool,
     brokers: u32,
 }
 
 impl Kafka {
-    /// The cluster that an environment's address names; for one that `up` runs, a cluster in its place.
-    pub(super) fn of(topology: &Topology, environment: &Environment) -> Result<Option<Self>, Failure> {
+    /// The cluster that the environment's address names. A local environment gets a new cluster.
+    pub(super) fn of(topology: &Topology, environment: &Environment) -> Result<Option<Self>, Error> {
         let (own, brokers) = (name::cluster(topology.name.value.as_str()), service::brokers(&environment.cluster));
         let Cluster::External(cluster) = &environment.cluster else {
             return Ok(Some(Self { name: own, namespace: None, port: 9092, security: None, is_own: true, brokers }));
@@ -49,12 +48,8 @@ impl Kafka {
         };
         let security = &cluster.security;
         if let Some(sasl) = security.sasl.as_ref().filter(|sasl| sasl.mechanism != SaslMechanism::ScramSha512) {
-            let written = if sasl.mechanism == SaslMechanism::Plain { "plain" } else { "scram-sha-256" };
-            let message = format!(
-                "the environment `{}` logs in with `{written}`, which no user of Strimzi's can",
-                environment.name
-            );
-            return Err(Failure::findings(message).help("write `mechanism: scram-sha-512`"));
+            let mechanism = if sasl.mechanism == SaslMechanism::Plain { "plain" } else { "scram-sha-256" };
+            return Err(Error::UnsupportedMechanism { environment: environment.name.to_string(), mechanism });
         }
         Ok(Some(Self {
             name: name.to_owned(),
@@ -66,12 +61,12 @@ impl Kafka {
         }))
     }
 
-    /// Where its brokers are.
+    /// The bootstrap address.
     pub(super) fn bootstrap_servers(&self) -> String {
         format!("{}-kafka-bootstrap:{}", self.name, self.port)
     }
 
-    /// Whether clients say who they are.
+    /// Whether clients authenticate.
     pub(super) fn has_users(&self) -> bool {
         self.security.as_ref().is_some_and(|security| security.sasl.is_some())
     }
@@ -82,8 +77,8 @@ impl Kafka {
             .is_some_and(|security| matches!(security.protocol, SecurityProtocol::Ssl | SecurityProtocol::SaslSsl))
     }
 
-    /// The Secret with the authority that the brokers' certificates are from.
-    pub(super) fn authority(&self) -> Option<String> {
+    /// The Secret with the cluster's CA certificate.
+    pub(super) fn ca_secret(&self) -> Option<String> {
         self.is_encrypted().then(|| format!("{}-cluster-ca-cert", self.name))
     }
 
@@ -98,7 +93,7 @@ impl Kafka {
         json!({ "apiVersion": API, "kind": kind, "metadata": metadata, "spec": spec })
     }
 
-    /// The cluster itself, where it is this system's own.
+    /// The `Kafka` resource and its node pools, if the cluster belongs to this topology.
     pub(super) fn cluster(&self, topology: &Topology) -> Vec<Document> {
         if !self.is_own {
             return Vec::new();
@@ -113,7 +108,7 @@ impl Kafka {
         vec![
             Document::new(self.resource("Kafka", &self.name, &self.settings(topology))),
             pool("controller", service::controllers(self.brokers), "10Gi"),
-            pool("broker", self.brokers, "100Gi").note(size, "It can grow later, but not shrink."),
+            pool("broker", self.brokers, "100Gi").note(size, "The volume can be enlarged later, but not shrunk."),
         ]
     }
 
@@ -146,20 +141,20 @@ impl Kafka {
         json!({ "kafka": kafka, "entityOperator": { "topicOperator": {}, "userOperator": {} } })
     }
 
-    /// Every topic of the system, also those that services keep for themselves.
-    pub(super) fn topics(&self, topology: &Topology, environment: &Environment) -> Vec<Document> {
-        let topics = Desired::for_environment(topology, environment).topics;
-        topics.iter().map(|(name, topic)| self.topic(name.as_str(), topic)).collect()
+    /// A `KafkaTopic` for each topic, including internal topics.
+    pub(super) fn topics(&self, topics: &[TopicSpec]) -> Vec<Document> {
+        topics.iter().map(|topic| self.topic(topic)).collect()
     }
 
-    fn topic(&self, name: &str, topic: &DesiredTopic) -> Document {
+    fn topic(&self, topic: &TopicSpec) -> Document {
+        let name = topic.name.as_str();
         let mut spec = json!({ "partitions": topic.partitions, "replicas": topic.replication_factor });
         let resource = name::resource(name);
         if resource != name {
             spec["topicName"] = name.into();
         }
         if !topic.config.is_empty() {
-            // Programs that keep numbers as JavaScript does lose digits of the largest.
+            // Tools that parse JSON numbers as doubles would round large values.
             let is_exact = |number: &i64| number.unsigned_abs() < 1 << 53;
             let number = |text: &str| text.parse().ok().filter(is_exact).map_or_else(|| text.into(), Value::from);
             spec["config"] = topic.config.iter().map(|(key, value)| (key.clone(), number(value))).collect();
@@ -167,8 +162,8 @@ impl Kafka {
         Document::new(self.resource("KafkaTopic", &resource, &spec))
     }
 
-    /// A user for everybody whom the manifest names, with the rights that they need.
-    pub(super) fn users(&self, topology: &Topology) -> Result<Vec<Document>, Failure> {
+    /// A `KafkaUser` with its ACLs for each principal in the manifest.
+    pub(super) fn users(&self, topology: &Topology) -> Result<Vec<Document>, Error> {
         if !self.has_users() {
             return Ok(Vec::new());
         }
@@ -178,32 +173,32 @@ impl Kafka {
         users.chain(self.is_own.then(|| Ok(self.administrator(topology)))).collect()
     }
 
-    /// Who commands log in as.
+    /// The super user for `topology` commands.
     fn administrator(&self, topology: &Topology) -> Document {
         let spec = json!({ "authentication": { "type": "scram-sha-512" } });
         let document = Document::new(self.resource("KafkaUser", &administrator(topology), &spec));
-        document.note("/metadata/name", "May do everything: the `username` for commands such as `topology plan`.")
+        document.note("/metadata/name", "A super user. Use it as the `username` for commands such as `topology plan`.")
     }
 
-    /// What `access` says and these resources do not.
-    pub(super) fn left_out(&self, topology: &Topology) -> Vec<String> {
+    /// The parts of `access` that these resources cannot express.
+    pub(super) fn skipped(&self, topology: &Topology) -> Vec<String> {
         let Some(access) = &topology.access else { return Vec::new() };
         if !self.has_users() {
-            let help = "write `protocol: sasl_ssl` and `mechanism: scram-sha-512` under `security`";
+            let help = "set `protocol: sasl_ssl` and `mechanism: scram-sha-512` under `security`";
             return vec![format!(
-                "all of `access`, because clients of this environment do not log in\n    help: {help}"
+                "all of `access`, because clients of this environment do not authenticate\n    help: {help}"
             )];
         }
         let written: Vec<Clients> = principals(topology).keys().filter_map(clients).collect();
         let others = access.quotas.iter().filter(|quota| !written.contains(&quota.value.clients));
-        let why =
-            "because Strimzi has quotas only for one of its users as a whole\n    help: set it with `topology apply`";
-        acls::left_out(topology)
+        let why = "because Strimzi supports only per-user quotas for its own users\n    \
+             help: set it with `topology apply`";
+        acls::skipped(topology)
             .chain(others.map(|quota| format!("the quota of {}, {why}", quota.value.clients)))
             .collect()
     }
 
-    fn user(&self, topology: &Topology, principal: &PrincipalName, acls: &[DeclaredAcl]) -> Result<Document, Failure> {
+    fn user(&self, topology: &Topology, principal: &PrincipalName, acls: &[DeclaredAcl]) -> Result<Document, Error> {
         let mut spec = json!({ "authentication": { "type": "scram-sha-512" } });
         let (rules, reasons): (Vec<Value>, Vec<String>) = acls::rules(acls).unzip();
         if topology.access.is_some() {
@@ -222,7 +217,7 @@ impl Kafka {
     }
 }
 
-/// The name of the user that may do everything, which is nobody's in the manifest.
+/// The name of the super user, distinct from all principals in the manifest.
 fn administrator(topology: &Topology) -> String {
     let taken = principals(topology);
     let mut name = format!("{}-admin", name::cluster(topology.name.value.as_str()));
@@ -232,24 +227,22 @@ fn administrator(topology: &Topology) -> String {
     name
 }
 
-/// All clients of a principal, as a quota names them.
+/// The quota entity for all clients of a principal.
 fn clients(principal: &PrincipalName) -> Option<Clients> {
     let name = principal.as_str().strip_prefix("User:")?.to_owned();
     Some(Clients([(Trait::User, Some(name))].into()))
 }
 
-/// The name of a principal's resource, which Strimzi makes the name that it logs in with.
-pub(super) fn user_name(principal: &PrincipalName) -> Result<String, Failure> {
+/// The resource name of a principal, which Strimzi also uses as the SASL user name.
+pub(super) fn user_name(principal: &PrincipalName) -> Result<String, Error> {
     let user = principal.as_str().strip_prefix("User:").unwrap_or_default();
     if name::resource(user) == user {
         return Ok(user.to_owned());
     }
-    let message = format!("`{principal}` cannot be a user of Strimzi's, whose name Kubernetes has to take");
-    Err(Failure::findings(message)
-        .help("write `principal` with lower-case letters, digits, `-` and `.` alone, a letter or a digit at each end"))
+    Err(Error::UnsupportedPrincipal(principal.clone()))
 }
 
-/// What the clients of a principal may use; Strimzi knows no client ids.
+/// The user quota of a principal. Strimzi has no client id quotas.
 fn quota(topology: &Topology, principal: &PrincipalName) -> Option<Value> {
     let clients = clients(principal)?;
     let mut quotas = topology.access.iter().flat_map(|access| &access.quotas);
@@ -261,7 +254,7 @@ fn quota(topology: &Topology, principal: &PrincipalName) -> Option<Value> {
             Usage::RequestPercentage => "requestPercentage",
             Usage::ControllerMutationRate => "controllerMutationRate",
         };
-        // Strimzi takes fractions of the last one only, and whole numbers have to be written as such.
+        // Only the mutation rate may be fractional; the others must be written as integers.
         let number = if *usage == Usage::ControllerMutationRate { limit.get() } else { limit.get().ceil() };
         (key.to_owned(), number.to_string().parse::<i64>().map_or_else(|_| json!(number), Value::from))
     };

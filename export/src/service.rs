@@ -1,61 +1,60 @@
-//! What a service needs to run, wherever that is: its variables, its port, and how many of it there can be.
+//! Derives what a service needs in any deployment: environment variables, its port and its maximum instance count.
 //!
-//! Values that are secret, or that the manifest takes from the environment of whoever runs it, are never here: whoever deploys
-//! the services has them, and each export says where it looks for them.
+//! Secrets, and values that the manifest reads from environment variables, are only referenced. Each format decides
+//! where the operator provides them.
 
 use std::num::NonZeroU32;
 
 use topology::Topology;
 use topology::ir::{Cluster, Environment, Registry, SaslMechanism, Security, SecurityProtocol, Service, SettingKind};
 
-/// Where services answer over HTTP, in a place of their own.
-pub(super) const HTTP_PORT: u16 = 8080;
+/// The HTTP port of a service in its container.
+pub(crate) const HTTP_PORT: u16 = 8080;
 
-/// Where processors have files, in a place of their own.
-pub(super) const STATE: &str = "/var/lib/topology";
-/// A registry that has an image; `topology registry serve` has none.
-pub(super) const REGISTRY_IMAGE: &str = "confluentinc/cp-schema-registry:8.0.0";
+/// The state directory of a processor in its container.
+pub(crate) const STATE: &str = "/var/lib/topology";
+/// The registry image. There is no published image of `topology registry serve`.
+pub(crate) const REGISTRY_IMAGE: &str = "confluentinc/cp-schema-registry:8.0.0";
 
-/// A variable of a service.
+/// An environment variable of a service.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Variable {
-    pub(super) name: String,
-    pub(super) value: Value,
+pub(crate) struct Variable {
+    pub(crate) name: String,
+    pub(crate) value: Value,
 }
 
-/// What a variable is.
+/// The value of a variable.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Value {
-    /// What the manifest says.
-    Text(String),
-    /// What only whoever deploys the service has.
-    Given(Owner, String),
+pub(crate) enum Value {
+    /// A value from the manifest.
+    Literal(String),
+    /// A value that the operator provides, by scope and key.
+    External(SecretScope, String),
 }
 
-/// What a value that is not in the manifest belongs to, and by which name it is known there.
+/// What an external value belongs to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Owner {
-    /// The login of all services at the brokers.
+pub(crate) enum SecretScope {
+    /// The Kafka credentials.
     Cluster,
-    /// Their login at the registry.
+    /// The schema registry credentials.
     Registry,
-    /// The service.
+    /// The settings of one service.
     Service,
 }
 
 impl Variable {
-    pub(super) fn text(name: &str, value: impl Into<String>) -> Self {
-        Self { name: format!("TOPOLOGY_{name}"), value: Value::Text(value.into()) }
+    pub(crate) fn text(name: &str, value: impl Into<String>) -> Self {
+        Self { name: format!("TOPOLOGY_{name}"), value: Value::Literal(value.into()) }
     }
 
-    fn given(name: &str, owner: Owner, key: &str) -> Self {
-        Self { name: format!("TOPOLOGY_{name}"), value: Value::Given(owner, key.to_owned()) }
+    fn external(name: &str, owner: SecretScope, key: &str) -> Self {
+        Self { name: format!("TOPOLOGY_{name}"), value: Value::External(owner, key.to_owned()) }
     }
 }
 
-/// The variables that say how a service reaches `brokers` and, unless the manifest names one, `registry`, and those of its own
-/// settings.
-pub(super) fn variables(
+/// The connection variables and settings of a service. `registry` is used unless the manifest names an external one.
+pub(crate) fn variables(
     topology: &Topology,
     environment: &Environment,
     service: &Service,
@@ -72,7 +71,7 @@ pub(super) fn variables(
     variables
 }
 
-/// How services log in at brokers.
+/// The variables for Kafka authentication and encryption.
 fn login(security: &Security) -> Vec<Variable> {
     let protocol = match security.protocol {
         SecurityProtocol::Plaintext => return Vec::new(),
@@ -83,8 +82,8 @@ fn login(security: &Security) -> Vec<Variable> {
     let mut variables = vec![Variable::text("SECURITY_PROTOCOL", protocol)];
     if let Some(sasl) = &security.sasl {
         variables.push(Variable::text("SASL_MECHANISM", mechanism(sasl.mechanism)));
-        variables.push(Variable::given("SASL_USERNAME", Owner::Cluster, "username"));
-        variables.push(Variable::given("SASL_PASSWORD", Owner::Cluster, "password"));
+        variables.push(Variable::external("SASL_USERNAME", SecretScope::Cluster, "username"));
+        variables.push(Variable::external("SASL_PASSWORD", SecretScope::Cluster, "password"));
     }
     variables
 }
@@ -97,7 +96,7 @@ fn mechanism(mechanism: SaslMechanism) -> &'static str {
     }
 }
 
-/// How services reach the registry of an environment; `local` is where ours is.
+/// The variables for the schema registry; `local` is the URL of the exported one.
 fn registry(environment: &Environment, local: &str) -> Vec<Variable> {
     match &environment.registry {
         Registry::Absent => Vec::new(),
@@ -105,15 +104,15 @@ fn registry(environment: &Environment, local: &str) -> Vec<Variable> {
         Registry::External { url, credentials } => {
             let mut variables = vec![Variable::text("SCHEMA_REGISTRY_URL", &url.value)];
             if credentials.is_some() {
-                variables.push(Variable::given("SCHEMA_REGISTRY_USERNAME", Owner::Registry, "username"));
-                variables.push(Variable::given("SCHEMA_REGISTRY_PASSWORD", Owner::Registry, "password"));
+                variables.push(Variable::external("SCHEMA_REGISTRY_USERNAME", SecretScope::Registry, "username"));
+                variables.push(Variable::external("SCHEMA_REGISTRY_PASSWORD", SecretScope::Registry, "password"));
             }
             variables
         }
     }
 }
 
-/// The service's own settings: those that the environment gives, and those that nobody has said anything about.
+/// The settings that the environment defines, and those that have no default.
 fn settings(environment: &Environment, service: &Service) -> Vec<Variable> {
     let known = |name: &str| {
         let is_meant = |setting: &&_| -> bool {
@@ -125,26 +124,25 @@ fn settings(environment: &Environment, service: &Service) -> Vec<Variable> {
     let variable = |setting: &topology::ir::Setting| {
         let name = setting.name.as_str();
         let variable = format!("SETTING_{}", name.to_uppercase());
-        // A text without variables is the same for everybody.
+        // A value without variable references can be exported literally.
         let text = known(name).and_then(|known| known.value.fill(|_| None).ok());
         match (known(name), text) {
             (_, Some(text)) if setting.kind != SettingKind::Secret => Some(Variable::text(&variable, text)),
             (None, _) if setting.default.is_some() => None,
-            _ => Some(Variable::given(&variable, Owner::Service, name)),
+            _ => Some(Variable::external(&variable, SecretScope::Service, name)),
         }
     };
     service.settings.iter().filter_map(variable).collect()
 }
 
-/// How many instances can have something to do: as many as the widest topic has partitions that the group shares out.
-/// None for a producer.
-pub(super) fn most_instances(topology: &Topology, service: &Service) -> Option<NonZeroU32> {
-    shared_topics(topology, service).into_iter().map(|(_, partitions)| partitions).max()
+/// The maximum useful number of instances: the largest partition count of the assigned topics. `None` for a producer.
+pub(crate) fn max_instances(topology: &Topology, service: &Service) -> Option<NonZeroU32> {
+    assigned_topics(topology, service).into_iter().map(|(_, partitions)| partitions).max()
 }
 
-/// The topics whose partitions the group shares out, with how many these are. Where records only wait to be tried again is
-/// none of them: nobody can do that sooner.
-pub(super) fn shared_topics(topology: &Topology, service: &Service) -> Vec<(String, NonZeroU32)> {
+/// The topics that are assigned to the service's group, with their partition counts. Retry topics are excluded, because
+/// more instances do not shorten a backoff.
+pub(crate) fn assigned_topics(topology: &Topology, service: &Service) -> Vec<(String, NonZeroU32)> {
     let mut topics: Vec<(String, NonZeroU32)> = Vec::new();
     for topic in service.reads_as_group() {
         let topic = &topology[topic.value];
@@ -157,21 +155,21 @@ pub(super) fn shared_topics(topology: &Topology, service: &Service) -> Vec<(Stri
     topics
 }
 
-/// Whether a service keeps something that another instance would have to read again.
-pub(super) fn has_state(service: &Service) -> bool {
+/// Whether a service is stateful.
+pub(crate) fn has_state(service: &Service) -> bool {
     service.processor().is_some_and(topology::ir::Processor::has_state)
 }
 
-/// The file with the authorities that the brokers' certificates are from, where these are not the system's.
-pub(super) fn authority_file(environment: &Environment) -> Option<&str> {
+/// The CA file for the brokers' certificates, if the environment has one.
+pub(crate) fn ca_file(environment: &Environment) -> Option<&str> {
     match &environment.cluster {
         Cluster::External(cluster) => cluster.security.ca_file.as_deref(),
         Cluster::Embedded(_) | Cluster::Kafka(_) => None,
     }
 }
 
-/// A name for something beside the services: the wanted one, unless a service has it.
-pub(super) fn free_name(topology: &Topology, wanted: &str) -> String {
+/// `wanted`, with a suffix if a service already has that name.
+pub(crate) fn free_name(topology: &Topology, wanted: &str) -> String {
     let mut name = wanted.to_owned();
     while topology.services.iter().any(|service| service.name.as_str() == name) {
         name += "-server";
@@ -180,12 +178,12 @@ pub(super) fn free_name(topology: &Topology, wanted: &str) -> String {
 }
 
 /// Whether any topic has records with schemas.
-pub(super) fn has_schemas(topology: &Topology) -> bool {
+pub(crate) fn has_schemas(topology: &Topology) -> bool {
     !topology.subjects().is_empty()
 }
 
-/// How many brokers there are.
-pub(super) fn brokers(cluster: &Cluster) -> u32 {
+/// The number of brokers.
+pub(crate) fn brokers(cluster: &Cluster) -> u32 {
     match cluster {
         Cluster::Embedded(cluster) => cluster.brokers.value.get(),
         Cluster::Kafka(cluster) => cluster.brokers.value.get(),
@@ -193,7 +191,7 @@ pub(super) fn brokers(cluster: &Cluster) -> u32 {
     }
 }
 
-/// How many nodes coordinate so many brokers: an odd number, so that most of them can agree.
-pub(super) fn controllers(brokers: u32) -> u32 {
+/// The number of controllers for a cluster: odd, so that there is a majority.
+pub(crate) fn controllers(brokers: u32) -> u32 {
     if brokers < 3 { 1 } else { 3 }
 }

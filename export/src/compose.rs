@@ -1,31 +1,32 @@
-//! The system for Docker Compose: its services, and beside them a cluster and a registry where the environment has none elsewhere.
+//! Renders a Docker Compose file with the services, plus Kafka and a registry unless the environment has external ones.
 
 use codegen::crates::{ServiceCrates, service_crates};
-use provision::desired::Desired;
 use serde_json::{Map, Value as Json, json};
 use topology::Topology;
 use topology::ir::{Cluster, Environment, Registry, Service};
 
-use super::dockerfile::Build;
-use super::image::{Image, image};
-use super::service::{self, Owner, Value, Variable};
-use super::yaml::Document;
-use super::{File, registration};
+use crate::dockerfile::BuildContext;
+use crate::image::{ImagePattern, image};
+use crate::resources::{Resources, TopicSpec};
+use crate::service::{self, SecretScope, Value, Variable};
 use crate::shell::quoted;
+use crate::yaml::Document;
+use crate::{Deployment, File, registration};
 
 const KAFKA: &str = "apache/kafka:4.3.1";
-/// Where this machine reaches the first broker; the others follow.
+/// The host port of the first broker; the others use consecutive ports.
 const OUTSIDE: u32 = 19_092;
 const REGISTRY: u16 = 8081;
-/// What a container needs once, because Kafka wants one for its brokers to know each other. It is no secret.
+/// The cluster id that the brokers require. It is not a secret.
 const CLUSTER_ID: &str = "dG9wb2xvZ3lfY29tcG9zZQ";
-const AUTHORITIES: &str = "/etc/topology/kafka/ca.crt";
+const CA_PATH: &str = "/etc/topology/kafka/ca.crt";
 
-const HEAD: &str = "\
-The system in containers. In the folder of the manifest, beside the file that `topology export dockerfile` writes:
+const HEADER: &str = "\
+Runs the system in containers. Put this file and the output of `topology export dockerfile` next to the manifest, then run:
   docker compose up --build";
 
-/// How the script begins that makes topics. Each call of Kafka's program takes a second, so none is made for what is there.
+/// The start of the script that creates topics. Each call of `kafka-topics.sh` takes a second, so existing topics are
+/// skipped.
 const TOPICS: &str = r#"set -eu
 topics() {
   /opt/kafka/bin/kafka-topics.sh --bootstrap-server {{broker}}:9092 "$@"
@@ -36,27 +37,30 @@ create() {
 }
 "#;
 
-/// A system in containers.
+/// The Compose file under construction.
 struct System<'t> {
     topology: &'t Topology,
     environment: &'t Environment,
-    image: Option<&'t Image>,
-    build: &'t Build,
-    /// How many brokers there are in containers.
+    resources: &'t Resources,
+    image: Option<&'t ImagePattern>,
+    build: &'t BuildContext,
+    /// The number of broker containers.
     brokers: u32,
-    /// Files that containers have.
+    /// Files mounted into containers.
     configs: Map<String, Json>,
     services: Map<String, Json>,
     volumes: Map<String, Json>,
 }
 
-pub(super) fn file(topology: &Topology, environment: &Environment, image: Option<&Image>, build: &Build) -> File {
+/// Renders `compose.yaml`.
+pub fn file(deployment: Deployment<'_>, build: &BuildContext) -> File {
+    let Deployment { topology, environment, resources, image } = deployment;
     let brokers = match &environment.cluster {
         Cluster::External(_) => 0,
         cluster => service::brokers(cluster),
     };
     let (configs, services, volumes) = (Map::new(), Map::new(), Map::new());
-    let mut system = System { topology, environment, image, build, brokers, configs, services, volumes };
+    let mut system = System { topology, environment, resources, image, build, brokers, configs, services, volumes };
     system.kafka();
     system.registry();
     for (service, crates) in topology.services.iter().zip(service_crates(topology)) {
@@ -69,16 +73,16 @@ pub(super) fn file(topology: &Topology, environment: &Environment, image: Option
             document[section] = entries.into();
         }
     }
-    File::new("compose.yaml", Document::new(document).note("", HEAD).to_string())
+    File::new("compose.yaml", Document::new(document).note("", HEADER).to_string())
 }
 
-/// A text that Compose leaves as it is.
+/// Escapes Compose's variable interpolation.
 fn literal(text: &str) -> String {
     text.replace('$', "$$")
 }
 
 impl System<'_> {
-    /// The name of a container that is no service of the manifest's.
+    /// The name of an infrastructure container, distinct from all service names.
     fn other(&self, name: &str) -> String {
         service::free_name(self.topology, name)
     }
@@ -94,7 +98,7 @@ impl System<'_> {
         }
     }
 
-    /// The brokers, and what makes the topics.
+    /// Adds the brokers and the container that creates the topics.
     fn kafka(&mut self) {
         if self.brokers == 0 {
             return;
@@ -128,7 +132,7 @@ impl System<'_> {
         self.services.insert(name, topics);
     }
 
-    /// The settings of a broker; the first ones also coordinate all.
+    /// The config of a broker. The first brokers are also controllers.
     fn settings(&self, number: u32, voters: &str) -> Json {
         let (replicas, outside) = (self.brokers.min(3), OUTSIDE + number - 1);
         let in_sync = replicas.saturating_sub(1).max(1);
@@ -155,22 +159,18 @@ impl System<'_> {
         })
     }
 
-    /// A script that makes the topics that are not there yet.
+    /// A script that creates the missing topics.
     fn topics(&self) -> String {
         let mut script = TOPICS.replace("{{broker}}", &self.broker(1));
-        for (name, topic) in Desired::for_environment(self.topology, self.environment).topics {
-            let settings: String = topic
-                .config
-                .iter()
-                .map(|(key, value)| format!(" --config {}", quoted(&format!("{key}={value}"))))
-                .collect();
-            let (partitions, replicas) = (topic.partitions, topic.replication_factor);
+        for TopicSpec { name, partitions, replication_factor: replicas, config } in &self.resources.topics {
+            let settings: String =
+                config.iter().map(|(key, value)| format!(" --config {}", quoted(&format!("{key}={value}")))).collect();
             script += &format!("create {name} --partitions {partitions} --replication-factor {replicas}{settings}\n");
         }
         script
     }
 
-    /// The registry, and what registers the schemas.
+    /// Adds the registry and the container that registers the schemas.
     fn registry(&mut self) {
         if !matches!(self.environment.registry, Registry::Local) || !service::has_schemas(self.topology) {
             return;
@@ -187,7 +187,7 @@ impl System<'_> {
             "depends_on": self.after_kafka(),
             "restart": "on-failure",
         });
-        let parts = registration::parts(self.topology, self.environment);
+        let parts = registration::parts(self.topology, self.resources);
         let mut configs = Vec::new();
         for part in parts {
             let source = format!("{schemas}-{}", part.name.replace('.', "-"));
@@ -206,7 +206,7 @@ impl System<'_> {
         self.services.insert(schemas, register);
     }
 
-    /// What waits for the topics.
+    /// The `depends_on` of a container that needs the topics.
     fn after_kafka(&self) -> Json {
         match self.brokers {
             0 => json!({}),
@@ -237,8 +237,8 @@ impl System<'_> {
             volumes.push(json!(format!("{}:{}", service.name, service::STATE)));
             self.volumes.insert(service.name.to_string(), json!({}));
         }
-        if let Some(file) = service::authority_file(self.environment) {
-            volumes.push(json!({ "type": "bind", "source": literal(file), "target": AUTHORITIES, "read_only": true }));
+        if let Some(file) = service::ca_file(self.environment) {
+            volumes.push(json!({ "type": "bind", "source": literal(file), "target": CA_PATH, "read_only": true }));
         }
         if !volumes.is_empty() {
             container["volumes"] = volumes.into();
@@ -247,7 +247,7 @@ impl System<'_> {
             container["deploy"] = json!({ "replicas": service.instances });
         }
         container["stop_grace_period"] = "1m".into();
-        // A producer can have written everything.
+        // A producer may finish and exit successfully.
         container["restart"] = if service.reading().is_none() { "on-failure" } else { "unless-stopped" }.into();
         self.services.insert(service.name.to_string(), container);
     }
@@ -256,20 +256,20 @@ impl System<'_> {
         let registry = format!("http://{}:{REGISTRY}", self.other("registry"));
         let mut variables =
             service::variables(self.topology, self.environment, service, (&self.bootstrap_servers(), &registry));
-        if service::authority_file(self.environment).is_some() {
-            variables.push(Variable::text("SSL_CA_FILE", AUTHORITIES));
+        if service::ca_file(self.environment).is_some() {
+            variables.push(Variable::text("SSL_CA_FILE", CA_PATH));
         }
         if service::has_state(service) {
             variables.push(Variable::text("HTTP_STATE", "on"));
             variables.push(Variable::text("STATE_FOLDER", service::STATE));
         }
         let value = |Variable { name, value }| match value {
-            Value::Text(text) => (name, literal(&text).into()),
-            Value::Given(owner, key) => {
+            Value::Literal(text) => (name, literal(&text).into()),
+            Value::External(owner, key) => {
                 let owner = match owner {
-                    Owner::Cluster => "kafka",
-                    Owner::Registry => "schema_registry",
-                    Owner::Service => service.name.as_str(),
+                    SecretScope::Cluster => "kafka",
+                    SecretScope::Registry => "schema_registry",
+                    SecretScope::Service => service.name.as_str(),
                 };
                 let given = format!("{owner}_{key}").replace('-', "_").to_uppercase();
                 (name, format!("${{{given}:?set it in the environment or in .env}}").into())

@@ -1,14 +1,14 @@
-//! A schema registry beside a cluster that Strimzi runs, where the environment has none elsewhere.
+//! Renders a schema registry, for environments without an external one.
 
 use serde_json::{Map, Value, json};
 
-use super::super::service::{self, REGISTRY_IMAGE};
-use super::super::yaml::Document;
-use super::super::{name, registration};
 use super::System;
+use crate::service::{self, REGISTRY_IMAGE};
+use crate::yaml::Document;
+use crate::{name, registration};
 
-/// What is to be said of it.
-pub(super) const HEAD: &str = "\
+/// The header of `registry.yaml`.
+pub(super) const HEADER: &str = "\
 A schema registry, and a Job that registers the schemas of the manifest.";
 
 const PORT: u16 = 8081;
@@ -23,7 +23,7 @@ impl System<'_> {
         service::free_name(self.topology, "registry")
     }
 
-    /// Where services find it.
+    /// The URL of the registry inside the cluster.
     pub(super) fn registry_url(&self) -> String {
         format!("http://{}:{PORT}", self.registry())
     }
@@ -45,13 +45,13 @@ impl System<'_> {
             "readinessProbe": { "httpGet": { "path": "/subjects", "port": "http" } },
             "resources": { "requests": { "cpu": "100m", "memory": "768Mi" }, "limits": { "memory": "1Gi" } },
         });
-        // With them, a variable about the port of the Service would be taken for a setting of the registry.
+        // The registry would mistake the service link variable of its port for a setting.
         let pod = json!({ "enableServiceLinks": false, "containers": [container] });
         let template = json!({ "metadata": { "labels": self.labels(&part, "registry") }, "spec": pod });
         let spec = json!({ "replicas": 1, "selector": { "matchLabels": selector }, "template": template });
         let address =
             json!({ "selector": selector, "ports": [{ "name": "http", "port": PORT, "targetPort": "http" }] });
-        let image = "Any registry with Confluent's REST API will do; `topology registry serve` is one.";
+        let image = "Any registry with Confluent's REST API works, including `topology registry serve`.";
         [
             Document::new(json!({ "apiVersion": "apps/v1", "kind": "Deployment", "metadata": metadata, "spec": spec }))
                 .note("/spec/template/spec/containers/0/image", image),
@@ -62,13 +62,13 @@ impl System<'_> {
         .collect()
     }
 
-    /// The schemas with the script that registers them, and what runs it. Both have another name for other schemas, because a
-    /// Job runs once.
+    /// A `ConfigMap` with the schemas and the script, and the Job that runs it. A Job runs only once, so their name
+    /// includes a hash of the content.
     fn registration(&self) -> [Document; 2] {
-        let parts = registration::parts(self.topology, self.environment);
+        let parts = registration::parts(self.topology, self.resources);
         let texts: String = parts.iter().map(|part| part.text.as_str()).collect();
         let data: Map<String, Value> = parts.into_iter().map(|part| (part.name, part.text.into())).collect();
-        let name = self.name(&format!("schemas-{:08x}", name::number(&texts)));
+        let name = self.name(&format!("schemas-{:08x}", name::hash(&texts)));
         let container = json!({
             "name": "register",
             "image": registration::IMAGE,

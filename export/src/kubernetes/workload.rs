@@ -1,29 +1,31 @@
-//! The workload of a service: a Deployment, or a `StatefulSet` where it keeps something.
+//! Renders the workload of a service: a Deployment, or a `StatefulSet` if it is stateful.
 //!
-//! What a processor keeps is in Kafka too. Its volume only spares a new pod from reading all of that.
+//! State is backed by changelog topics. The volume only saves a new pod from restoring all of it.
 
 use serde_json::{Value as Json, json};
 use topology::ir::{Medium, Service};
 
-use super::super::image::image;
-use super::super::service::{self, HTTP_PORT, STATE, Variable};
-use super::super::yaml::Document;
 use super::{Kafka, System};
-use crate::failure::Failure;
+use crate::Error;
+use crate::image::image;
+use crate::service::{self, HTTP_PORT, STATE, Variable};
+use crate::yaml::Document;
 
-/// Where the authorities are that certificates are from.
-const AUTHORITIES: &str = "/etc/topology/kafka";
-/// Who a service runs as: nobody that the image or the machine knows.
+/// The mount path of the CA certificates.
+const CA_PATH: &str = "/etc/topology/kafka";
+/// An unprivileged user id that has no account in the image.
 const USER: u32 = 10_001;
 
-const RESOURCES: &str = "What a service needs depends on its work: look at it, and change this.";
-const OPEN: &str = "Other instances, and whoever reaches the port, may ask for what it keeps: there is no password.";
-const SCALED: &str = "There are as many replicas as the records that wait need: its ScaledObject says from when on.";
-const ENDS: &str = "A producer that ends once it has written everything is started again here: make it a Job.";
+const RESOURCES_NOTE: &str = "These are starting values. Adjust them to the measured usage.";
+const STATE_API_NOTE: &str =
+    "Enables interactive queries. They are not authenticated: anyone who can reach the port can read the state.";
+const SCALING_NOTE: &str = "`replicas` is omitted because a ScaledObject scales this workload on consumer lag.";
+const PRODUCER_NOTE: &str =
+    "A Deployment restarts a producer that exits. Use a Job if this producer is meant to finish.";
 
 impl System<'_> {
     /// The resources of a service.
-    pub(super) fn service(&self, service: &Service) -> Result<Vec<Document>, Failure> {
+    pub(super) fn service(&self, service: &Service) -> Result<Vec<Document>, Error> {
         let name = service.name.as_str();
         let has_state = service::has_state(service);
         let mut metadata = self.metadata(name, service.noun());
@@ -31,8 +33,8 @@ impl System<'_> {
             metadata["annotations"] = json!({ "kubernetes.io/description": doc });
         }
         let mut spec = json!({});
-        // Where the number follows the records that wait, it is not to be set back whenever this is applied.
-        if self.is_scaled(service).is_none() {
+        // Setting `replicas` on an autoscaled workload would reset it on every `kubectl apply`.
+        if self.replica_range(service).is_none() {
             spec["replicas"] = service.instances.get().into();
         }
         spec["selector"] = json!({ "matchLabels": self.selector(name) });
@@ -44,21 +46,21 @@ impl System<'_> {
         let environment = spec["template"]["spec"]["containers"][0]["env"].as_array();
         let open = environment.and_then(|known| known.iter().position(|known| known["name"] == "TOPOLOGY_HTTP_STATE"));
         if has_state {
-            // It is a shortcut, and worth nothing once others have its partitions.
+            // The volume is only a cache, and is useless once its partitions are assigned to other pods.
             spec["persistentVolumeClaimRetentionPolicy"] = json!({ "whenDeleted": "Delete", "whenScaled": "Delete" });
             spec["volumeClaimTemplates"] = json!([claim(service)]);
         }
         let kind = if has_state { "StatefulSet" } else { "Deployment" };
         let workload = json!({ "apiVersion": "apps/v1", "kind": kind, "metadata": metadata, "spec": spec });
-        let mut document = Document::new(workload).note("/spec/template/spec/containers/0/resources", RESOURCES);
+        let mut document = Document::new(workload).note("/spec/template/spec/containers/0/resources", RESOURCES_NOTE);
         if service.reading().is_none() {
-            document = document.note("/spec/template", ENDS);
+            document = document.note("/spec/template", PRODUCER_NOTE);
         }
-        if self.is_scaled(service).is_some() {
-            document = document.note("/spec/selector", SCALED);
+        if self.replica_range(service).is_some() {
+            document = document.note("/spec/selector", SCALING_NOTE);
         }
         if let Some(open) = open {
-            document = document.note(&format!("/spec/template/spec/containers/0/env/{open}"), OPEN);
+            document = document.note(&format!("/spec/template/spec/containers/0/env/{open}"), STATE_API_NOTE);
         }
         let mut documents = vec![document];
         if has_state {
@@ -67,7 +69,7 @@ impl System<'_> {
         Ok(documents)
     }
 
-    /// The name under which pods that keep something are found.
+    /// The headless Service that gives stateful pods their DNS names.
     fn address(&self, service: &Service) -> Document {
         let name = service.name.as_str();
         let port = json!({ "name": "http", "port": HTTP_PORT, "targetPort": "http" });
@@ -76,7 +78,7 @@ impl System<'_> {
         Document::new(json!({ "apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": spec }))
     }
 
-    fn pod(&self, service: &Service) -> Result<Json, Failure> {
+    fn pod(&self, service: &Service) -> Result<Json, Error> {
         let name = service.name.as_str();
         let mut container = json!({
             "name": "service",
@@ -98,7 +100,7 @@ impl System<'_> {
             container["volumeMounts"] = mounts.into();
         }
         let mut spec = json!({
-            // Variables about other services could be taken for misspelt ones of this one.
+            // Service link variables could be mistaken for misspelt settings.
             "enableServiceLinks": false,
             "automountServiceAccountToken": false,
             "terminationGracePeriodSeconds": 60,
@@ -111,7 +113,7 @@ impl System<'_> {
             },
             "containers": [container],
         });
-        if let Some(authorities) = self.authorities() {
+        if let Some(authorities) = self.ca_volume() {
             spec["volumes"] = json!([authorities]);
         }
         let scraped = json!({
@@ -123,10 +125,10 @@ impl System<'_> {
         Ok(json!({ "metadata": metadata, "spec": spec }))
     }
 
-    fn environment_of(&self, service: &Service) -> Result<Vec<Json>, Failure> {
+    fn environment_of(&self, service: &Service) -> Result<Vec<Json>, Error> {
         let mut variables = self.variables(service);
-        if self.authorities().is_some() {
-            variables.push(Variable::text("SSL_CA_FILE", format!("{AUTHORITIES}/ca.crt")));
+        if self.ca_volume().is_some() {
+            variables.push(Variable::text("SSL_CA_FILE", format!("{CA_PATH}/ca.crt")));
         }
         variables.push(Variable::text("HTTP_LISTEN", format!("0.0.0.0:{HTTP_PORT}")));
         if service::has_state(service) {
@@ -143,25 +145,25 @@ impl System<'_> {
 
     fn mounts(&self, service: &Service) -> Vec<Json> {
         let authorities =
-            self.authorities().map(|_| json!({ "name": "kafka-ca", "mountPath": AUTHORITIES, "readOnly": true }));
+            self.ca_volume().map(|_| json!({ "name": "kafka-ca", "mountPath": CA_PATH, "readOnly": true }));
         let state = service::has_state(service).then(|| json!({ "name": "state", "mountPath": STATE }));
         authorities.into_iter().chain(state).collect()
     }
 
-    /// The volume with the authorities that the brokers' certificates are from, unless these are the system's.
-    pub(super) fn authorities(&self) -> Option<Json> {
-        if let Some(secret) = self.kafka.as_ref().and_then(Kafka::authority) {
+    /// The volume with the brokers' CA certificates, unless the system's are used.
+    pub(super) fn ca_volume(&self) -> Option<Json> {
+        if let Some(secret) = self.kafka.as_ref().and_then(Kafka::ca_secret) {
             return Some(json!({ "name": "kafka-ca", "secret": { "secretName": secret } }));
         }
-        self.authority_file().map(|_| json!({ "name": "kafka-ca", "configMap": { "name": self.name("kafka-ca") } }))
+        self.ca_file().map(|_| json!({ "name": "kafka-ca", "configMap": { "name": self.name("kafka-ca") } }))
     }
 }
 
-/// Memory is limited, because a pod that takes all of a node's ends others; processors are not, because a limit makes
-/// a service wait where there is time left.
+/// Memory has a limit, because a pod that exhausts a node gets others killed. CPU has none, because a limit throttles
+/// the service even on an idle node.
 fn resources(service: &Service) -> Json {
-    let (asked, most) = if service::has_state(service) { ("512Mi", "2Gi") } else { ("128Mi", "512Mi") };
-    json!({ "requests": { "cpu": "100m", "memory": asked }, "limits": { "memory": most } })
+    let (asked, max) = if service::has_state(service) { ("512Mi", "2Gi") } else { ("128Mi", "512Mi") };
+    json!({ "requests": { "cpu": "100m", "memory": asked }, "limits": { "memory": max } })
 }
 
 fn claim(service: &Service) -> Json {

@@ -1,9 +1,9 @@
-//! The system for Kubernetes: a workload for each service, and what it needs around it.
+//! Renders Kubernetes resources: a workload for each service, and the infrastructure that they need.
 //!
-//! * `strimzi`: Kafka, its topics and users, where Strimzi runs them.
+//! * `strimzi`: the Kafka cluster, topics and users.
 //! * `workload`: Deployments and `StatefulSets`.
-//! * `scaling`: how many replicas there are, by the records that wait.
-//! * `registry`: a schema registry beside a cluster of the system's own.
+//! * `scaling`: autoscaling on consumer lag with KEDA.
+//! * `registry`: a schema registry, unless the environment has an external one.
 
 mod strimzi;
 mod workload;
@@ -17,29 +17,26 @@ use topology::Topology;
 use topology::ir::{Cluster, Environment, Registry, Service};
 
 use self::strimzi::Kafka;
-use super::File;
-use super::image::Image;
-use super::name;
-use super::service::{self, Owner, Value, Variable};
-use super::yaml::{Document, comment};
-use crate::failure::Failure;
+use crate::image::ImagePattern;
+use crate::resources::Resources;
+use crate::service::{self, SecretScope, Value, Variable};
+use crate::yaml::{Document, comment};
+use crate::{Deployment, Error, File, name};
 
-/// What every resource is made from.
+/// The inputs shared by all resources.
 struct System<'t> {
     topology: &'t Topology,
     environment: &'t Environment,
-    image: Option<&'t Image>,
-    /// The Kafka cluster, where Strimzi runs it.
+    resources: &'t Resources,
+    image: Option<&'t ImagePattern>,
+    /// The Kafka cluster, if Strimzi manages it.
     kafka: Option<Kafka>,
 }
 
-/// The files of a system, each with what it has.
-pub(super) fn files(
-    topology: &Topology,
-    environment: &Environment,
-    image: Option<&Image>,
-) -> Result<Vec<File>, Failure> {
-    let system = System { topology, environment, image, kafka: Kafka::of(topology, environment)? };
+/// Renders one file for each kind of resource; empty files are omitted.
+pub fn files(deployment: Deployment<'_>) -> Result<Vec<File>, Error> {
+    let Deployment { topology, environment, resources, image } = deployment;
+    let system = System { topology, environment, resources, image, kafka: Kafka::of(topology, environment)? };
     let mut files = Vec::new();
     let mut file = |name: &str, head: String, documents: Vec<Document>| {
         if !documents.is_empty() {
@@ -47,28 +44,29 @@ pub(super) fn files(
         }
     };
     if let Some(kafka) = &system.kafka {
-        let cluster = "Kafka, for the operator of Strimzi (https://strimzi.io).";
+        let cluster = "The Kafka cluster, for the Strimzi operator (https://strimzi.io).";
         file("kafka.yaml", cluster.to_owned(), kafka.cluster(topology));
-        let topics = "The topics, for the operator of Strimzi: in place of `topology apply`, which does the same and asks first.";
-        file("topics.yaml", topics.to_owned(), kafka.topics(topology, environment));
-        let users =
-            "Who may do what, for the operator of Strimzi. It puts each password into a Secret of the user's name.";
+        let topics = "The topics, for the Strimzi Topic Operator. An alternative to `topology apply`, which also asks for \
+             confirmation.";
+        file("topics.yaml", topics.to_owned(), kafka.topics(&resources.topics));
+        let users = "The users and their ACLs, for the Strimzi User Operator. It stores each password in a Secret named \
+             after the user.";
         file("users.yaml", users.to_owned(), kafka.users(topology)?);
     }
     if matches!(environment.registry, Registry::Local) && service::has_schemas(topology) {
-        file("registry.yaml", registry::HEAD.to_owned(), system.registry_documents());
+        file("registry.yaml", registry::HEADER.to_owned(), system.registry_documents());
     }
     let services = topology.services.iter().map(|service| system.service(service)).collect::<Result<Vec<_>, _>>()?;
     file("services.yaml", system.secrets()?, services.into_iter().flatten().collect());
-    file("scaling.yaml", scaling::HEAD.to_owned(), system.scaling()?);
+    file("scaling.yaml", scaling::HEADER.to_owned(), system.scaling()?);
     Ok(files)
 }
 
-/// What the manifest says of access and Strimzi's resources do not: each with the reason and what to do.
-pub(super) fn left_out(topology: &Topology, environment: &Environment) -> Result<Vec<String>, Failure> {
+/// The ACLs and quotas that Strimzi cannot express, each with the reason and a remedy.
+pub fn skipped(topology: &Topology, environment: &Environment) -> Result<Vec<String>, Error> {
     let is_external = matches!(environment.cluster, Cluster::External(_));
     let kafka = Kafka::of(topology, environment)?.filter(|_| is_external);
-    Ok(kafka.map(|kafka| kafka.left_out(topology)).unwrap_or_default())
+    Ok(kafka.map(|kafka| kafka.skipped(topology)).unwrap_or_default())
 }
 
 fn text(head: &str, documents: &[Document]) -> String {
@@ -76,18 +74,18 @@ fn text(head: &str, documents: &[Document]) -> String {
     head + &documents.iter().map(|document| format!("---\n{document}")).collect::<String>()
 }
 
-/// A text that Kubernetes leaves as it is: it replaces `$(NAME)`, and takes two dollars for one.
+/// Escapes Kubernetes' expansion of `$(NAME)` and `$$`.
 fn literal(text: &str) -> String {
     if text.contains("$(") || text.contains("$$") { text.replace('$', "$$") } else { text.to_owned() }
 }
 
 impl System<'_> {
-    /// The name of what belongs to a service, or to a part of the system.
+    /// The resource name of a service or another component.
     fn name(&self, part: &str) -> String {
         name::workload(&format!("{}-{part}", self.topology.name.value))
     }
 
-    /// What a resource is called, and what it belongs to.
+    /// The name and labels of a resource.
     fn metadata(&self, part: &str, kind: &str) -> Json {
         json!({ "name": self.name(part), "labels": self.labels(part, kind) })
     }
@@ -98,7 +96,7 @@ impl System<'_> {
         labels
     }
 
-    /// The labels that tell the pods of a service from all others.
+    /// The labels that select the pods of one component.
     fn selector(&self, part: &str) -> Json {
         json!({
             "app.kubernetes.io/name": name::label(part),
@@ -115,20 +113,20 @@ impl System<'_> {
         }
     }
 
-    /// The variables that say how a service reaches the cluster and the registry, and those of its own settings.
+    /// The connection variables and settings of a service.
     fn variables(&self, service: &Service) -> Vec<Variable> {
         let addresses = (&*self.bootstrap_servers(), &*self.registry_url());
         service::variables(self.topology, self.environment, service, addresses)
     }
 
-    /// The Secret with the values that only whoever deploys the system has.
-    fn secret(&self, service: &Service, owner: Owner) -> Result<String, Failure> {
+    /// The name of the Secret that holds the external values of a scope.
+    fn secret(&self, service: &Service, owner: SecretScope) -> Result<String, Error> {
         Ok(match owner {
-            Owner::Cluster if self.has_users() => strimzi::user_name(&self.topology.principal(service))?,
-            Owner::Cluster => self.name("kafka-login"),
-            Owner::Registry => self.name("registry-login"),
-            // Strimzi has a Secret of the service's own name.
-            Owner::Service => self.name(&format!("{}-settings", service.name)),
+            SecretScope::Cluster if self.has_users() => strimzi::user_name(&self.topology.principal(service))?,
+            SecretScope::Cluster => self.name("kafka-login"),
+            SecretScope::Registry => self.name("registry-login"),
+            // The suffix avoids the Secret that Strimzi names after the service's user.
+            SecretScope::Service => self.name(&format!("{}-settings", service.name)),
         })
     }
 
@@ -136,45 +134,45 @@ impl System<'_> {
         self.kafka.as_ref().is_some_and(Kafka::has_users)
     }
 
-    /// A variable as a container has it.
-    fn variable(&self, service: &Service, variable: &Variable) -> Result<Json, Failure> {
+    /// A variable as an `env` entry of a container.
+    fn variable(&self, service: &Service, variable: &Variable) -> Result<Json, Error> {
         let Variable { name, value } = variable;
         Ok(match value {
-            Value::Text(text) => json!({ "name": name, "value": literal(text) }),
-            // Strimzi's users are called as their Secrets are.
-            Value::Given(Owner::Cluster, key) if self.has_users() && key == "username" => {
+            Value::Literal(text) => json!({ "name": name, "value": literal(text) }),
+            // A Strimzi user has the same name as its Secret.
+            Value::External(SecretScope::Cluster, key) if self.has_users() && key == "username" => {
                 json!({ "name": name, "value": strimzi::user_name(&self.topology.principal(service))? })
             }
-            Value::Given(owner, key) => {
+            Value::External(owner, key) => {
                 let secret = self.secret(service, *owner)?;
                 json!({ "name": name, "valueFrom": { "secretKeyRef": { "name": secret, "key": key } } })
             }
         })
     }
 
-    /// What has to be there before the services: the Secrets that nobody else makes, with the commands for them.
-    fn secrets(&self) -> Result<String, Failure> {
+    /// The header of `services.yaml`: the commands that create the Secrets and the `ConfigMap` that the services need.
+    fn secrets(&self) -> Result<String, Error> {
         let mut secrets: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
         for service in &self.topology.services {
             for variable in self.variables(service) {
-                if let Value::Given(owner, key) = variable.value
-                    && !(owner == Owner::Cluster && self.has_users())
+                if let Value::External(owner, key) = variable.value
+                    && !(owner == SecretScope::Cluster && self.has_users())
                 {
                     secrets.entry(self.secret(service, owner)?).or_default().insert(key);
                 }
             }
         }
-        let mut head =
-            "The services. Their images are built with the file that `topology export dockerfile` writes.".to_owned();
-        if let Some(file) = self.authority_file() {
+        let mut head = "The services. Build their images with the output of `topology export dockerfile`.".to_owned();
+        if let Some(file) = self.ca_file() {
             head += &format!(
-                "\n\nThe authorities that brokers' certificates are from are expected in a ConfigMap:\n  \
+                "\n\n\
+                 Create a ConfigMap with the CA certificates of the brokers:\n  \
                  kubectl create configmap {} --from-file=ca.crt={file}",
                 self.name("kafka-ca")
             );
         }
         if !secrets.is_empty() {
-            head += "\n\nWhat is secret is expected in Secrets:";
+            head += "\n\nCreate these Secrets first:";
         }
         for (name, keys) in secrets {
             let keys: String = keys.iter().map(|key| format!(" --from-literal={key}=...")).collect();
@@ -183,9 +181,9 @@ impl System<'_> {
         Ok(head)
     }
 
-    /// The file with authorities that the manifest names for a cluster elsewhere, in one line.
-    fn authority_file(&self) -> Option<String> {
-        let file = service::authority_file(self.environment).filter(|_| self.kafka.is_none())?;
+    /// The CA file of an external cluster, quoted so that it fits on one line.
+    fn ca_file(&self) -> Option<String> {
+        let file = service::ca_file(self.environment).filter(|_| self.kafka.is_none())?;
         Some(Json::from(file).to_string())
     }
 }

@@ -1,6 +1,6 @@
-//! The system as an AsyncAPI 3 document: its topics, what their records are, and which service reads and writes them.
+//! Renders an AsyncAPI 3 document: the topics, their schemas, and the services that produce and consume them.
 //!
-//! Topics that services keep for themselves are nobody else's business, so they are not here.
+//! Internal topics are not part of the API, and are omitted.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,19 +12,27 @@ use topology::ir::{
 };
 use topology::source::FileId;
 
-use super::File;
-use super::yaml::Document;
-use crate::args::AsyncapiFormat;
+use crate::File;
+use crate::yaml::Document;
 
-/// The version of the bindings for Kafka.
+/// The version of the Kafka bindings.
 const BINDING: &str = "0.5.0";
 
-/// The document, of this version of the system.
-pub(super) fn file(topology: &Topology, version: &str, format: AsyncapiFormat) -> File {
+/// The syntax of the document.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Format {
+    /// `asyncapi.yaml`.
+    Yaml,
+    /// `asyncapi.json`.
+    Json,
+}
+
+/// Renders the document, with `version` as its API version.
+pub fn file(topology: &Topology, version: &str, format: Format) -> File {
     let document = document(topology, version);
     match format {
-        AsyncapiFormat::Yaml => File::new("asyncapi.yaml", Document::new(document).to_string()),
-        AsyncapiFormat::Json => File::new("asyncapi.json", format!("{document:#}\n")),
+        Format::Yaml => File::new("asyncapi.yaml", Document::new(document).to_string()),
+        Format::Json => File::new("asyncapi.json", format!("{document:#}\n")),
     }
 }
 
@@ -56,7 +64,7 @@ fn document(topology: &Topology, version: &str) -> Value {
     document
 }
 
-/// The clusters that are anywhere but on the machine of whoever runs `up`, and how to log in there.
+/// The servers and security schemes of the external clusters.
 fn servers(topology: &Topology) -> (Map<String, Value>, Map<String, Value>) {
     let (mut servers, mut logins) = (Map::new(), Map::new());
     for environment in &topology.environments {
@@ -106,7 +114,7 @@ fn channel(topology: &Topology, topic: &Topic) -> Value {
         channel["description"] = doc.as_str().into();
     }
     if let Some(owner) = &topic.owner {
-        channel["tags"] = json!([{ "name": owner.value, "description": "Answers for the topic." }]);
+        channel["tags"] = json!([{ "name": owner.value, "description": "The owner of the topic." }]);
     }
     channel["messages"] = messages(topology, topic).into();
     let mut binding = json!({ "partitions": topic.partitions.value, "replicas": topic.replication_factor.value });
@@ -119,7 +127,7 @@ fn channel(topology: &Topology, topic: &Topic) -> Value {
     channel
 }
 
-/// The settings of a topic that say something to those who read and write it, as the bindings want them.
+/// The topic configs that the Kafka bindings define.
 fn settings(topic: &Topic) -> Map<String, Value> {
     let setting = |name: &str| {
         let value = topic.config.get(name)?.value.as_str();
@@ -133,7 +141,7 @@ fn settings(topic: &Topic) -> Map<String, Value> {
     names.into_iter().filter_map(setting).collect()
 }
 
-/// What the records of a topic can be, by name.
+/// The message types of a topic, by name.
 fn messages(topology: &Topology, topic: &Topic) -> Map<String, Value> {
     let schemas = topology.schemas_of(topic.value.value);
     if schemas.is_empty() {
@@ -161,10 +169,10 @@ fn messages(topology: &Topology, topic: &Topic) -> Map<String, Value> {
     schemas.into_iter().map(message).collect()
 }
 
-/// A message with what is the same for all of a topic, and the bindings.
+/// Adds the topic's key, tombstone note and bindings to a message.
 fn described(topology: &Topology, topic: &Topic, mut message: Value, mut binding: Value) -> Value {
     if topic.tombstones {
-        message["description"] = "A record without a value deletes what its key has.".into();
+        message["description"] = "A record with a null value (a tombstone) deletes its key.".into();
     }
     if topic.key.value != Payload::Nothing {
         binding["key"] = key(topology, topic.key.value);
@@ -182,7 +190,8 @@ fn strategy(strategy: SubjectNameStrategy) -> &'static str {
     }
 }
 
-/// What keys are. The bindings want a schema or a reference, and a reference by itself is both.
+/// The schema of keys. The bindings accept exactly one of a schema and a reference; a bare reference matches both, so
+/// it is wrapped.
 fn key(topology: &Topology, payload: Payload) -> Value {
     let schemas = topology.schemas_of(payload);
     let references: Vec<Value> = schemas.iter().map(|id| reference(topology, *id)).collect();
@@ -193,7 +202,7 @@ fn key(topology: &Topology, payload: Payload) -> Value {
     }
 }
 
-/// What has no schema: its name, what it is in terms of JSON Schema, and the type of its content.
+/// The name, JSON Schema and content type of a primitive payload.
 fn plain(payload: Payload) -> (&'static str, Value, &'static str) {
     match payload {
         Payload::Nothing => ("nothing", json!({ "type": "null" }), "application/octet-stream"),
@@ -210,7 +219,7 @@ fn reference(topology: &Topology, id: SchemaId) -> Value {
     json!({ "$ref": format!("#/components/schemas/{}", topology[id].name) })
 }
 
-/// The schemas that any topic has, with their names.
+/// The schemas that topics use, with their names.
 fn used_schemas(topology: &Topology) -> BTreeMap<SchemaId, String> {
     let sides =
         topology.topics.iter().flat_map(|topic| [topic.payload(Side::Key).value, topic.payload(Side::Value).value]);
@@ -219,7 +228,7 @@ fn used_schemas(topology: &Topology) -> BTreeMap<SchemaId, String> {
 
 fn schema(topology: &Topology, id: SchemaId) -> Value {
     let text = match topology[id].kind {
-        // With the types that it takes from other files.
+        // Types from other files are inlined.
         SchemaKind::Avro { root } => topology.avro.self_contained(&schema::avro::Type::Named(root)),
         SchemaKind::Protobuf { .. } => protobuf(topology, topology[id].source),
         SchemaKind::Json { .. } => topology.registered_text(id).to_string(),
@@ -243,8 +252,8 @@ fn schema(topology: &Topology, id: SchemaId) -> Value {
     }
 }
 
-/// The text of a Protobuf file with those that it imports, as one file, which is all that readers of these documents know. Where
-/// the packages differ it cannot be one.
+/// Merges a Protobuf file with its imports, because AsyncAPI tools read a single file. Files of different packages are
+/// not merged.
 fn protobuf(topology: &Topology, file: FileId) -> String {
     let is_head =
         |line: &&str| ["syntax", "package", "import", "option", "edition"].iter().any(|word| line.starts_with(word));
@@ -261,7 +270,7 @@ fn protobuf(topology: &Topology, file: FileId) -> String {
     if others.is_empty() || others.iter().any(|other| package(other) != package(text)) {
         return (*text).to_owned();
     }
-    // What comes with Protobuf stays an import.
+    // Well-known types remain imports.
     let imports: BTreeSet<&str> = texts
         .iter()
         .flat_map(|text| text.lines())
@@ -273,14 +282,14 @@ fn protobuf(topology: &Topology, file: FileId) -> String {
     lines.join("\n") + "\n"
 }
 
-/// The version of JSON Schema that a schema is written in: `draft-07` where it does not say.
+/// The JSON Schema draft of a schema. Default: `draft-07`.
 fn draft(schema: &Value) -> String {
     let said = schema.get("$schema").and_then(Value::as_str).unwrap_or_default();
     let version = said.trim_end_matches('#').trim_end_matches("/schema").rsplit('/').next().unwrap_or_default();
     if version.is_empty() { "draft-07".to_owned() } else { version.to_owned() }
 }
 
-/// Lets references to places in a schema find them where the schema is now.
+/// Rewrites local `$ref`s to the schema's location in the document.
 fn point_to(place: &str, schema: &mut Value) {
     match schema {
         Value::Object(members) => {
@@ -296,7 +305,7 @@ fn point_to(place: &str, schema: &mut Value) {
     }
 }
 
-/// What a service does with topics: an operation for each, and for each direction.
+/// One operation for each topic that a service consumes, and one for each that it produces to.
 fn operations(topology: &Topology, service: &Service) -> Vec<(String, Value)> {
     let mut operations: Vec<(String, Value)> = Vec::new();
     let reads = service.reads().map(|topic| ("receive", topic.value));

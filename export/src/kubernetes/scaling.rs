@@ -1,33 +1,33 @@
-//! How many replicas a service has, by the records that wait for its group: resources of KEDA.
+//! Renders the KEDA resources that scale services on consumer lag.
 
 use serde_json::{Value as Json, json};
 use topology::ir::{Cluster, SecurityProtocol, Service, Start};
 
-use super::super::service::{self, Owner, Value};
-use super::super::yaml::Document;
 use super::{Kafka, System};
-use crate::failure::Failure;
+use crate::Error;
+use crate::service::{self, SecretScope, Value};
+use crate::yaml::Document;
 
-pub(super) const HEAD: &str = "\
-How many replicas there are of each service that reads, by the records that wait: for KEDA (https://keda.sh).
-Without KEDA, leave this out and give each of these services its `replicas`.";
+pub(super) const HEADER: &str = "\
+Scales each consuming service on its consumer lag, with KEDA (https://keda.sh).
+Without KEDA, omit this file and set `replicas` on each of these services.";
 
 const API: &str = "keda.sh/v1alpha1";
-/// How many records may wait for each replica.
-const WAITING: &str = "1000";
+/// The target lag per replica.
+const LAG_THRESHOLD: &str = "1000";
 
 impl System<'_> {
-    /// The least and the most replicas of a service whose number follows the records that wait.
-    pub(super) fn is_scaled(&self, service: &Service) -> Option<(u32, u32)> {
-        let most = service::most_instances(self.topology, service)?.get();
-        let least = service.instances.get();
-        (least < most).then_some((least, most))
+    /// The minimum and maximum replica counts of a service; `None` if it is not autoscaled.
+    pub(super) fn replica_range(&self, service: &Service) -> Option<(u32, u32)> {
+        let max = service::max_instances(self.topology, service)?.get();
+        let min = service.instances.get();
+        (min < max).then_some((min, max))
     }
 
-    pub(super) fn scaling(&self) -> Result<Vec<Document>, Failure> {
+    pub(super) fn scaling(&self) -> Result<Vec<Document>, Error> {
         let mut documents = Vec::new();
         for service in &self.topology.services {
-            if let Some(range) = self.is_scaled(service) {
+            if let Some(range) = self.replica_range(service) {
                 documents.extend(self.authentication(service)?);
                 documents.push(self.scaled(service, range));
             }
@@ -35,22 +35,22 @@ impl System<'_> {
         Ok(documents)
     }
 
-    fn scaled(&self, service: &Service, (least, most): (u32, u32)) -> Document {
+    fn scaled(&self, service: &Service, (min, max): (u32, u32)) -> Document {
         let name = service.name.as_str();
-        let topics = service::shared_topics(self.topology, service);
+        let topics = service::assigned_topics(self.topology, service);
         let triggers: Vec<Json> = topics.iter().map(|(topic, _)| self.trigger(service, topic)).collect();
         let kind = if service::has_state(service) { "StatefulSet" } else { "Deployment" };
         let spec = json!({
             "scaleTargetRef": { "apiVersion": "apps/v1", "kind": kind, "name": self.name(name) },
-            "minReplicaCount": least,
-            "maxReplicaCount": most,
+            "minReplicaCount": min,
+            "maxReplicaCount": max,
             "triggers": triggers,
         });
         let metadata = self.metadata(name, service.noun());
         let object = json!({ "apiVersion": API, "kind": "ScaledObject", "metadata": metadata, "spec": spec });
         Document::new(object)
-            .note("/spec/maxReplicaCount", "As many as there are partitions: more would have nothing to do.")
-            .note("/spec/triggers/0/metadata/lagThreshold", "How many records may wait for each replica.")
+            .note("/spec/maxReplicaCount", "The partition count; additional replicas would be idle.")
+            .note("/spec/triggers/0/metadata/lagThreshold", "The target lag per replica, in records.")
     }
 
     fn trigger(&self, service: &Service, topic: &str) -> Json {
@@ -60,7 +60,7 @@ impl System<'_> {
             "bootstrapServers": self.bootstrap_servers(),
             "consumerGroup": reading.map(|reading| reading.group.to_string()),
             "topic": topic,
-            "lagThreshold": WAITING,
+            "lagThreshold": LAG_THRESHOLD,
             "offsetResetPolicy": if is_latest { "latest" } else { "earliest" },
         });
         let mut trigger = json!({ "type": "kafka" });
@@ -81,11 +81,11 @@ impl System<'_> {
 
     fn needs_authentication(&self) -> bool {
         let Cluster::External(cluster) = &self.environment.cluster else { return false };
-        cluster.security.sasl.is_some() || self.authorities().is_some()
+        cluster.security.sasl.is_some() || self.ca_volume().is_some()
     }
 
-    /// What KEDA logs in with: what the service does, which may see its own group.
-    fn authentication(&self, service: &Service) -> Result<Option<Document>, Failure> {
+    /// KEDA uses the credentials of the service, which is allowed to describe its own group.
+    fn authentication(&self, service: &Service) -> Result<Option<Document>, Error> {
         if !self.needs_authentication() {
             return Ok(None);
         }
@@ -95,17 +95,17 @@ impl System<'_> {
         };
         let mut spec = json!({});
         for variable in self.variables(service) {
-            let Value::Given(Owner::Cluster, key) = variable.value else { continue };
+            let Value::External(SecretScope::Cluster, key) = variable.value else { continue };
             if self.has_users() && key == "username" {
-                // Strimzi keeps no name in a Secret, but the container has it in a variable.
+                // Strimzi's Secret has no user name, so it is read from the container's environment.
                 spec["env"] = json!([{ "parameter": "username", "name": variable.name, "containerName": "service" }]);
                 continue;
             }
-            refer(&key, &self.secret(service, Owner::Cluster)?, &key);
+            refer(&key, &self.secret(service, SecretScope::Cluster)?, &key);
         }
-        if let Some(authority) = self.kafka.as_ref().and_then(Kafka::authority) {
+        if let Some(authority) = self.kafka.as_ref().and_then(Kafka::ca_secret) {
             refer("ca", &authority, "ca.crt");
-        } else if self.authorities().is_some() {
+        } else if self.ca_volume().is_some() {
             spec["configMapTargetRef"] = json!([{ "parameter": "ca", "name": self.name("kafka-ca"), "key": "ca.crt" }]);
         }
         if !secrets.is_empty() {
@@ -117,7 +117,7 @@ impl System<'_> {
     }
 }
 
-/// KEDA's word for a mechanism.
+/// KEDA's name for a SASL mechanism.
 fn mechanism(mechanism: topology::ir::SaslMechanism) -> &'static str {
     use topology::ir::SaslMechanism;
     match mechanism {

@@ -1,4 +1,4 @@
-//! One Dockerfile for all services: they are one workspace, which is built once.
+//! Renders one Dockerfile for all services, which are built once as a single workspace.
 
 use std::path::{Component, Path, PathBuf};
 
@@ -6,25 +6,26 @@ use codegen::crates::{ServiceCrates, service_crates};
 use topology::Topology;
 use topology::ir::RuntimeSource;
 
-use super::File;
-use super::image::{Image, image};
+use crate::File;
+use crate::image::{ImagePattern, image};
 
 const TEXT: &str = include_str!("Dockerfile");
-/// What the build makes anew, or must not see.
+/// Build output and local state, which are excluded from the build context.
 const IGNORED: &str = "**/target\n**/.topology\n**/.git\n";
-/// Where the workspace is in the image that builds it.
+/// The workspace directory in the build stage.
 const ROOT: &str = "/build";
 
-/// Where the images are built.
-pub(super) struct Build {
-    /// The folder that is sent to the build, from that of the manifest: the runtime may be somewhere above.
-    pub(super) context: String,
-    /// Where the manifest is in it; empty if it is there.
-    pub(super) project: PathBuf,
+/// The Docker build context of a project.
+#[derive(Clone, Debug)]
+pub struct BuildContext {
+    /// The context, relative to the manifest. It is a parent directory if the runtime's path is outside the project.
+    pub(crate) context: String,
+    /// The project directory, relative to the context; empty if they are the same.
+    pub(crate) project: PathBuf,
 }
 
-/// Where the images of a project are built whose manifest is in the folder `root`.
-pub(super) fn build(topology: &Topology, root: &Path) -> Build {
+/// The build context of the project in `root`.
+pub fn context(topology: &Topology, root: &Path) -> BuildContext {
     let above = match &topology.runtime {
         RuntimeSource::Vendored => 0,
         RuntimeSource::Path(path) => {
@@ -33,12 +34,12 @@ pub(super) fn build(topology: &Topology, root: &Path) -> Build {
     };
     let parts: Vec<_> = root.components().collect();
     let context = if above == 0 { ".".to_owned() } else { vec![".."; above].join("/") };
-    Build { context, project: parts[parts.len().saturating_sub(above)..].iter().collect() }
+    BuildContext { context, project: parts[parts.len().saturating_sub(above)..].iter().collect() }
 }
 
-/// The Dockerfile of a project whose manifest is in the folder `root`.
-pub(super) fn file(topology: &Topology, root: &Path, pattern: Option<&Image>) -> File {
-    let Build { context, project } = build(topology, root);
+/// Renders the Dockerfile of the project in `root`.
+pub fn file(topology: &Topology, root: &Path, pattern: Option<&ImagePattern>) -> File {
+    let BuildContext { context, project } = self::context(topology, root);
     let command = |crates: &ServiceCrates| {
         let (binary, called) = (&crates.binary, image(pattern, topology, &crates.service));
         let file = if context == "." { "" } else { "--file Dockerfile " };
@@ -50,7 +51,7 @@ pub(super) fn file(topology: &Topology, root: &Path, pattern: Option<&Image>) ->
     File::new("Dockerfile", text.replace("{{folder}}", folder.trim_end_matches('/')))
 }
 
-/// What is not sent to the build.
-pub(super) fn ignored() -> File {
+/// Renders the `.dockerignore` file that accompanies the Dockerfile.
+pub fn ignore_file() -> File {
     File::new("Dockerfile.dockerignore", IGNORED)
 }

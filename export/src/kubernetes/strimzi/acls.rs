@@ -10,7 +10,7 @@ use topology::Topology;
 use topology::access::{self, Acl, DeclaredAcl, Operation, Pattern, Resource};
 use topology::name::PrincipalName;
 
-use crate::failure::Failure;
+use crate::Error;
 
 /// Every user that the manifest names, with its ACLs. Each also gets the denials of `User:*`.
 pub(super) fn principals(topology: &Topology) -> BTreeMap<PrincipalName, Vec<DeclaredAcl>> {
@@ -35,18 +35,17 @@ pub(super) fn principals(topology: &Topology) -> BTreeMap<PrincipalName, Vec<Dec
 }
 
 /// Fails if a denial that restricts an exported ACL cannot be exported itself.
-pub(super) fn check_denials(topology: &Topology) -> Result<(), Failure> {
+pub(super) fn check_denials(topology: &Topology) -> Result<(), Error> {
     let is_lost = |acl: &Acl| {
         let has_user = acl.principal == Acl::ANY_PRINCIPAL || acl.principal.parse::<PrincipalName>().is_ok();
         acl.is_denial && resource(acl.right.resource).is_some() && !(has_user && is_supported(acl))
     };
     let Some(lost) = access::listed(topology).find(|known| is_lost(&known.acl)) else { return Ok(()) };
-    Err(Failure::findings(format!("Strimzi cannot express the denial `{}`; omitting it would widen access", lost.acl))
-        .help("deny an operation that Strimzi supports to a `User:` principal, or manage ACLs with `topology apply`"))
+    Err(Error::UnsupportedDenial(lost.acl.to_string()))
 }
 
 /// The ACLs that are not exported, or only for the users of this manifest.
-pub(super) fn left_out(topology: &Topology) -> impl Iterator<Item = String> {
+pub(super) fn skipped(topology: &Topology) -> impl Iterator<Item = String> {
     access::listed(topology).filter_map(|DeclaredAcl { acl, .. }| {
         let why = if !is_supported(&acl) {
             "because Strimzi does not support it"

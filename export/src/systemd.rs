@@ -1,4 +1,4 @@
-//! The services as units of systemd, for machines without containers.
+//! Renders systemd units, for deployments without containers.
 
 use std::fmt::Write as _;
 
@@ -6,24 +6,24 @@ use codegen::crates::service_crates;
 use topology::Topology;
 use topology::ir::{Cluster, Environment, Service};
 
-use super::File;
-use super::service::{self, Value, Variable};
+use crate::File;
+use crate::service::{self, Value, Variable};
 
-/// The HTTP port of the first instance; the others follow.
+/// The HTTP port of the first instance; the others use consecutive ports.
 const FIRST_PORT: u16 = 18_080;
 
-/// Where the services of a system have their files.
+/// The inputs and directories shared by all units.
 struct System<'t> {
     topology: &'t Topology,
     environment: &'t Environment,
-    /// The programs.
+    /// The directory of the executables.
     programs: String,
-    /// Variables that are not in the manifest.
+    /// The directory of the environment files with external values.
     given: String,
 }
 
-/// A unit for each instance of each service, and a target for all of them.
-pub(super) fn files(topology: &Topology, environment: &Environment) -> Vec<File> {
+/// Renders a unit for each service instance, and a target that groups them.
+pub fn files(topology: &Topology, environment: &Environment) -> Vec<File> {
     let name = &topology.name.value;
     let (programs, given) = (format!("/usr/local/lib/{name}"), format!("/etc/{name}"));
     let system = System { topology, environment, programs, given };
@@ -43,13 +43,13 @@ impl System<'_> {
         let (name, programs) = (&self.topology.name.value, &self.programs);
         let text = format!(
             "# /etc/systemd/system/{name}.target\n\
-             # All services of `{name}`. Build them with `cargo build --release`, and put them into {programs}.\n\
+             # All services of `{name}`. Build them with `cargo build --release`, and install them in {programs}.\n\
              [Unit]\nDescription=The services of {name}\n\n[Install]\nWantedBy=multi-user.target\n"
         );
         File { name: format!("{name}.target"), text }
     }
 
-    /// The unit of an instance, which has a number, from 1, and a port.
+    /// The unit of one instance. Instances are numbered from 1.
     fn unit(&self, service: &Service, program: &str, (number, port): (u32, u16)) -> File {
         let (system, name) = (&self.topology.name.value, &service.name);
         let suffix = Self::suffix(service, number);
@@ -68,20 +68,20 @@ impl System<'_> {
             add(&format!("Environment={}", quoted(&format!("{name}={value}").replace('%', "%%"))));
         }
         if !given.is_empty() {
-            add(&format!("# Has to have {}, a line for each, and be readable for root alone.", given.join(", ")));
+            add(&format!("# This file must define {}, one per line, and be readable only by root.", given.join(", ")));
             add(&format!("EnvironmentFile={}/{name}.env", self.given));
         }
         if service::has_state(service) {
             add(&format!("StateDirectory={system}/{name}{suffix}"));
         }
-        // A producer can have written everything.
+        // A producer may finish and exit successfully.
         add(if service.reading().is_none() { "Restart=on-failure" } else { "Restart=always" });
-        text += CONFINED;
+        text += SANDBOX;
         text += &format!("\n[Install]\nWantedBy={system}.target\n");
         File { name: unit, text }
     }
 
-    /// The variables of an instance, and the names of those that only whoever deploys it has.
+    /// The literal variables of an instance, and the names of the external ones.
     fn variables(&self, service: &Service, number: u32, port: u16) -> (Vec<(String, String)>, Vec<String>) {
         let brokers = match &self.environment.cluster {
             Cluster::External(cluster) => cluster.bootstrap_servers.value.join(","),
@@ -89,7 +89,7 @@ impl System<'_> {
         };
         let addresses = (&*brokers, "http://localhost:8081");
         let mut variables = service::variables(self.topology, self.environment, service, addresses);
-        if let Some(file) = service::authority_file(self.environment) {
+        if let Some(file) = service::ca_file(self.environment) {
             variables.push(Variable::text("SSL_CA_FILE", file));
         }
         variables.push(Variable::text("HTTP_LISTEN", format!("127.0.0.1:{port}")));
@@ -102,21 +102,21 @@ impl System<'_> {
         let (mut known, mut given) = (Vec::new(), Vec::new());
         for Variable { name, value } in variables {
             match value {
-                Value::Text(text) => known.push((name, text)),
-                Value::Given(..) => given.push(name),
+                Value::Literal(text) => known.push((name, text)),
+                Value::External(..) => given.push(name),
             }
         }
         (known, given)
     }
 
-    /// What tells an instance from the others of its service, in names.
+    /// The instance suffix in unit and directory names.
     fn suffix(service: &Service, number: u32) -> String {
         if service.instances.get() == 1 { String::new() } else { format!("-{number}") }
     }
 }
 
-/// What every unit has: a user of its own that sees nothing of the machine but its folder.
-const CONFINED: &str = "\
+/// The sandbox of every unit: a dynamic user that can write only its state directory.
+const SANDBOX: &str = "\
 RestartSec=5
 TimeoutStopSec=60
 DynamicUser=yes
@@ -135,9 +135,9 @@ fn capital(word: &str) -> String {
     letters.next().map(|first| first.to_uppercase().chain(letters).collect()).unwrap_or_default()
 }
 
-/// A word in the quotes of systemd, unless it needs none.
+/// Quotes a value for systemd if necessary.
 fn quoted(word: &str) -> String {
-    let is_plain = |letter: char| letter.is_ascii_graphic() && !matches!(letter, '"' | '\'' | '\\');
+    let is_plain = |character: char| character.is_ascii_graphic() && !matches!(character, '"' | '\'' | '\\');
     if word.chars().all(is_plain) {
         return word.to_owned();
     }

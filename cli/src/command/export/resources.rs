@@ -1,0 +1,61 @@
+//! Converts the desired state of an environment into the input of the exports.
+
+use export::resources::{Resources, SubjectSpec, TopicSpec};
+use provision::desired::{Desired, DesiredSubject, Partitioning};
+use provision::registry::{NewSchema, SchemaReference};
+use serde_json::{Value, json};
+use topology::Topology;
+use topology::ir::Environment;
+
+/// The topics and subjects that `apply` would create.
+pub(super) fn of(topology: &Topology, environment: &Environment) -> Resources {
+    let Desired { topics, subjects, partitioning, .. } = Desired::for_environment(topology, environment);
+    let topics = topics.into_iter().map(|(name, topic)| TopicSpec {
+        name: name.to_string(),
+        partitions: topic.partitions,
+        replication_factor: topic.replication_factor,
+        config: topic.config,
+    });
+    let subjects = subjects.iter().map(|(name, subject)| {
+        (name.as_str().to_owned(), SubjectSpec { config: config(subject), version: json!(version(subject)) })
+    });
+    let pins = partitioning.pins.iter().flat_map(|(pin, subjects)| {
+        subjects.iter().map(move |subject| (pin.as_str().to_owned(), subject.as_str().to_owned()))
+    });
+    Resources {
+        topics: topics.collect(),
+        subjects: subjects.collect(),
+        pins: pins.collect(),
+        pin_schema: Partitioning::pin_schema("ID"),
+    }
+}
+
+fn version(subject: &DesiredSubject) -> NewSchema {
+    let references = subject.references.iter().map(|to| SchemaReference {
+        name: to.name.clone(),
+        subject: to.subject.as_str().to_owned(),
+        // The latest version; referenced subjects are registered first.
+        version: -1,
+    });
+    NewSchema {
+        schema: subject.schema.clone(),
+        schema_type: Some(subject.format.as_str().to_owned()),
+        references: references.collect(),
+        metadata: subject.metadata.as_ref().map(|metadata| json!(metadata)),
+        rule_set: subject.rules.as_ref().map(|rules| json!(rules)),
+        ..NewSchema::default()
+    }
+}
+
+/// The subject-level config, if the manifest declares any.
+fn config(subject: &DesiredSubject) -> Option<Value> {
+    let declared = [
+        ("compatibility", subject.compatibility.map(|level| json!(level))),
+        ("compatibilityPolicy", subject.policy.map(|policy| json!(policy))),
+        ("compatibilityGroup", subject.group.as_ref().map(|group| json!(group))),
+        ("normalize", subject.normalize.map(|normalize| json!(normalize))),
+    ];
+    let declared: serde_json::Map<String, Value> =
+        declared.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect();
+    (!declared.is_empty()).then(|| declared.into())
+}

@@ -1,0 +1,120 @@
+//! Renders a Grafana dashboard and Prometheus alert rules for the metrics of the console and the services.
+
+use serde_json::{Value, json};
+use topology::Topology;
+
+use crate::File;
+
+/// The alert rules are the same for every system, because groups, topics and services are metric labels.
+const ALERTS: &str = include_str!("alerts.yaml");
+
+/// A time series panel: title, unit, query and legend format.
+type Panel = (&'static str, &'static str, &'static str, &'static str);
+
+const PANELS: [Panel; 19] = [
+    ("Consumer lag, by group", "short", "sum by (group_id) (kminion_kafka_consumer_group_topic_lag)", "{{group_id}}"),
+    ("Age of the oldest unconsumed record, by group", "s", "topology_consumer_group_oldest_seconds", "{{group_id}}"),
+    (
+        "Groups that are not keeping up",
+        "short",
+        r#"topology_consumer_group_verdict{verdict!="keeps-up"}"#,
+        "{{group_id}}: {{verdict}}",
+    ),
+    (
+        "Records produced, by topic",
+        "cps",
+        "sum by (topic_name) (rate(kminion_kafka_topic_high_water_mark_sum[$__rate_interval]))",
+        "{{topic_name}}",
+    ),
+    (
+        "Records processed, by topic",
+        "cps",
+        "sum by (topic) (rate(topology_records_consumed_total[$__rate_interval]))",
+        "{{topic}}",
+    ),
+    (
+        "Failed attempts, by topic",
+        "cps",
+        "sum by (topic) (rate(topology_records_failed_total[$__rate_interval]))",
+        "{{topic}}",
+    ),
+    (
+        "Dead-lettered records, by topic",
+        "short",
+        "sum by (topic) (increase(topology_records_dead_total[$__rate_interval]))",
+        "{{topic}}",
+    ),
+    (
+        "Handler latency (p99), by topic",
+        "s",
+        "histogram_quantile(0.99, sum by (topic, le) (rate(topology_handler_seconds_bucket[$__rate_interval])))",
+        "{{topic}}",
+    ),
+    ("Keys in state stores", "short", "sum by (changelog) (topology_state_keys)", "{{changelog}}"),
+    (
+        "Late records, by stage",
+        "short",
+        "sum by (stage) (increase(topology_records_late_total[$__rate_interval]))",
+        "{{stage}}",
+    ),
+    ("Watermark lag, by stage", "s", "time() - min by (stage) (topology_watermark_seconds)", "{{stage}}"),
+    (
+        "Input partitions that hold back a watermark",
+        "short",
+        "sum by (stage, topic, topic_partition) (topology_watermark_held_by)",
+        "{{stage}}: {{topic}}[{{topic_partition}}]",
+    ),
+    ("Processes that are not ready", "short", "topology_process_ready == 0", "{{process}}"),
+    ("Brokers up", "short", "topology_broker_up", "broker {{broker_id}}"),
+    ("Schema registry up", "short", "topology_registry_up", "registry"),
+    ("Offline partitions", "short", "topology_partitions_leaderless", "offline"),
+    ("Under-replicated partitions", "short", "topology_partitions_under_replicated", "under-replicated"),
+    ("Log size, by broker", "bytes", "kminion_kafka_broker_log_dir_size_total_bytes", "broker {{broker_id}}"),
+    (
+        "Log size of the 10 largest topics",
+        "bytes",
+        "topk(10, kminion_kafka_topic_log_dir_size_total_bytes)",
+        "{{topic_name}}",
+    ),
+];
+
+/// The width and height of a panel; a row is 24 units wide.
+const SIZE: (usize, usize) = (12, 8);
+
+/// Renders `dashboard.json` and `alerts.yaml`.
+pub fn files(topology: &Topology) -> [File; 2] {
+    let dashboard = format!("{:#}\n", dashboard(topology.name.value.as_str()));
+    [File::new("dashboard.json", dashboard), File::new("alerts.yaml", ALERTS)]
+}
+
+fn dashboard(system: &str) -> Value {
+    let panels: Vec<Value> = PANELS.iter().enumerate().map(panel).collect();
+    json!({
+        "uid": format!("topology-{system}"),
+        "title": system,
+        "tags": ["kafka", "topology"],
+        "schemaVersion": 39,
+        "editable": true,
+        "refresh": "30s",
+        "time": { "from": "now-6h", "to": "now" },
+        "templating": { "list": [{
+            "name": "source", "label": "Prometheus", "type": "datasource", "query": "prometheus",
+        }] },
+        "panels": panels,
+    })
+}
+
+fn panel((index, (title, unit, query, line)): (usize, &Panel)) -> Value {
+    let (width, height) = SIZE;
+    let source = json!({ "type": "prometheus", "uid": "${source}" });
+    json!({
+        "id": index + 1,
+        "type": "timeseries",
+        "title": title,
+        "gridPos": { "x": index % 2 * width, "y": index / 2 * height, "w": width, "h": height },
+        "datasource": source,
+        "fieldConfig": { "defaults": { "unit": unit, "min": 0 }, "overrides": [] },
+        "options": { "legend": { "displayMode": "list", "placement": "bottom" }, "tooltip": { "mode": "multi", "sort": "desc" } },
+        "targets": [{ "refId": "A", "datasource": source, "expr": query, "legendFormat": line }],
+    })
+}

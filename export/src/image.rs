@@ -1,0 +1,38 @@
+//! Names the container images of services.
+
+use std::str::FromStr;
+
+use topology::Topology;
+use topology::name::ServiceName;
+
+use crate::name;
+
+/// The placeholder for the service name.
+const SERVICE: &str = "{service}";
+
+/// An image name pattern, such as `registry.example.com/shop/{service}:1.4.0`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ImagePattern(String);
+
+/// The image name of a service.
+pub(crate) fn image(pattern: Option<&ImagePattern>, topology: &Topology, service: &ServiceName) -> String {
+    match pattern {
+        Some(ImagePattern(pattern)) => pattern.replace(SERVICE, service.as_str()),
+        None => format!("{}:latest", name::workload(&format!("{}-{service}", topology.name.value))),
+    }
+}
+
+impl FromStr for ImagePattern {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let is_known = |character: char| character.is_ascii_alphanumeric() || "._-/:@".contains(character);
+        if !text.contains(SERVICE) {
+            return Err(format!("the pattern must contain `{SERVICE}`, because each service has its own image"));
+        }
+        match text.replace(SERVICE, "").chars().find(|character| !is_known(*character)) {
+            Some(other) => Err(format!("an image name cannot contain {other:?}")),
+            None => Ok(Self(text.to_owned())),
+        }
+    }
+}

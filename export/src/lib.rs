@@ -1,0 +1,94 @@
+//! Renders a topology as the files that other tools need to deploy, monitor or document it.
+//!
+//! Every export is a function of its inputs: this crate has no disk, network or clock. Exports refer to secrets by name and
+//! never contain their values.
+//!
+//! * [`Deployment`], [`resources`]: the inputs of the deployment formats.
+//! * `service`: the environment variables, ports and instance limits of a service, for every format.
+//! * [`dockerfile`], [`ImagePattern`]: the container images.
+//! * `registration`: the script that registers schemas where `topology apply` is not run.
+//! * [`kubernetes`], [`compose`], [`systemd`], [`asyncapi`], [`grafana`]: one module for each format.
+//! * `name`, `yaml`, [`shell`]: Kubernetes names, the YAML writer and shell quoting.
+
+pub mod resources;
+mod service;
+mod image;
+pub mod dockerfile;
+mod registration;
+pub mod kubernetes;
+pub mod compose;
+pub mod systemd;
+pub mod asyncapi;
+pub mod grafana;
+mod name;
+mod yaml;
+pub mod shell;
+
+use topology::Topology;
+use topology::ir::Environment;
+use topology::name::PrincipalName;
+
+pub use self::image::ImagePattern;
+use self::resources::Resources;
+
+/// A topology as it is to be deployed in one environment.
+#[derive(Clone, Copy, Debug)]
+pub struct Deployment<'a> {
+    /// The topology.
+    pub topology: &'a Topology,
+    /// The environment to deploy to.
+    pub environment: &'a Environment,
+    /// The topics and subjects that must exist there.
+    pub resources: &'a Resources,
+    /// How images are named. Default: `TOPOLOGY-SERVICE:latest`.
+    pub image: Option<&'a ImagePattern>,
+}
+
+/// An exported file.
+#[derive(Clone, Debug)]
+pub struct File {
+    /// The file name, without a directory.
+    pub name: String,
+    /// The content.
+    pub text: String,
+}
+
+impl File {
+    fn new(name: &str, text: impl Into<String>) -> Self {
+        Self { name: name.to_owned(), text: text.into() }
+    }
+}
+
+/// Something in the manifest that the target format cannot express, and that must not be skipped.
+#[derive(Clone, Debug, thiserror::Error)]
+pub enum Error {
+    /// Strimzi users support only SCRAM-SHA-512.
+    #[error("environment `{environment}` authenticates with `{mechanism}`, which Strimzi users do not support")]
+    UnsupportedMechanism {
+        /// The name of the environment.
+        environment: String,
+        /// The SASL mechanism, as the manifest writes it.
+        mechanism: &'static str,
+    },
+    /// Strimzi uses the name of a user as a Kubernetes resource name.
+    #[error("`{0}` cannot be a Strimzi user, because it is not a valid Kubernetes resource name")]
+    UnsupportedPrincipal(PrincipalName),
+    /// A DENY ACL has no equivalent in a `KafkaUser`.
+    #[error("Strimzi cannot express the denial `{0}`; omitting it would widen access")]
+    UnsupportedDenial(String),
+}
+
+impl Error {
+    /// How to change the manifest.
+    pub fn help(&self) -> &'static str {
+        match self {
+            Self::UnsupportedMechanism { .. } => "set `mechanism: scram-sha-512`",
+            Self::UnsupportedPrincipal(_) => {
+                "use only lower-case letters, digits, `-` and `.` in `principal`, and start and end with a letter or digit"
+            }
+            Self::UnsupportedDenial(_) => {
+                "deny an operation that Strimzi supports to a `User:` principal, or manage ACLs with `topology apply`"
+            }
+        }
+    }
+}

@@ -1,0 +1,72 @@
+//! Builds a script that registers the manifest's schemas, for deployments that do not run `topology apply`.
+
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use serde_json::json;
+use topology::Topology;
+
+use crate::resources::Resources;
+
+/// The image that runs the script.
+pub(crate) const IMAGE: &str = "curlimages/curl:8.15.0";
+
+/// Shell functions that pin the current id of a key subject (`$2`) in a partitioning subject (`$1`), unless that exists. They run
+/// before any schema is registered. Any answer other than a version or 404 ends the script.
+const PIN: &str = r#"latest_id() {
+  answer=$(curl --silent --show-error --retry 60 --retry-connrefused --retry-delay 2 --write-out ' %{http_code}' \
+    "$REGISTRY/subjects/$1/versions/latest") || exit 1
+  case "$answer" in
+    *' 200') printf '%s\n' "$answer" | sed -n 's/.*"id" *: *\([0-9][0-9]*\).*/\1/p' ;;
+    *' 404') ;;
+    *) echo "$answer" >&2; exit 1 ;;
+  esac
+}
+pin() {
+  pinned=$(latest_id "$1")
+  id=$(latest_id "$2")
+  if [ -z "$pinned" ] && [ -n "$id" ]; then sed "s/@ID@/$id/" pin.json | ask POST "/subjects/$1/versions" -; fi
+}
+"#;
+
+/// The script, or a request body that it sends.
+pub(crate) struct Part {
+    pub(crate) name: String,
+    pub(crate) text: String,
+}
+
+/// The request bodies, followed by the script that sends them to `$REGISTRY`. The script is idempotent.
+pub(crate) fn parts(topology: &Topology, resources: &Resources) -> Vec<Part> {
+    let mut script = "set -eu\ncd \"$(dirname \"$0\")\"\nask() {\n  curl --silent --show-error --fail-with-body --retry 60 --retry-connrefused \
+                      --retry-delay 2 \\\n    -X \"$1\" -H 'Content-Type: application/json' --data \"@$3\" \"$REGISTRY$2\"\n  echo\n}\n"
+        .to_owned();
+    let mut parts = Vec::new();
+    if !resources.pins.is_empty() {
+        script += PIN;
+        let body = json!({ "schema": resources.pin_schema.replace("\"ID\"", "@ID@") });
+        parts.push(Part { name: "pin.json".to_owned(), text: format!("{body}\n") });
+    }
+    for (pin, subject) in &resources.pins {
+        script += &format!("pin {} {}\n", encoded(pin), encoded(subject));
+    }
+    // The topology lists referenced subjects first.
+    for subject in topology.subjects() {
+        let Some(spec) = resources.subjects.get(&subject.name) else { continue };
+        let path = encoded(&subject.name);
+        let requests = [
+            ("PUT", format!("/config/{path}"), spec.config.as_ref()),
+            ("POST", format!("/subjects/{path}/versions"), Some(&spec.version)),
+        ];
+        for (method, path, body) in requests {
+            let Some(body) = body else { continue };
+            let name = format!("{}.json", parts.len() + 1);
+            script += &format!("ask {method} {path} {name}\n");
+            parts.push(Part { name, text: format!("{body}\n") });
+        }
+    }
+    parts.push(Part { name: "register.sh".to_owned(), text: script });
+    parts
+}
+
+/// Encodes a subject as a URL path segment.
+fn encoded(subject: &str) -> String {
+    utf8_percent_encode(subject, NON_ALPHANUMERIC).to_string().replace("%2D", "-").replace("%2E", ".")
+}
