@@ -17,7 +17,7 @@ mod yaml;
 mod tests;
 
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::{allowance, lint};
+use crate::{alias, allowance, lint};
 
 /// What one code means.
 #[derive(Clone, Copy, Debug)]
@@ -48,8 +48,9 @@ impl Rule {
     }
 }
 
-/// The rule of a code.
+/// The rule of a code, or of an old name of that code.
 pub fn explain(code: &str) -> Option<&'static Rule> {
+    let code = alias::current_code(code);
     rules().find(|rule| rule.code == code)
 }
 

@@ -5,12 +5,14 @@
 
 mod depth;
 mod used;
+mod variable;
 
 use std::ops::Range;
 
 use crate::source::Location;
 use crate::verbatim::Verbatim;
 pub use used::Used;
+pub(crate) use variable::state_variable;
 
 /// A Rust expression and where it was written.
 #[derive(Clone, Debug)]

@@ -14,6 +14,7 @@ mod setting;
 mod traffic;
 mod flow;
 mod aggregate;
+mod expressions;
 mod part;
 mod changelog;
 mod retractions;
@@ -41,6 +42,7 @@ pub use contract::{
     Side, Subject, SubjectNameStrategy,
 };
 pub use event_time::{Dependencies, EventTime, InputTopic, Shuffle, Watermark};
+pub use expressions::ExpressionRole;
 pub use failure::{FailureRole, FailureTopic};
 pub use flow::{Enrich, FieldMapping, Join, JoinKind, Mapping, Operation, Sink, Stage, StageId, Upcast, Within};
 pub use part::{FlowRole, FlowTopic, Input, Part};

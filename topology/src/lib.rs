@@ -4,6 +4,7 @@
 //! * [`source`]: the texts and places in them.
 //! * [`diagnostic`]: a finding, as a value.
 //! * [`name`]: names with the rules that Kafka and Rust set.
+//! * [`alias`]: the old names of manifest keys and lint codes.
 //! * [`template`]: text with variables of the process environment; secrets.
 //! * [`verbatim`]: where the letters of a YAML scalar are in the file.
 //! * [`expression`]: a Rust expression written in the manifest.
@@ -33,6 +34,7 @@ mod testing;
 pub mod source;
 pub mod diagnostic;
 pub mod name;
+pub mod alias;
 pub mod template;
 pub mod verbatim;
 pub mod expression;

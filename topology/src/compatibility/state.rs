@@ -163,11 +163,10 @@ impl Keeper<'_> {
     fn values(&self) -> Vec<String> {
         let payloads = match &self.stage.operation {
             Operation::Aggregate(_) | Operation::Dedupe { .. } => Vec::new(),
-            Operation::Process { keeps: kept, .. } | Operation::Decide { state: kept, .. } => vec![kept.value],
             Operation::Join(Join { within: Some(_), .. }) => {
                 self.processor.inputs(self.stage).map(|side| side.value).collect()
             }
-            _ => vec![self.stage.value],
+            operation => vec![operation.declared_state().unwrap_or(self.stage.value)],
         };
         payloads.into_iter().map(|payload| described(self.topology, payload)).collect()
     }

@@ -45,6 +45,14 @@ pub(super) const RULES: &[Rule] = &[
         fix: "topics: { clicks: { value: string, partitions: 3 } }\n",
     },
     Rule {
+        code: "manifest::duplicate-key",
+        severity: Severity::Error,
+        summary: "A key is set under both its current name and its old name.",
+        why: "Both names set the same thing, so one of the two values would be ignored.",
+        example: "processors: { count: { store: disk, state: memory, flow: {} } }\n",
+        fix: "processors: { count: { store: disk, flow: {} } }\n",
+    },
+    Rule {
         code: "manifest::needless-key",
         severity: Severity::Warning,
         summary: "A key for something that is always so.",

@@ -101,6 +101,8 @@ fn collect(folder: &Path, written: &mut BTreeSet<String>) {
         let path = entry.unwrap().path();
         if path.is_dir() && !path.ends_with("explain") && !path.ends_with("snapshots") {
             collect(&path, written);
+        } else if path.ends_with("alias.rs") {
+            // Old codes are never reported.
         } else if path.extension().is_some_and(|extension| extension == "rs") && !path.ends_with("tests.rs") {
             let text = std::fs::read_to_string(&path).unwrap();
             written.extend(text.split('"').filter(|piece| is_code(piece)).map(str::to_owned));

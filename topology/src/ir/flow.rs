@@ -114,7 +114,7 @@ pub enum Operation {
     Process {
         /// A Rust expression that is told of the record, of what is kept and of the stage.
         step: Expression,
-        /// What is kept for each key (`keeps`).
+        /// The type of the state of each key (`state`).
         keeps: Spanned<Payload>,
         /// What it sends (`into`).
         into: Spanned<Payload>,

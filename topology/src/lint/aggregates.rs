@@ -92,7 +92,7 @@ consumers: { log: { topics: [history] } }
 };
 
 const NO_RULES: Rule = Rule {
-    code: "aggregate::no-rules",
+    code: "aggregate::no-decider",
     severity: Severity::Error,
     summary: "An aggregate whose file of `functions` has no `impl Aggregate` for it.",
     why: "What it decides, and what its events make of it, is what somebody writes there.",

@@ -30,7 +30,7 @@ use crate::diagnostic::Diagnostic;
 use crate::explain::Rule;
 use crate::expression::Expression;
 use crate::ir::{
-    Aggregate, Function, JoinKind, Mapping, Operation, Outcome, Payload, Processor, SchemaId, Stage, Topology,
+    Aggregate, ExpressionRole, Function, JoinKind, Operation, Outcome, Payload, Processor, SchemaId, Stage, Topology,
 };
 use crate::rust::{RustType, RustTypes, record};
 use crate::source::{Location, Spanned};
@@ -54,76 +54,59 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
             let functions = processor.functions.as_ref().map(|functions| &functions.names);
             let over = |input| Scope { has_headers, functions, ..scope(&types, input) };
             let scope = over(input);
-            for (expression, purpose) in addresses(processor, stage) {
-                let made = made(expression, &scope, findings);
-                findings.extend(made.and_then(|made| keys::check(stage, (expression, &made), purpose, &types)));
+            for (expression, role) in stage.expressions() {
+                check_role((processor, stage), (expression, role), &scope, findings);
             }
-            match &stage.operation {
-                Operation::Source { .. }
-                | Operation::Table { .. }
-                | Operation::Global { .. }
-                | Operation::ToStream
-                | Operation::Enrich(_)
-                | Operation::Merge
-                | Operation::Late
-                | Operation::Else
-                | Operation::Decide { .. }
-                | Operation::Dedupe { .. }
-                | Operation::Suppress { .. }
-                | Operation::Sink(_)
-                | Operation::KeyBy { key: Mapping::Expression(_), .. } => {}
-                Operation::Filter { predicate } => {
-                    let made = made(predicate, &scope, findings);
-                    findings.extend(made.and_then(|made| filter(stage, predicate, &made, &types)));
-                }
-                Operation::Map { mapping, into } | Operation::KeyBy { key: mapping, into } => {
-                    map(stage, mapping, into, &scope, findings);
-                }
-                Operation::FlatMap { values, into } => {
-                    let made = made(values, &scope, findings);
-                    findings.extend(made.and_then(|made| flat_map(stage, values, &made, into, &types)));
-                }
-                Operation::Peek { effect } => {
-                    made(effect, &scope, findings);
-                }
-                Operation::Join(join) => {
-                    let other =
-                        processor.inputs(stage).nth(1).map(|other| (other.value, join.kind.value != JoinKind::Inner));
-                    let is_outer = join.kind.value == JoinKind::Outer;
-                    let record = scope.record.filter(|_| !is_outer);
-                    let scope = Scope { other, is_optional: is_outer, record, ..scope };
-                    map(stage, &join.mapping, &join.into, &scope, findings);
-                }
-                // What it ends with is nothing or an error: the compiler knows.
-                Operation::Process { step, .. } => {
-                    let also = &["kept", "stage"];
-                    made(step, &Scope { record: None, also, is_optional: true, may_assign: true, ..scope }, findings);
-                }
-                Operation::Aggregate(aggregate) => {
-                    outcomes(stage, aggregate, &processor.inputs(stage).map(over).collect::<Vec<_>>(), findings);
-                }
+            if let Operation::Aggregate(aggregate) = &stage.operation {
+                outcomes(stage, aggregate, &processor.inputs(stage).map(over).collect::<Vec<_>>(), findings);
             }
         }
     }
 }
 
-/// The expressions of a stage that give a record its key, its time, its headers or its destination.
-fn addresses<'s>(processor: &Processor, stage: &'s Stage) -> Vec<(&'s Expression, Purpose)> {
-    let mut all: Vec<_> = stage.time.iter().map(|time| (time, Purpose::Time)).collect();
-    all.extend(stage.headers.iter().map(|header| (&header.expression, Purpose::Header)));
-    match &stage.operation {
-        Operation::Sink(sink) => {
-            all.extend(sink.choice.iter().map(|choice| (choice, Purpose::Topic)));
-            all.extend(sink.partition.iter().map(|partition| (partition, Purpose::Partition)));
+/// Checks an expression, and that its type suits its role. `input` is the scope of the stage's first input.
+fn check_role(
+    (processor, stage): (&Processor, &Stage),
+    (expression, role): (&Expression, ExpressionRole<'_>),
+    input: &Scope<'_>,
+    findings: &mut Vec<Diagnostic>,
+) {
+    let other = processor.inputs(stage).nth(1);
+    let scope = match (role, &stage.operation) {
+        // `outcomes` checks these, together with their aggregate functions.
+        (ExpressionRole::Aggregate, _) => return,
+        (ExpressionRole::Process { .. }, _) => {
+            let also = &[processor.state_variable(expression), "stage"];
+            let scope = Scope { record: None, also, is_optional: true, may_assign: true, ..*input };
+            // The compiler checks the result, which is `()` or a `Result`.
+            made(expression, &scope, findings);
+            return;
         }
-        Operation::KeyBy { key: Mapping::Expression(key), into } => all.push((key, Purpose::NewKey(into.value))),
-        Operation::Join(join) => {
-            let table = processor.inputs(stage).nth(1);
-            all.extend(join.on.as_ref().zip(table.map(|table| Purpose::ForeignKey(table.key))));
+        (ExpressionRole::Value { .. } | ExpressionRole::Field { .. }, Operation::Join(join)) => {
+            let other = other.map(|other| (other.value, join.kind.value != JoinKind::Inner));
+            let is_outer = join.kind.value == JoinKind::Outer;
+            Scope { other, is_optional: is_outer, record: input.record.filter(|_| !is_outer), ..*input }
         }
-        _ => {}
-    }
-    all
+        _ => *input,
+    };
+    let (Some(made), types) = (made(expression, &scope, findings), scope.types) else { return };
+    let check_as = |purpose| keys::check(stage, (expression, &made), purpose, types);
+    findings.extend(match role {
+        ExpressionRole::Time => check_as(Purpose::Time),
+        ExpressionRole::Header { .. } => check_as(Purpose::Header),
+        ExpressionRole::Topic => check_as(Purpose::Topic),
+        ExpressionRole::Partition => check_as(Purpose::Partition),
+        ExpressionRole::Key { into } => check_as(Purpose::NewKey(into.value)),
+        ExpressionRole::ForeignKey => other.and_then(|table| check_as(Purpose::ForeignKey(table.key))),
+        ExpressionRole::Filter => filter(stage, expression, &made, types),
+        ExpressionRole::FlatMap { into } => flat_map(stage, expression, &made, into, types),
+        ExpressionRole::Value { into } => record(stage, expression, &made, into, types),
+        ExpressionRole::Field { name, into, .. } => match into.value {
+            Payload::Schema(schema) => field((name, expression), &made, schema, types),
+            _ => None,
+        },
+        ExpressionRole::Peek | ExpressionRole::Process { .. } | ExpressionRole::Aggregate => None,
+    });
 }
 
 fn scope<'s>(types: &'s Types<'s>, from: &Stage) -> Scope<'s> {
@@ -201,24 +184,6 @@ fn filter(stage: &Stage, predicate: &Expression, made: &Made, types: &Types<'_>)
             .note("A filter passes on the records for which its expression is `true`.")
             .help("compare it with something, such as `... == ...` or `... > ...`")
     })
-}
-
-fn map(stage: &Stage, mapping: &Mapping, into: &Spanned<Payload>, scope: &Scope<'_>, findings: &mut Vec<Diagnostic>) {
-    match mapping {
-        Mapping::Expression(expression) => {
-            let made = made(expression, scope, findings);
-            findings.extend(made.and_then(|made| record(stage, expression, &made, into, scope.types)));
-        }
-        Mapping::Fields(fields) => {
-            let Payload::Schema(schema) = into.value else { return };
-            for mapped in fields {
-                let made = made(&mapped.expression, scope, findings);
-                findings.extend(
-                    made.and_then(|made| field((&mapped.field, &mapped.expression), &made, schema, scope.types)),
-                );
-            }
-        }
-    }
 }
 
 fn record(

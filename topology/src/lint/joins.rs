@@ -120,7 +120,7 @@ const KEYS: Rule = Rule {
 };
 
 const PARTITIONS: Rule = Rule {
-    code: "flow::partitions-differ",
+    code: "flow::not-co-partitioned",
     severity: Severity::Error,
     summary: "Topics that are read together and have different numbers of partitions.",
     why: "A key is in the same partition of two topics only if they have the same number of them. Records that belong together \

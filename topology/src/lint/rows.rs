@@ -29,7 +29,7 @@ macro_rules! stores {
 }
 
 const FUNCTION: Rule = Rule {
-    code: "flow::function-of-rows",
+    code: "flow::not-retractable",
     severity: Severity::Error,
     summary: "A function over the rows of a table that cannot be rid of one.",
     why: "When a row changes, its old value counts no more. What was the smallest before the smallest one went, only a list of all \

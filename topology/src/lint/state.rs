@@ -114,18 +114,18 @@ consumers: { log: { topics: [t-count-counts-changelog] } }
 const NOT_ON_DISK: Rule = Rule {
     code: "flow::nothing-on-disk",
     severity: Severity::Warning,
-    summary: "`state: disk` of a processor that has nothing to put there.",
+    summary: "`store: disk` of a processor that has nothing to put there.",
     why: "On disk are tables, and aggregates without windows. What only lasts a while is always in memory.",
     example: clicks!(
         "string",
         "      counts: { from: clicks, window: { tumbling: 1m }, aggregate: count(), into: long }\n",
-        "    state: disk\n"
+        "    store: disk\n"
     ),
-    fix: clicks!("string", "      counts: { from: clicks, aggregate: count(), into: long }\n", "    state: disk\n"),
+    fix: clicks!("string", "      counts: { from: clicks, aggregate: count(), into: long }\n", "    store: disk\n"),
 };
 
-const NO_COPIES: Rule = Rule {
-    code: "flow::nothing-to-copy",
+const STANDBY_WITHOUT_STATE: Rule = Rule {
+    code: "flow::standby-without-state",
     severity: Severity::Warning,
     summary: "`standby: true` of a processor that keeps nothing.",
     why: "Every instance then has a copy of what the others keep, so that it can go on at once where one of them ends.",
@@ -133,14 +133,14 @@ const NO_COPIES: Rule = Rule {
     fix: clicks!("string", "      counts: { from: clicks, aggregate: count(), into: long }\n", "    standby: true\n"),
 };
 
-pub(super) const RULES: &[Rule] = &[NO_KEY, GAPS, SUPPRESSED, TRIED_LATER, OWN_TOPIC, NOT_ON_DISK, NO_COPIES];
+pub(super) const RULES: &[Rule] = &[NO_KEY, GAPS, SUPPRESSED, TRIED_LATER, OWN_TOPIC, NOT_ON_DISK, STANDBY_WITHOUT_STATE];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     shared_topics(topology, findings);
     for (service, processor) in topology.processors() {
         own_topics(topology, service, processor, findings);
         findings.extend(not_on_disk(service, processor));
-        findings.extend(no_copies(service, processor));
+        findings.extend(standby_without_state(service, processor));
     }
     for (service, processor) in topology.processors().filter(|(_, processor)| processor.has_state()) {
         findings.extend(tried_later(service, &processor.reading));
@@ -172,14 +172,14 @@ fn not_on_disk(service: &Service, processor: &Processor) -> Option<Diagnostic> {
             .finding(format!("processor `{}` has nothing to put on disk", service.name))
             .label(state.location, "no stage follows this")
             .note("On disk are tables, and aggregates without windows. What only lasts a while is always in memory.")
-            .help("remove `state`")
+            .help("remove `store`")
     })
 }
 
-fn no_copies(service: &Service, processor: &Processor) -> Option<Diagnostic> {
+fn standby_without_state(service: &Service, processor: &Processor) -> Option<Diagnostic> {
     let standby = processor.standby.filter(|_| !processor.has_state())?;
     Some(
-        NO_COPIES
+        STANDBY_WITHOUT_STATE
             .finding(format!("processor `{}` keeps nothing that there could be copies of", service.name))
             .label(standby, "no stage follows this")
             .note("It is ready at once on any instance as it is.")

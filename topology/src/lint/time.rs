@@ -46,7 +46,7 @@ const LONG_GRACE: Rule = Rule {
 };
 
 const NO_LETTERS: Rule = Rule {
-    code: "flow::late-without-letters",
+    code: "flow::late-without-dlq",
     severity: Severity::Error,
     summary: "`late: dead_letter` in a processor that has no dead letters, or beside a stage that reads what is late.",
     why: "A late record fails then. It would stop the service or be skipped, and no stage gets what has failed.",

@@ -2,13 +2,13 @@
 //!
 //! It is read in a walk of its own, because it means the same wherever it stands.
 
-use super::fields::{Field, Fields, Shortened, Subject};
+use super::fields::{Field, Fields, Shortened, Subject, both_names};
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::explain;
 use crate::findings::Findings;
 use crate::ir::Allowance;
 use crate::source::{Location, Spanned};
 use crate::syntax::{Kind, Value};
+use crate::{alias, explain};
 
 /// The sections whose entries may have `allow`.
 const SECTIONS: [&str; 7] = ["environments", "schemas", "topics", "producers", "consumers", "processors", "aggregates"];
@@ -56,7 +56,13 @@ fn read(field: Option<Field<'_>>, scope: Location, found: &mut Vec<Allowance>, f
         return;
     };
     for (key, value) in entries.iter() {
-        let code = Spanned::new(key.text().to_owned(), key.location());
+        let code = Spanned::new(alias::current_code(key.text()).to_owned(), key.location());
+        if code.value != key.text()
+            && let Some((current, _)) = child(field.value, &code.value)
+        {
+            findings.push(both_names(key, current));
+            continue;
+        }
         if let Some(finding) = refusal(&code, findings) {
             findings.push(finding);
             continue;

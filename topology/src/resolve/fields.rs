@@ -10,6 +10,7 @@ use std::str::FromStr;
 
 use super::unit;
 use super::word::Word;
+use crate::alias;
 use crate::diagnostic::{Diagnostic, Label};
 use crate::findings::Findings;
 use crate::name::NameError;
@@ -152,6 +153,13 @@ impl<'t> Fields<'t> {
             if shape.keys.contains(&text) {
                 continue;
             }
+            let current = alias::current_key(shape.noun, text);
+            if current != text {
+                if let Some((other, _)) = self.entries().find(|(other, _)| other.text() == current) {
+                    findings.push(both_names(key, other));
+                }
+                continue;
+            }
             if shape.later.contains(&text) {
                 findings.push(later(&format!("key `{text}` of {}", self.subject), key.location()));
                 continue;
@@ -187,9 +195,9 @@ impl<'t> Fields<'t> {
         self.entries.into_iter().flat_map(Entries::iter)
     }
 
-    /// The field of a key, if the key is there.
+    /// The field of a key, if the key is there under its current name or its old name.
     pub(super) fn get(&self, name: &str) -> Option<Field<'t>> {
-        let (key, value) = self.entries().find(|(key, _)| key.text() == name)?;
+        let (key, value) = self.entries().find(|(key, _)| alias::current_key(self.subject.noun, key.text()) == name)?;
         Some(Field { subject: self.subject, key, value })
     }
 
@@ -200,7 +208,8 @@ impl<'t> Fields<'t> {
 
     /// Its keys that the shape does not have, which have been reported.
     pub(super) fn unknown_keys(&self, shape: &Shape) -> impl Iterator<Item = &'t str> {
-        self.entries().map(|(key, _)| key.text()).filter(|key| !shape.keys.contains(key))
+        let keys = self.entries().map(|(key, _)| key.text());
+        keys.filter(|key| !shape.keys.contains(&alias::current_key(shape.noun, key)))
     }
 
     /// The field of a key that must be there; `example` is what could stand there.
@@ -215,6 +224,15 @@ impl<'t> Fields<'t> {
         }
         field
     }
+}
+
+/// The error for a mapping that has a key under both its old name and its current name.
+pub(super) fn both_names(old: Value<'_>, current: Value<'_>) -> Diagnostic {
+    let (old_name, name) = (old.text(), current.text());
+    Diagnostic::error("manifest::duplicate-key", format!("`{name}` is also set under its old name `{old_name}`"))
+        .label(old.location(), "the old name")
+        .label(current.location(), "the current name")
+        .help(format!("remove `{old_name}`"))
 }
 
 impl<'t> Field<'t> {

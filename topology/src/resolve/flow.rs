@@ -56,7 +56,7 @@ const PROCESSOR: Shape = Shape {
         "settings",
         "on_error",
         "functions",
-        "state",
+        "store",
         "standby",
         "idle",
         "flow",
@@ -105,7 +105,7 @@ fn processor<'t>(
     let principal = principal(&fields, findings);
     let instances = instances(&fields, findings);
     let settings = settings(&fields, findings);
-    let state = fields.get("state").and_then(|field| field.word(findings));
+    let state = fields.get("store").and_then(|field| field.word(findings));
     let standby = standby(&fields, findings);
     let idle = fields.get("idle");
     let idle = idle.and_then(|field| Some(Spanned::new(time::duration(&field, findings)?, field.key.location())));

@@ -504,7 +504,7 @@ fn snapshots_of_flows() {
         ),
         flow(
             "process",
-            "      a: { source: orders }\n      b: { from: a, process: f(event), into: long }\n      c: { from: a, process: f(event), keeps: double, into: long }\n      d: { from: a, filter: x, keeps: long }\n",
+            "      a: { source: orders }\n      b: { from: a, process: f(event), into: long }\n      c: { from: a, process: f(event), state: double, into: long }\n      d: { from: a, filter: x, state: long }\n",
         ),
         flow("no schema", "      a: { source: orders }\n      b: { from: a, map: x }\n"),
         flow("merge of one", "      a: { source: orders }\n      b: { merge: [a] }\n"),

@@ -35,6 +35,7 @@ pub(super) struct Variable {
 }
 
 /// What one expression sees.
+#[derive(Clone, Copy)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a fact of its own")]
 pub(super) struct Scope<'s> {
     pub(super) types: &'s Types<'s>,
@@ -42,8 +43,8 @@ pub(super) struct Scope<'s> {
     pub(super) key: Payload,
     /// The record that the event is.
     pub(super) record: Option<TypeId>,
-    /// More names whose types are the compiler's business: `window`, `before` and `other`, or `kept` and `stage`.
-    pub(super) also: &'static [&'static str],
+    /// More names whose types are the compiler's business: `window`, `before` and `other`, or `state` and `stage`.
+    pub(super) also: &'s [&'static str],
     /// Whether it is about many records of a key, so that there is no event.
     pub(super) is_of_all: bool,
     /// The record that the event is joined with, and whether there may be none.

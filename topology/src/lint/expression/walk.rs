@@ -10,6 +10,7 @@ use syn::{Expr, Member, Pat};
 use super::infer::{Infer, Made, agree, fits, is_arithmetic, is_comparison, is_logical};
 use super::rules::{ASSIGNMENT, MISSING_FIELD, OPERAND_TYPE, UNKNOWN_FIELD, UNKNOWN_NAME, UNKNOWN_VARIANT};
 use super::scope::{Defined, Scope};
+use crate::alias;
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
 use crate::rust::{RustField, RustType};
@@ -174,6 +175,16 @@ impl Walk<'_> {
                     .label(self.at(ident), "these records have no headers of their own")
                     .note("What a flow keeps has none: rows of tables, aggregates, and what has waited for a join or a time.")
                     .help("put the header into the value with a `map` before that"),
+            );
+            return;
+        }
+        if name == "state" && scope.also.contains(&alias::STATE_VARIABLE) {
+            let old = alias::STATE_VARIABLE;
+            self.findings.push(
+                finding
+                    .label(self.at(ident), format!("this expression also uses the old name `{old}`"))
+                    .note("An expression must use one name for the state variable.")
+                    .help(format!("replace `{old}` with `state`")),
             );
             return;
         }

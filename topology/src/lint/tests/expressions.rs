@@ -15,7 +15,7 @@ fn process(expression: &str) -> String {
          producers: {{ checkout: {{ topics: [orders] }} }}\n\
          processors:\n  watch:\n    flow:\n\
          \x20     orders: {{ source: orders }}\n\
-         \x20     noted:\n        from: orders\n        keeps: payment\n        into: string\n        process: '{expression}'\n\
+         \x20     noted:\n        from: orders\n        state: payment\n        into: string\n        process: '{expression}'\n\
          \x20     out: {{ from: noted, sink: notes }}\n\
          consumers: {{ billing: {{ topics: [notes] }} }}\n"
     )
@@ -146,7 +146,7 @@ fn a_map_that_fits_has_no_finding() {
 
 #[test]
 fn a_process_can_change_what_it_keeps() {
-    for expression in ["*kept = None", "{ if event.is_none() { stage.send(key) } else { stage.wake_at(0) } }"] {
+    for expression in ["*state = None", "{ if event.is_none() { stage.send(key) } else { stage.set_timer(0) } }"] {
         assert_eq!(codes(&process(expression)), [""; 0], "{expression}");
     }
     insta::assert_snapshot!(narrate(&process("if amount > 0.0 { stge.send(key) }")));

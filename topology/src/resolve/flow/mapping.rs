@@ -77,13 +77,13 @@ pub(super) fn into<'t>(
     Some(into)
 }
 
-/// What a stage remembers for each key: `keeps`, likewise, and any other type that a schema file has.
-pub(super) fn keeps<'t>(
+/// Reads `state`, the type that a `process` stores for each key: a primitive or any schema.
+pub(super) fn state<'t>(
     fields: &Fields<'t>,
     contracts: &Contracts<'t>,
     findings: &mut Findings,
 ) -> Option<Spanned<Payload>> {
-    let field = fields.require("keeps", "SCHEMA", findings)?;
+    let field = fields.require("state", "SCHEMA", findings)?;
     payload(&field, contracts, findings)
 }
 

@@ -3,6 +3,7 @@
 use super::super::fields::{Field, Fields, Shape, either, list, name};
 use super::super::time;
 use super::{Scope, aggregate, enrich, join, mapping, sink};
+use crate::alias;
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
 use crate::findings::Findings;
@@ -40,7 +41,7 @@ const STAGE: Shape = Shape {
         "on",
         "within",
         "process",
-        "keeps",
+        "state",
         "into",
         "sink",
         "choose",
@@ -81,7 +82,7 @@ const COMPANIONS: [(&str, &[&str]); 12] = [
     ("partition", &["sink"]),
     ("headers", &["sink"]),
     ("into", &["map", "flat_map", "enrich", "key_by", "aggregate", "join", "process"]),
-    ("keeps", &["process"]),
+    ("state", &["process"]),
     ("cogroup", &["aggregate"]),
     ("window", &["aggregate"]),
     ("kind", &["join"]),
@@ -185,7 +186,7 @@ fn operation<'t>(
         }
         "enrich" => Operation::Enrich(enrich::resolve(fields, operation, scope.contracts, findings)?),
         "process" => {
-            let keeps = mapping::keeps(fields, scope.contracts, findings);
+            let keeps = mapping::state(fields, scope.contracts, findings);
             let into = mapping::into(fields, scope.contracts, findings);
             Operation::Process { step: mapping::expression(operation, findings)?, keeps: keeps?, into: into? }
         }
@@ -245,7 +246,7 @@ fn misplaced(field: &Field<'_>, operation: &Field<'_>) -> Diagnostic {
     )
     .label(field.key.location(), "this key")
     .label(operation.key.location(), "the operation of the stage");
-    match key {
+    match alias::current_key(STAGE.noun, key) {
         "from" if NAMING.contains(&operation_key) => {
             finding.note(format!("`{operation_key}` itself names what it reads.")).help("remove `from`")
         }
@@ -260,7 +261,7 @@ fn misplaced(field: &Field<'_>, operation: &Field<'_>) -> Diagnostic {
             finding.note("It names the stages of an `aggregate`.").help("write `from`, or `merge` the stages before")
         }
         "window" => finding.note("A window says over which time an `aggregate` goes.").help("remove `window`"),
-        "keeps" => finding.note("It says what a `process` remembers for each key.").help("remove `keeps`"),
+        "state" => finding.note("`state` declares the state type of a `process`.").help(format!("remove `{key}`")),
         "kind" | "on" | "within" => finding.note("It says how a `join` finds records.").help(format!("remove `{key}`")),
         _ => finding.note("`into` says what a stage makes that changes its records.").help("remove `into`"),
     }
