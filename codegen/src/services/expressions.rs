@@ -316,7 +316,8 @@ fn function(names: &Names<'_>, (site, processor): (&Site<'_>, &Processor), hidde
     let process = match site.makes {
         Makes::Calls { keeps, into } => {
             let [keeps, into] = [keeps, into].map(|payload| named(names, payload));
-            quote!(, kept: &mut Option<#keeps>, stage: &mut ::topology_runtime::stream::Stage<#into>)
+            let state = ident(processor.state_variable(site.expression));
+            quote!(, #state: &mut Option<#keeps>, stage: &mut ::topology_runtime::stream::Stage<#into>)
         }
         _ => TokenStream::new(),
     };
