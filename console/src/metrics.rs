@@ -1,10 +1,16 @@
-//! What the console knows as metrics, as Prometheus reads them. What kminion has too is called as there.
+//! Exposes the console's view of the cluster as Prometheus metrics.
+//!
+//! Metrics that kminion also exports have kminion's names. `prometheus-client` encodes them as `OpenMetrics` text, which
+//! scrapers of the older Prometheus format read too.
 
-use std::fmt::{Arguments, Display, Write as _};
-use std::mem;
+use std::fmt::{self, Display};
 use std::sync::Arc;
 
 use launch::state::{Phase, ProcessRecord};
+use prometheus_client::collector::Collector;
+use prometheus_client::encoding::{DescriptorEncoder, EncodeGaugeValue, NoLabelSet, text};
+use prometheus_client::metrics::MetricType;
+use prometheus_client::registry::Registry;
 use provision::observed::{Broker, BrokerPulse, Folder, Partition};
 use provision::{GroupStatus, Layout, Pulse};
 
@@ -17,13 +23,11 @@ use crate::watch::Seen;
 type WaterMark = fn(&Partition) -> Option<i64>;
 
 const WATER_MARKS: [(&str, &str, WaterMark); 2] = [
-    ("low", "The offset of the first record.", |partition| partition.first),
-    ("high", "The offset that the next record gets.", |partition| partition.end),
+    ("low", "Log start offset of the partition.", |partition| partition.first),
+    ("high", "High watermark (end offset) of the partition.", |partition| partition.end),
 ];
 
-/// The text is handed on in pieces of about so many bytes, each with room for one more line.
-const PIECE: usize = 12_000;
-const LINE: usize = 2_000;
+type Labels = Vec<(&'static str, String)>;
 
 /// Everything that is known at one moment. What is not known has no series, and `kminion_exporter_up` is 0 then.
 #[derive(Debug)]
@@ -46,30 +50,11 @@ impl Sample {
         Self { layout, now, comparison, pulse: seen.pulse.clone(), verdicts }
     }
 
-    /// Gives its text, a piece after the other.
-    pub(crate) fn write(&self, each: &mut dyn FnMut(String)) {
-        let mut families = Families { text: String::new(), each };
-        let version = labels(&[("version", &env!("CARGO_PKG_VERSION"))]);
-        families.gauge(
-            "kminion_exporter_up",
-            "Whether everything below is known.",
-            [(version, u8::from(self.is_whole()))],
-        );
-        let answers = |broker: &BrokerPulse| (labels(&[("broker_id", &broker.id)]), u8::from(broker.problem.is_none()));
-        families.gauge("topology_broker_up", "Whether a broker answers.", self.pulse.brokers.iter().map(answers));
-        if let Ok(layout) = &*self.layout {
-            brokers(&mut families, layout);
-            topics(&mut families, layout, self.comparison.as_deref());
-        }
-        if let Ok(groups) = &self.now.groups {
-            self::groups(&mut families, groups);
-            verdicts(&mut families, groups, &self.verdicts);
-        }
-        if let Some(comparison) = &self.comparison {
-            compared(&mut families, comparison);
-        }
-        processes(&mut families, &self.now);
-        (families.each)(families.text + "# EOF\n");
+    /// Encodes the metrics and passes them to `send` in chunks of a few kilobytes, until it returns an error.
+    pub(crate) fn write(self, send: impl FnMut(String) -> fmt::Result) -> fmt::Result {
+        let mut registry = Registry::default();
+        registry.register_collector(Box::new(self));
+        text::encode(&mut Chunks(send), &registry)
     }
 
     fn is_whole(&self) -> bool {
@@ -83,16 +68,43 @@ impl Sample {
     }
 }
 
-fn compared(families: &mut Families<'_>, comparison: &Comparison) {
-    let steps = [(String::new(), comparison.plan.steps.len())];
-    families.gauge("topology_manifest_differences", "What `topology apply` would change.", steps);
-    let answers = comparison.observed.registry.is_some();
-    let is_asked = answers || comparison.registry_problem.is_some();
-    let registry = is_asked.then(|| (String::new(), u8::from(answers)));
-    families.gauge("topology_registry_up", "Whether the schema registry answers.", registry);
+impl Collector for Sample {
+    fn encode(&self, encoder: DescriptorEncoder<'_>) -> fmt::Result {
+        let mut families = Families(encoder);
+        let version = labels(&[("version", &env!("CARGO_PKG_VERSION"))]);
+        families.gauge(
+            "kminion_exporter_up",
+            "1 if the cluster, its consumer groups and the registry were all read completely.",
+            [(version, u32::from(self.is_whole()))],
+        )?;
+        let answers =
+            |broker: &BrokerPulse| (labels(&[("broker_id", &broker.id)]), u32::from(broker.problem.is_none()));
+        families.gauge("topology_broker_up", "1 if the broker responds.", self.pulse.brokers.iter().map(answers))?;
+        if let Ok(layout) = &*self.layout {
+            brokers(&mut families, layout)?;
+            topics(&mut families, layout, self.comparison.as_deref())?;
+        }
+        if let Ok(groups) = &self.now.groups {
+            self::groups(&mut families, groups)?;
+            verdicts(&mut families, groups, &self.verdicts)?;
+        }
+        if let Some(comparison) = &self.comparison {
+            compared(&mut families, comparison)?;
+        }
+        processes(&mut families, &self.now)
+    }
 }
 
-fn brokers(families: &mut Families<'_>, layout: &Layout) {
+fn compared(families: &mut Families<'_>, comparison: &Comparison) -> fmt::Result {
+    let steps = [(Labels::new(), comparison.plan.steps.len())];
+    families.gauge("topology_manifest_differences", "Number of changes that `topology apply` would make.", steps)?;
+    let answers = comparison.observed.registry.is_some();
+    let is_asked = answers || comparison.registry_problem.is_some();
+    let registry = is_asked.then(|| (Labels::new(), u32::from(answers)));
+    families.gauge("topology_registry_up", "1 if the schema registry responds.", registry)
+}
+
+fn brokers(families: &mut Families<'_>, layout: &Layout) -> fmt::Result {
     let controller = layout.brokers.iter().find(|broker| broker.is_controller);
     let cluster = labels(&[
         ("broker_count", &layout.brokers.len()),
@@ -100,7 +112,7 @@ fn brokers(families: &mut Families<'_>, layout: &Layout) {
         ("cluster_version", &layout.brokers.iter().find_map(|broker| broker.release.as_deref()).unwrap_or_default()),
         ("controller_id", &controller.map_or(-1, |broker| broker.id)),
     ]);
-    families.gauge("kminion_kafka_cluster_info", "The cluster.", [(cluster, 1)]);
+    families.gauge("kminion_kafka_cluster_info", "Cluster metadata, as labels.", [(cluster, 1)])?;
     let place = |Broker { id, host, port, rack, .. }: &Broker| {
         let rack = rack.as_deref().unwrap_or_default();
         labels(&[("address", host), ("broker_id", id), ("port", port), ("rack_id", &rack)])
@@ -108,19 +120,23 @@ fn brokers(families: &mut Families<'_>, layout: &Layout) {
     let known = layout
         .brokers
         .iter()
-        .map(|broker| (format!("{},{}", place(broker), labels(&[("is_controller", &broker.is_controller)])), 1));
-    families.gauge("kminion_kafka_broker_info", "A broker that lives.", known);
+        .map(|broker| ([place(broker), labels(&[("is_controller", &broker.is_controller)])].concat(), 1));
+    families.gauge("kminion_kafka_broker_info", "Metadata of a live broker, as labels.", known)?;
     let answering = layout.brokers.iter().filter(|broker| broker.problem.is_none());
     let sizes = answering.map(|broker| (place(broker), broker.folders.iter().map(|folder| folder.bytes).sum::<u64>()));
-    families.gauge("kminion_kafka_broker_log_dir_size_total_bytes", "The bytes of all partitions of a broker.", sizes);
+    families.gauge(
+        "kminion_kafka_broker_log_dir_size_total_bytes",
+        "Size of all partitions on the broker, in bytes.",
+        sizes,
+    )?;
     let folders = layout.brokers.iter().flat_map(|broker| broker.folders.iter().map(move |folder| (broker.id, folder)));
     let free = folders.filter_map(|(broker, Folder { path, free_bytes, .. })| {
         Some((labels(&[("broker_id", &broker), ("path", path)]), (*free_bytes)?))
     });
-    families.gauge("topology_broker_free_bytes", "The bytes that are free on the disk of a log folder.", free);
+    families.gauge("topology_broker_free_bytes", "Free disk space of the log directory, in bytes.", free)
 }
 
-fn topics(families: &mut Families<'_>, layout: &Layout, comparison: Option<&Comparison>) {
+fn topics(families: &mut Families<'_>, layout: &Layout, comparison: Option<&Comparison>) -> fmt::Result {
     let observed = comparison.map(|comparison| &comparison.observed.topics);
     let policy = |name: &str| {
         let topic = observed.and_then(|topics| topics.get(name))?;
@@ -137,45 +153,50 @@ fn topics(families: &mut Families<'_>, layout: &Layout, comparison: Option<&Comp
         ]);
         (labels, 1)
     });
-    families.gauge("kminion_kafka_topic_info", "A topic.", known);
+    families.gauge("kminion_kafka_topic_info", "Topic metadata, as labels.", known)?;
     let sizes = layout
         .topics
         .iter()
         .map(|(name, partitions)| (by_topic(name), partitions.iter().map(|partition| partition.bytes).sum::<u64>()));
-    let help = "The bytes of a topic with all its replicas.";
-    families.gauge("kminion_kafka_topic_log_dir_size_total_bytes", help, sizes);
-    water_marks(families, layout);
-    let count = |is_meant: fn(&&Partition) -> bool| [(String::new(), layout.partitions().filter(is_meant).count())];
+    let help = "Size of the topic including all replicas, in bytes.";
+    families.gauge("kminion_kafka_topic_log_dir_size_total_bytes", help, sizes)?;
+    water_marks(families, layout)?;
+    let count = |is_meant: fn(&&Partition) -> bool| [(Labels::new(), layout.partitions().filter(is_meant).count())];
     let leaderless = count(|partition| partition.leader.is_none());
-    families.gauge("topology_partitions_leaderless", "Partitions that nobody leads.", leaderless);
+    families.gauge("topology_partitions_leaderless", "Number of offline partitions (without a leader).", leaderless)?;
     let lacking = count(|partition| partition.in_sync.len() < partition.replicas.len());
-    families.gauge("topology_partitions_under_replicated", "Partitions of which a replica is behind.", lacking);
+    families.gauge(
+        "topology_partitions_under_replicated",
+        "Number of partitions with a replica outside the ISR.",
+        lacking,
+    )
 }
 
-fn water_marks(families: &mut Families<'_>, layout: &Layout) {
+fn water_marks(families: &mut Families<'_>, layout: &Layout) -> fmt::Result {
     for (mark, help, offset) in WATER_MARKS {
         let each =
             layout.topics.iter().flat_map(|(name, partitions)| partitions.iter().map(move |found| (name, found)));
         let each = each.filter_map(|(name, partition)| {
             Some((labels(&[("partition_id", &partition.number), ("topic_name", name)]), offset(partition)?))
         });
-        families.gauge(&format!("kminion_kafka_topic_partition_{mark}_water_mark"), help, each);
+        families.gauge(&format!("kminion_kafka_topic_partition_{mark}_water_mark"), help, each)?;
         let sums = layout.topics.iter().filter_map(|(name, partitions)| {
             Some((labels(&[("topic_name", name)]), partitions.iter().map(offset).sum::<Option<i64>>()?))
         });
-        let help = "The same of all partitions together.";
-        families.gauge(&format!("kminion_kafka_topic_{mark}_water_mark_sum"), help, sums);
+        let help = "Sum of this watermark over the partitions of the topic.";
+        families.gauge(&format!("kminion_kafka_topic_{mark}_water_mark_sum"), help, sums)?;
     }
+    Ok(())
 }
 
-fn groups(families: &mut Families<'_>, groups: &[GroupStatus]) {
+fn groups(families: &mut Families<'_>, groups: &[GroupStatus]) -> fmt::Result {
     let by_group = |group: &GroupStatus| labels(&[("group_id", &group.group)]);
     let known = groups.iter().map(|group| {
-        (labels(&[("group_id", &group.group), ("state", &group.state)]), u8::from(group.state == "Stable"))
+        (labels(&[("group_id", &group.group), ("state", &group.state)]), u32::from(group.state == "Stable"))
     });
-    families.gauge("kminion_kafka_consumer_group_info", "1 if the group is stable.", known);
+    families.gauge("kminion_kafka_consumer_group_info", "1 if the group is stable.", known)?;
     let members = groups.iter().map(|group| (by_group(group), group.members));
-    families.gauge("kminion_kafka_consumer_group_members", "The members of a group.", members);
+    families.gauge("kminion_kafka_consumer_group_members", "Number of members of the group.", members)?;
     let lags = groups.iter().flat_map(|group| group.partitions.iter().map(move |partition| (group, partition)));
     let lags = lags.filter_map(|(group, partition)| {
         let labels = labels(&[
@@ -185,8 +206,8 @@ fn groups(families: &mut Families<'_>, groups: &[GroupStatus]) {
         ]);
         Some((labels, partition.lag?))
     });
-    let help = "Offsets that a group has not committed yet.";
-    families.gauge("kminion_kafka_consumer_group_topic_partition_lag", help, lags);
+    let help = "Consumer lag of the group on the partition, in offsets.";
+    families.gauge("kminion_kafka_consumer_group_topic_partition_lag", help, lags)?;
     let topics = groups.iter().flat_map(|group| {
         group.partitions.chunk_by(|one, other| one.topic == other.topic).map(|partitions| {
             (labels(&[("group_id", &group.group), ("topic_name", &partitions[0].topic)]), partitions.iter())
@@ -195,97 +216,104 @@ fn groups(families: &mut Families<'_>, groups: &[GroupStatus]) {
     let lags = topics.clone().filter_map(|(labels, partitions)| {
         Some((labels, partitions.filter_map(|partition| partition.lag).reduce(u64::saturating_add)?))
     });
-    families.gauge("kminion_kafka_consumer_group_topic_lag", "The same of all partitions together.", lags);
-    let help = "The committed offsets of all partitions together.";
+    families.gauge(
+        "kminion_kafka_consumer_group_topic_lag",
+        "Consumer lag of the group, summed over the partitions of the topic.",
+        lags,
+    )?;
+    let help = "Committed offsets of the group, summed over the partitions of the topic.";
     let offsets = topics
         .map(|(labels, partitions)| (labels, partitions.filter_map(|partition| partition.committed).sum::<i64>()));
-    families.gauge("kminion_kafka_consumer_group_topic_offset_sum", help, offsets);
+    families.gauge("kminion_kafka_consumer_group_topic_offset_sum", help, offsets)
 }
 
-fn verdicts(families: &mut Families<'_>, groups: &[GroupStatus], verdicts: &[(Verdict, u64)]) {
+fn verdicts(families: &mut Families<'_>, groups: &[GroupStatus], verdicts: &[(Verdict, u64)]) -> fmt::Result {
     let told = groups.iter().zip(verdicts).filter(|(_, (verdict, _))| *verdict != Verdict::Unknown);
     let told =
         told.map(|(status, (verdict, _))| (labels(&[("group_id", &status.group), ("verdict", &verdict.as_str())]), 1));
-    families.gauge("topology_consumer_group_verdict", "Whether a group keeps up.", told);
-    let ages = groups.iter().zip(verdicts).map(|(status, (_, age))| (labels(&[("group_id", &status.group)]), age));
-    let help = "For how long the oldest record has waited for a group.";
-    families.gauge("topology_consumer_group_oldest_seconds", help, ages);
+    families.gauge("topology_consumer_group_verdict", "Status of the consumer group, in the label `verdict`.", told)?;
+    let ages = groups.iter().zip(verdicts).map(|(status, (_, age))| (labels(&[("group_id", &status.group)]), *age));
+    let help = "How long the oldest uncommitted record has waited for the group, in seconds.";
+    families.gauge("topology_consumer_group_oldest_seconds", help, ages)
 }
 
-fn processes(families: &mut Families<'_>, now: &Now) {
+fn processes(families: &mut Families<'_>, now: &Now) -> fmt::Result {
     let by_name = |name: &str| labels(&[("process", &name)]);
     let records = || {
         let processes = now.processes.iter().flat_map(|status| &status.processes);
         processes.map(|process| &process.record)
     };
     let is_well = |record: &ProcessRecord| record.phase == Phase::Ready || record.has_finished();
-    let ready = records().map(|record| (by_name(&record.name), u8::from(is_well(record))));
-    families.gauge("topology_process_ready", "Whether a process of `topology up` is ready, or has finished.", ready);
+    let ready = records().map(|record| (by_name(&record.name), u32::from(is_well(record))));
+    families.gauge("topology_process_ready", "Whether a process of `topology up` is ready, or has finished.", ready)?;
     let restarts = records().map(|record| (by_name(&record.name), record.restarts));
-    families.counter(
-        "topology_process_restarts",
-        "How often it was started again after it had ended by itself.",
-        restarts,
-    );
+    families.counter("topology_process_restarts", "Number of automatic restarts after the process exited.", restarts)
 }
 
-/// Metrics as a text, a family after the other.
-struct Families<'a> {
-    /// What was not handed on yet.
-    text: String,
-    each: &'a mut dyn FnMut(String),
-}
+/// Encodes metric families from their samples.
+struct Families<'a>(DescriptorEncoder<'a>);
 
 impl Families<'_> {
-    fn gauge(&mut self, name: &str, help: &str, samples: impl IntoIterator<Item = (String, impl Display)>) {
-        self.family(name, ("gauge", ""), help, samples);
-    }
-
-    fn counter(&mut self, name: &str, help: &str, samples: impl IntoIterator<Item = (String, impl Display)>) {
-        self.family(name, ("counter", "_total"), help, samples);
-    }
-
-    fn family(
+    fn gauge(
         &mut self,
         name: &str,
-        (kind, suffix): (&str, &str),
         help: &str,
-        samples: impl IntoIterator<Item = (String, impl Display)>,
-    ) {
-        self.write(format_args!("# TYPE {name} {kind}\n# HELP {name} {help}\n"));
-        for (labels, value) in samples {
-            if labels.is_empty() {
-                self.write(format_args!("{name}{suffix} {value}\n"));
-            } else {
-                self.write(format_args!("{name}{suffix}{{{labels}}} {value}\n"));
-            }
-        }
+        samples: impl IntoIterator<Item = (Labels, impl EncodeGaugeValue)>,
+    ) -> fmt::Result {
+        let mut family = self.0.encode_descriptor(name, help, None, MetricType::Gauge)?;
+        samples.into_iter().try_for_each(|(labels, value)| family.encode_family(&labels)?.encode_gauge(&value))
     }
 
-    fn write(&mut self, lines: Arguments<'_>) {
-        self.text.write_fmt(lines).expect("a String takes every write");
-        if self.text.len() >= PIECE {
-            (self.each)(mem::replace(&mut self.text, String::with_capacity(PIECE + LINE)));
-        }
+    fn counter(&mut self, name: &str, help: &str, samples: impl IntoIterator<Item = (Labels, u32)>) -> fmt::Result {
+        let mut family = self.0.encode_descriptor(name, help, None, MetricType::Counter)?;
+        samples.into_iter().try_for_each(|(labels, value)| {
+            family.encode_family(&labels)?.encode_counter::<NoLabelSet, _, u64>(&value, None)
+        })
     }
 }
 
-/// Labels as they stand between braces.
-fn labels(labels: &[(&str, &dyn Display)]) -> String {
-    let label = |(name, value): &(&str, &dyn Display)| {
-        let value = value.to_string().replace('\\', r"\\").replace('"', "\\\"").replace('\n', r"\n");
-        format!("{name}=\"{value}\"")
-    };
-    labels.iter().map(label).collect::<Vec<String>>().join(",")
+/// Passes on each chunk that the encoder flushes.
+struct Chunks<F>(F);
+
+impl<F: FnMut(String) -> fmt::Result> fmt::Write for Chunks<F> {
+    fn write_str(&mut self, chunk: &str) -> fmt::Result {
+        (self.0)(chunk.to_owned())
+    }
+}
+
+fn labels(labels: &[(&'static str, &dyn Display)]) -> Labels {
+    labels.iter().map(|(name, value)| (*name, value.to_string())).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    #[derive(Debug)]
+    struct Example;
+
+    impl Collector for Example {
+        fn encode(&self, encoder: DescriptorEncoder<'_>) -> fmt::Result {
+            let mut families = Families(encoder);
+            families.gauge("up", "Up.", [(Labels::new(), 1)])?;
+            families.counter("restarts", "Restarts.", [(labels(&[("name", &"a\"} 1\n\\"), ("id", &0)]), 2)])
+        }
+    }
+
     #[test]
-    fn texts_of_others_stay_in_their_label() {
-        let told = labels(&[("topic_name", &"a\"} 1\n\\"), ("partition_id", &0)]);
-        assert_eq!(told, r#"topic_name="a\"} 1\n\\",partition_id="0""#);
+    fn label_values_are_escaped_and_counters_end_in_total() {
+        let mut registry = Registry::default();
+        registry.register_collector(Box::new(Example));
+        let mut encoded = String::new();
+        text::encode(&mut encoded, &registry).unwrap();
+        let expected = r#"# HELP up Up.
+# TYPE up gauge
+up 1
+# HELP restarts Restarts.
+# TYPE restarts counter
+restarts_total{name="a\"} 1\n\\",id="0"} 2
+# EOF
+"#;
+        assert_eq!(encoded, expected);
     }
 }

@@ -43,8 +43,8 @@ const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; c
 const READERS: usize = 4;
 
 /// What somebody is told who wants to change something where nothing may be changed.
-const READ_ONLY: &str = "This console only shows. With `--allow-writes`, `topology console` and `topology up` start one that \
-                         moves consumer groups and partitions, restarts services and replays dead letters.\n";
+const READ_ONLY: &str = "This console is read-only. Start `topology console` or `topology up` with `--allow-writes` to reset offsets, \
+     reassign partitions, restart services and replay dead letters.\n";
 
 /// So many pieces of a long answer wait for a slow client.
 const PIECES: usize = 16;
@@ -136,7 +136,7 @@ async fn admitted(State(access): State<Access>, request: Request, next: Next) ->
         let asks = [(header::WWW_AUTHENTICATE, "Bearer")];
         (StatusCode::UNAUTHORIZED, asks, Html(pages::login().into_string())).into_response()
     } else {
-        let why = "The console answers only under a name of this machine, such as http://127.0.0.1 with its port.\n";
+        let why = "The console accepts only host names of this machine, such as http://127.0.0.1 with its port.\n";
         (StatusCode::FORBIDDEN, why).into_response()
     }
 }
@@ -317,8 +317,8 @@ async fn done<S: System>(
     Form(asked): Form<Asked>,
 ) -> Response {
     if !Access::is_from_own_page(&headers) || !is_same(&asked.token, &console.token) {
-        let why = "Nothing was done: this was not sent by a page of this console, or by one that was open before the console \
-                   started again. Open the page anew and confirm there.\n";
+        let why = "Nothing was done: the request did not come from a page of this console, or the page was opened before \
+             the console restarted. Reload the page and confirm again.\n";
         return (StatusCode::FORBIDDEN, why).into_response();
     }
     let Some(action) = asked.action(&what) else { return missing(State(console)).await.into_response() };
@@ -393,7 +393,9 @@ async fn metrics<S: System>(State(console): Shared<S>, headers: HeaderMap) -> Re
     let sample = Sample::of(layout, &console.watch.seen());
     // Of a large cluster it is megabytes, which are never all here at once.
     let (pieces, mut written) = mpsc::channel(PIECES);
-    thread::spawn(move || sample.write(&mut |piece| drop(pieces.blocking_send(Ok::<_, Infallible>(piece)))));
+    thread::spawn(move || {
+        sample.write(|piece| pieces.blocking_send(Ok::<_, Infallible>(piece)).map_err(|_| std::fmt::Error))
+    });
     let text = Body::from_stream(stream::poll_fn(move |context| written.poll_recv(context)));
     let accepted = headers.get(header::ACCEPT).and_then(|kinds| kinds.to_str().ok()).unwrap_or_default();
     let kind = if accepted.contains("application/openmetrics-text") {
@@ -450,7 +452,7 @@ impl<S: System> Console<S> {
     async fn records(&self, topic: &str, wanted: &Wanted, is_live: bool) -> Result<Records, String> {
         if self.watch.seen().is_silent() {
             // The client that reads records would look for a broker for long.
-            return Err("no broker answers".to_owned());
+            return Err("no broker responds".to_owned());
         }
         if is_live {
             return self.tails.records(&self.watch, topic, wanted).await;
