@@ -23,14 +23,14 @@ pub(crate) fn reasons(seen: &Seen) -> Vec<Reason> {
     let mut add = |page: &'static str, what: String| reasons.push(Reason { what, page });
     for BrokerPulse { id, address, problem, silent_ms } in &seen.pulse.brokers {
         if let Some(why) = problem {
-            add("/brokers", format!("broker {id} at {address} has not answered for {}: {why}", span(*silent_ms)));
+            add("/brokers", format!("broker {id} at {address} has not responded for {}: {why}", span(*silent_ms)));
         }
     }
     if let Err(why) = &seen.comparison {
         add("/topics", format!("the cluster cannot be compared with the manifest: {why}"));
     }
     if let Err(why) = &seen.now.groups {
-        add("/groups", format!("how far consumer groups are is not known: {why}"));
+        add("/groups", format!("consumer lag is unknown: {why}"));
     }
     if let Some(failure) = &seen.now.failure {
         add("/brokers", failure.clone());
@@ -42,22 +42,22 @@ pub(crate) fn reasons(seen: &Seen) -> Vec<Reason> {
     }
     if let Ok(comparison) = &seen.comparison {
         for (count, what) in [
-            (comparison.observed.leaderless, "nobody leads, so that they can neither be read nor written"),
-            (comparison.observed.under_replicated, "lack a replica that has everything"),
+            (comparison.observed.leaderless, "offline partitions (no leader, so they cannot be read or written)"),
+            (comparison.observed.under_replicated, "under-replicated partitions"),
         ] {
             match count {
                 0 => {}
-                count => add("/brokers", format!("partitions that {what}: {count}")),
+                count => add("/brokers", format!("{what}: {count}")),
             }
         }
     }
     for status in seen.now.groups.iter().flatten() {
         let verdict = seen.verdict(&status.group);
         if let Some(why) = &status.problem {
-            add("/groups", format!("how far the group {} is, is not known: {why}", status.group));
+            add("/groups", format!("the lag of group {} is unknown: {why}", status.group));
         } else if verdict.needs_attention() {
             let lag = status.lag.unwrap_or_default();
-            add("/groups", format!("the group {}: {}, {lag} records wait", status.group, verdict.words()));
+            add("/groups", format!("group {}: {}, lag {lag}", status.group, verdict.words()));
         }
     }
     if let Ok(comparison) = &seen.comparison {
@@ -72,15 +72,12 @@ fn differences(comparison: &Comparison, mut add: impl FnMut(&'static str, String
         add("/schemas", format!("the schemas cannot be compared with the manifest: {why}"));
     }
     if let Some(why) = &comparison.manifest_problem {
-        add("/topics", format!("the cluster is compared with the manifest as it was before it changed: {why}"));
+        add("/topics", format!("the cluster is compared with the previous version of the manifest: {why}"));
     }
     let count = comparison.plan.steps.len();
     if count > 0 {
-        let things = if count == 1 { "thing" } else { "things" };
-        add(
-            "/topics",
-            format!("the cluster differs from the manifest in {count} {things}, which `topology apply` mends"),
-        );
+        let things = if count == 1 { "change" } else { "changes" };
+        add("/topics", format!("the cluster differs from the manifest: `topology apply` would make {count} {things}"));
     }
     for problem in &comparison.plan.problems {
         add("/topics", format!("{}: {}", problem.about, problem.what));
@@ -118,7 +115,7 @@ mod tests {
         };
         let mut seen = Seen::new(Err("nobody looks".to_owned()));
         seen.see(Now::of(vec![status]));
-        let what = "how far the group billing is, is not known: not authorised".to_owned();
+        let what = "the lag of group billing is unknown: not authorised".to_owned();
         assert!(reasons(&seen).contains(&Reason { what, page: "/groups" }));
     }
 }

@@ -45,7 +45,7 @@ async function ask() {
     document.title = page.title;
     if (state.textContent) state.textContent = "";
   } catch {
-    if (!state.textContent) state.textContent = `The console does not answer since ${new Date().toLocaleTimeString()}.`;
+    if (!state.textContent) state.textContent = `The console has not responded since ${new Date().toLocaleTimeString()}.`;
   }
 }
 

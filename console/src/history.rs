@@ -51,7 +51,7 @@ impl Verdict {
             Self::Stalled => "stalled",
             Self::Stopped => "stopped",
             Self::Rewound => "rewound",
-            Self::Unknown => "not known",
+            Self::Unknown => "unknown",
         }
     }
 

@@ -19,7 +19,7 @@ const MOST: usize = 40;
 
 pub(crate) fn graph(topology: &Topology, seen: &Seen) -> Graph {
     let mut graph = data_flow(topology);
-    graph.title = format!("{} as it runs", topology.name);
+    graph.title = format!("{}: live view", topology.name);
     let services: BTreeMap<&str, &Service> =
         topology.services.iter().map(|service| (service.name.as_str(), service)).collect();
     for node in graph.groups.iter_mut().flat_map(|group| &mut group.nodes) {
@@ -66,7 +66,7 @@ fn add_cluster(graph: &mut Graph, seen: &Seen) {
         let problem = comparison.registry_problem.as_ref();
         let url = comparison.observed.registry.as_ref().map(|registry| registry.url.as_str());
         if url.is_some() || problem.is_some() {
-            let about = url.unwrap_or("does not answer");
+            let about = url.unwrap_or("not responding");
             nodes.push(node("registry".to_owned(), NodeKind::Registry, "schema registry".to_owned(), about, problem));
         }
     }
@@ -95,7 +95,7 @@ fn handled(seen: &Seen, group: &str, topic: &str) -> String {
         status.into_iter().flat_map(|status| &status.partitions).filter(|partition| partition.topic == topic);
     // What ends a transaction takes an offset too, and nobody commits it.
     let waiting: u64 = partitions.filter_map(|partition| partition.lag).filter(|lag| *lag > 1).sum();
-    let parts = [rates.map(|rates| rates.handled), (waiting > 0).then(|| format!("{waiting} wait"))];
+    let parts = [rates.map(|rates| rates.handled), (waiting > 0).then(|| format!("lag {waiting}"))];
     parts.into_iter().flatten().collect::<Vec<_>>().join(", ")
 }
 
@@ -104,7 +104,7 @@ fn written(seen: &Seen, topic: &str, writers: usize) -> String {
     let groups = seen.now.groups.iter().flatten();
     let rate = groups.filter_map(|status| seen.history(&status.group).rates(topic)).map(|rates| rates.written).next();
     match rate.or_else(|| seen.unread_rate(topic)) {
-        Some(rate) if writers > 1 => format!("{rate} in all"),
+        Some(rate) if writers > 1 => format!("{rate} total"),
         rate => rate.unwrap_or_default(),
     }
 }
@@ -215,6 +215,6 @@ consumers: { billing: { topics: [orders] }, board: { topics: [notes] } }
         let (absent, undeclared) = (Mark::Absent, Mark::Undeclared);
         assert_eq!(marked, [("notes", absent), ("board", absent), ("stray", undeclared), ("spy", undeclared)]);
         let waiting: Vec<_> = graph.edges.iter().map(|edge| edge.amount.as_str()).collect();
-        assert_eq!(waiting, ["", "", "4 wait", "4 wait", "4 wait"]);
+        assert_eq!(waiting, ["", "", "lag 4", "lag 4", "lag 4"]);
     }
 }

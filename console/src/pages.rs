@@ -102,10 +102,10 @@ pub(crate) fn login() -> Markup {
             (head("Console"))
             body {
                 main {
-                    h1 { "This console asks for its token" }
+                    h1 { "This console requires an access token" }
                     form method="post" action="/login" {
                         label { "Token " input name="token" type="password" autocomplete="current-password" required; }
-                        " " button { "Look" }
+                        " " button { "Sign in" }
                     }
                 }
             }
@@ -116,7 +116,7 @@ pub(crate) fn login() -> Markup {
 /// The page of what does not exist.
 pub(crate) fn missing(place: &Place) -> Markup {
     let content = html! { p { "Choose one above." } };
-    page(place, "", "There is no such page", Renewal::OnRequest, &content)
+    page(place, "", "Page not found", Renewal::OnRequest, &content)
 }
 
 /// A topic's name, which leads to its page.
@@ -152,7 +152,7 @@ fn action_link(place: &Place, what: &str, name: &str, more: &[(&str, &str)]) -> 
 
 /// Why something is not shown.
 fn unknown(why: &str) -> Markup {
-    html! { p .bad { "Not known: " (why) } }
+    html! { p .bad { "Unavailable: " (why) } }
 }
 
 /// The names of the topics that a service reads, and of those that it writes.

@@ -80,7 +80,7 @@ impl Tails {
             return Ok(tail.clone());
         }
         if tails.len() >= TAILS {
-            return Err(format!("{TAILS} other topics are followed already; close a page that follows one"));
+            return Err(format!("{TAILS} other topics are already being followed; close one of those pages"));
         }
         let tail = Arc::new(Mutex::new(Tail::new()));
         tails.insert(id.clone(), tail.clone());
@@ -135,8 +135,9 @@ impl Tail {
         if let Some(Err(why)) = &self.ended {
             return Err(why.clone());
         }
-        let gaps = if self.has_gaps { " Some were left out: more come than anybody can look at." } else { "" };
-        let note = format!("{} so far, the newest first.{gaps}", self.count);
+        let gaps =
+            if self.has_gaps { " Some records were skipped, because they arrive too fast to display." } else { "" };
+        let note = format!("{} so far, newest first.{gaps}", self.count);
         Ok(Records { records: self.records.iter().map(|(_, record)| Arc::clone(record)).collect(), note: Some(note) })
     }
 }

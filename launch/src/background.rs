@@ -51,7 +51,7 @@ impl Record {
     ///
     /// When `/proc` cannot be read.
     pub fn of_this_process(addresses: Vec<String>, control: PathBuf, ephemeral: bool) -> Result<Self, Error> {
-        let missing = || Error::ProcUnavailable(io::Error::other("the entry of this process does not read"));
+        let missing = || Error::ProcUnavailable(io::Error::other("cannot read the entry of this process"));
         Ok(Self {
             identity: Identity::of(std::process::id()).ok_or_else(missing)?,
             boot: boot_id()?,

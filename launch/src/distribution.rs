@@ -109,7 +109,7 @@ impl Distribution {
 
 fn jars_of_home(home: &Path, version: &KafkaVersion) -> Result<Vec<PathBuf>, Error> {
     let wrong = |found: String| Error::KafkaHome { home: home.to_owned(), wanted: version.to_string(), found };
-    let Ok(jars) = jars_in(&home.join("libs")) else { return Err(wrong("no folder `libs`".to_owned())) };
+    let Ok(jars) = jars_in(&home.join("libs")) else { return Err(wrong("no `libs` directory".to_owned())) };
     let present = jars.iter().find_map(|jar| core_jar_version(jar));
     match present {
         Some(present) if present == version.as_str() => Ok(jars),
@@ -125,7 +125,7 @@ fn core_jar_version(jar: &Path) -> Option<String> {
 }
 
 fn jars_in(folder: &Path) -> Result<Vec<PathBuf>, Error> {
-    let entries = fs::read_dir(folder).map_err(Error::file("read the folder", folder))?;
+    let entries = fs::read_dir(folder).map_err(Error::file("read the directory", folder))?;
     let mut jars: Vec<PathBuf> = entries
         .flatten()
         .map(|entry| entry.path())

@@ -32,7 +32,7 @@ pub enum Error {
         source: serde_json::Error,
     },
     /// `/proc` cannot be read, so that processes have no identity.
-    #[error("`/proc` cannot be read, and processes are recognized by it")]
+    #[error("cannot read `/proc`, which is needed to identify processes")]
     ProcUnavailable(#[source] io::Error),
     /// Another supervisor holds the project.
     #[error("{}", locked_summary(*holder, *is_stopping))]
@@ -80,7 +80,7 @@ pub enum Error {
         needs: &'static str,
     },
     /// Only Javas of other versions were found.
-    #[error("Apache Kafka {kafka} needs {needs}, but there is only {}", found.join(", "))]
+    #[error("Apache Kafka {kafka} needs {needs}, but found only {}", found.join(", "))]
     JavaUnsuitable {
         /// The version of Kafka that needs it.
         kafka: String,
@@ -90,7 +90,7 @@ pub enum Error {
         found: Vec<String>,
     },
     /// `KAFKA_HOME` does not hold what is needed.
-    #[error("`KAFKA_HOME` is `{}`, which holds {found} instead of Apache Kafka {wanted}", home.display())]
+    #[error("`KAFKA_HOME` is `{}`, which contains {found} instead of Apache Kafka {wanted}", home.display())]
     KafkaHome {
         /// The folder that the variable names.
         home: PathBuf,
@@ -126,7 +126,7 @@ pub enum Error {
         missing: String,
     },
     /// The data folder belongs to a cluster of another shape.
-    #[error("`{}` holds data of {found}, but the manifest asks for {wanted}", path.display())]
+    #[error("`{}` contains data of {found}, but the manifest declares {wanted}", path.display())]
     DataOfAnother {
         /// The data folder.
         path: PathBuf,
@@ -136,7 +136,7 @@ pub enum Error {
         wanted: String,
     },
     /// Kafka's storage tool refused a node.
-    #[error("formatting the storage of Kafka node {node} ended with {status}:\n{}", indented(lines))]
+    #[error("formatting the storage of Kafka node {node} {status}:\n{}", indented(lines))]
     FormatFailed {
         /// The node.
         node: u8,
@@ -164,7 +164,7 @@ pub enum Error {
     #[error("{0}")]
     Specification(String),
     /// A name that no process has.
-    #[error("no process is named `{name}`; there are {}", known.join(", "))]
+    #[error("no process is named `{name}`; the processes are {}", known.join(", "))]
     UnknownProcess {
         /// The name asked for.
         name: String,
@@ -175,7 +175,7 @@ pub enum Error {
     #[error("the environment is stopping")]
     Stopping,
     /// Talking to the running supervisor failed.
-    #[error("the running supervisor does not answer on `{}`", socket.display())]
+    #[error("the running supervisor does not respond on `{}`", socket.display())]
     Control {
         /// Its socket.
         socket: PathBuf,
@@ -216,10 +216,11 @@ impl Error {
             }
             Self::Locked { .. } => "use `topology status` to see it and `topology down` to stop it".to_owned(),
             Self::PortsTaken { .. } => {
-                "end the owner, set another port, or set TOPOLOGY_ANY_PORT=1 to take free ones".to_owned()
+                "stop the process that uses the port, set another port, or set TOPOLOGY_ANY_PORT=1 to use free ports"
+                    .to_owned()
             }
             Self::NoFreePort { .. } => "set TOPOLOGY_ANY_PORT=1 to search the whole range of ports".to_owned(),
-            Self::KafkaVersion(_) => "write the version in full: three numbers with dots".to_owned(),
+            Self::KafkaVersion(_) => "give the full version: three numbers separated by dots".to_owned(),
             Self::Coordination { .. } => "use `kraft` with Kafka 4, and `zookeeper` only with Kafka 3.9".to_owned(),
             Self::JavaMissing { needs, .. } | Self::JavaUnsuitable { needs, .. } => {
                 format!("install {needs} (Debian: `apt install openjdk-17-jre-headless`) or point JAVA_HOME at one")
@@ -232,16 +233,16 @@ impl Error {
                 format!("check the network and Maven's settings, or point KAFKA_HOME at an unpacked Kafka {version}")
             }
             Self::DataOfAnother { .. } => {
-                "run `topology down --purge` to delete this data, or give the other cluster an environment of its own"
+                "run `topology down --purge` to delete this data, or use a separate environment for the other cluster"
                     .to_owned()
             }
             Self::NotReady { processes } => {
                 let name = processes.first().map_or("NAME", |process| process.name.as_str());
                 format!("`topology logs {name}` shows more of its log")
             }
-            Self::Incomplete { .. } => "check the mirror that Maven's settings name".to_owned(),
+            Self::Incomplete { .. } => "check the mirror in Maven's settings".to_owned(),
             Self::Refused { help, .. } => help.clone()?,
-            Self::Control { .. } => "run `topology down`; it ends what a hung supervisor left".to_owned(),
+            Self::Control { .. } => "run `topology down` to stop the processes of a hung supervisor".to_owned(),
             Self::Spawn { source, .. } if source.kind() == io::ErrorKind::NotFound => {
                 "install it or add it to PATH".to_owned()
             }
@@ -258,11 +259,12 @@ impl Error {
 fn corrupt_help(path: &Path) -> String {
     match path.file_name().and_then(|name| name.to_str()) {
         Some("state.json") => {
-            "run `topology down`: it ends what belongs to this project and removes the file; `up` writes it anew"
-                .to_owned()
+            "run `topology down` to stop this project's processes and remove the file; `up` recreates it".to_owned()
         }
-        Some("cluster.json") => "run `topology down --purge` to delete the local cluster's data with it".to_owned(),
-        _ => format!("delete `{}`; it is written again", path.display()),
+        Some("cluster.json") => {
+            "run `topology down --purge` to delete it together with the local cluster's data".to_owned()
+        }
+        _ => format!("delete `{}`; it will be recreated", path.display()),
     }
 }
 

@@ -145,7 +145,7 @@ impl EnvironmentFolder {
 }
 
 pub(crate) fn create_folder(path: &Path) -> Result<(), Error> {
-    fs::create_dir_all(path).map_err(Error::file("create the folder", path))
+    fs::create_dir_all(path).map_err(Error::file("create the directory", path))
 }
 
 /// Replaces a file in one step, so that a reader or a crash never sees half of it.

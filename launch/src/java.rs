@@ -56,7 +56,7 @@ impl Java {
                     found.push(format!("Java {version} at `{}`", program.display()));
                 }
                 Some((version, full_version)) => return Ok(Self { program, version, full_version }),
-                None => looked.push(format!("{place} (`{}` does not tell its version)", program.display())),
+                None => looked.push(format!("{place} (`{}` does not report its version)", program.display())),
             }
         }
         let (needs, kafka) = (kafka.java_in_words(), kafka.to_string());

@@ -101,7 +101,7 @@ impl fmt::Display for TakenPort {
         write!(f, "port {} (for {}) is taken by ", self.port, self.label)?;
         match &self.owner {
             Some(owner) => owner.fmt(f),
-            None => f.write_str("a process that this user may not see"),
+            None => f.write_str("a process that is not visible to this user"),
         }
     }
 }

@@ -95,7 +95,7 @@ pub(crate) fn holds_deleted(pid: u32, file: &Path) -> bool {
 pub(crate) fn check() -> Result<(), Error> {
     match Stat::read(std::process::id()) {
         Some(_) => Ok(()),
-        None => Err(Error::ProcUnavailable(io::Error::other("the entry of this process does not read"))),
+        None => Err(Error::ProcUnavailable(io::Error::other("cannot read the entry of this process"))),
     }
 }
 

@@ -42,7 +42,7 @@ impl Run {
         folder.create()?;
         let id = RunId::new()?;
         let supervisor = Identity::of(std::process::id())
-            .ok_or_else(|| Error::ProcUnavailable(std::io::Error::other("the entry of this process does not read")))?;
+            .ok_or_else(|| Error::ProcUnavailable(std::io::Error::other("cannot read the entry of this process")))?;
         let state = State {
             run: id.clone(),
             boot: boot_id()?,

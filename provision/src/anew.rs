@@ -37,7 +37,7 @@ async fn delete(cluster: &Cluster, topics: &[TopicName]) -> Result<(), Error> {
             return Ok(());
         }
         if Instant::now() > deadline {
-            return Err(refused(&existing[0], "it is still there after it was deleted"));
+            return Err(refused(&existing[0], "the topic still exists after its deletion"));
         }
         cluster.delete_topics(&existing).await?;
         sleep(PAUSE).await;
@@ -56,7 +56,7 @@ async fn create(cluster: &Cluster, mut missing: BTreeMap<&str, &DesiredTopic>) -
                 Answer::Done => drop(missing.remove(topic.name)),
                 // The controller may still be about to delete the old one.
                 Answer::Exists if Instant::now() < deadline => {}
-                Answer::Exists => return Err(refused(topic.name, "it is still there after it was deleted")),
+                Answer::Exists => return Err(refused(topic.name, "the topic still exists after its deletion")),
                 Answer::Refused { why, .. } | Answer::Lost { why, .. } => return Err(refused(topic.name, &why)),
             }
         }
@@ -70,5 +70,5 @@ async fn create(cluster: &Cluster, mut missing: BTreeMap<&str, &DesiredTopic>) -
 
 fn refused(topic: &str, why: &str) -> Error {
     let reason = Reason::Other(format!("`{topic}`: {why}"));
-    Error::Cluster { action: "make the topics anew", source: Box::new(reason.clone()), reason }
+    Error::Cluster { action: "recreate the topics", source: Box::new(reason.clone()), reason }
 }

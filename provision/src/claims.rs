@@ -132,7 +132,7 @@ impl TopicUse {
             count => Some(format!("it has about {count} records")),
         };
         let readers: Vec<String> = self.readers.iter().map(|reader| format!("`{}`", reader.group)).collect();
-        let readers = (!readers.is_empty()).then(|| format!("{} has read it lately", readers.join(", ")));
+        let readers = (!readers.is_empty()).then(|| format!("it was recently read by {}", readers.join(", ")));
         let phrases: Vec<String> = records.into_iter().chain(readers).collect();
         (!phrases.is_empty()).then(|| phrases.join(", and "))
     }
@@ -231,7 +231,7 @@ impl ClaimLog {
         match self {
             Self::Unasked | Self::Told(_) => None,
             Self::Withheld(why) => Some(why),
-            Self::Later => Some("a later release of this program has written some of it"),
+            Self::Later => Some("some ownership records were written by a newer version of topology"),
         }
     }
 

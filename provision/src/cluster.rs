@@ -148,7 +148,7 @@ fn answer_for(name: &str, result: &mut ItemResults) -> Answer {
 
 /// What became of one item of a request: the call's own failure is the result of all.
 fn result_for(name: &str, result: &mut ItemResults) -> Result<(), KrafkaError> {
-    let silent = || Err(KrafkaError::broker(ErrorCode::UnknownServerError, "the controller gave no answer for it"));
+    let silent = || Err(KrafkaError::broker(ErrorCode::UnknownServerError, "the controller returned no result for it"));
     match result {
         Ok(items) => items.remove(name).unwrap_or_else(silent),
         Err(error) => Err(error.clone()),

@@ -385,7 +385,7 @@ impl TryFrom<String> for Subject {
 
     fn try_from(text: String) -> Result<Self, String> {
         if text.is_empty() || text.chars().any(char::is_control) {
-            return Err(format!("{text:?} is not the name of a subject: it is empty or has control characters"));
+            return Err(format!("{text:?} is not a subject name: it is empty or contains control characters"));
         }
         Ok(Self(text.into()))
     }

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
 
 use crate::claims::{Applied, Claim, Claimed, Claims};
 use crate::connection::Connection;
@@ -39,8 +39,10 @@ pub struct Drift {
     pub unreadable: Vec<Unreadable>,
 }
 
-/// Something that has changed.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// A resource that has changed.
+///
+/// Its JSON form has the kind of change twice: as `change`, and under its earlier name `fate`.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 pub struct Drifted {
     /// What it is.
     pub claimed: Claimed,
@@ -49,13 +51,31 @@ pub struct Drifted {
     pub fate: Fate,
 }
 
-/// What has become of something.
+impl Serialize for Drifted {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        #[derive(Serialize)]
+        struct Document<'a> {
+            claimed: &'a Claimed,
+            change: &'static str,
+            #[serde(flatten)]
+            fate: &'a Fate,
+        }
+        let change = match self.fate {
+            Fate::Gone => "deleted",
+            Fate::MadeAnew => "recreated",
+            Fate::Changed { .. } => "changed",
+        };
+        Document { claimed: &self.claimed, change, fate: &self.fate }.serialize(serializer)
+    }
+}
+
+/// How a resource has changed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "fate", rename_all = "snake_case")]
 pub enum Fate {
-    /// It is not there any more.
+    /// It was deleted.
     Gone,
-    /// Somebody has deleted it and made another one of the same name.
+    /// It was deleted and recreated under the same name.
     MadeAnew,
     /// It has other settings.
     Changed {
@@ -165,4 +185,23 @@ fn differences(wanted: &DesiredTopic, seen: &ObservedTopic) -> BTreeMap<String, 
     let config = overrides(wanted, seen).into_iter();
     let config = config.map(|(key, value)| (key, Override { before: value.after, after: value.before, ..value }));
     numbers.chain(config).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_json_form_has_change_beside_fate() {
+        for (fate, old, new) in [
+            (Fate::Gone, "gone", "deleted"),
+            (Fate::MadeAnew, "made_anew", "recreated"),
+            (Fate::Changed { settings: BTreeMap::new() }, "changed", "changed"),
+        ] {
+            let drifted = Drifted { claimed: Claimed::Topic("orders".into()), fate };
+            let document = serde_json::to_value(&drifted).unwrap();
+            assert_eq!((document["fate"].as_str(), document["change"].as_str()), (Some(old), Some(new)));
+            assert_eq!(serde_json::from_value::<Drifted>(document).unwrap(), drifted);
+        }
+    }
 }

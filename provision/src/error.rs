@@ -27,7 +27,7 @@ pub enum Error {
         source: MissingVariable,
     },
     /// No broker could be talked to.
-    #[error("no Kafka broker can be used: {}", join(attempts))]
+    #[error("cannot connect to any Kafka broker: {}", join(attempts))]
     Unreachable {
         /// What happened at each address.
         attempts: Vec<Attempt>,
@@ -54,7 +54,7 @@ pub enum Error {
         reason: Reason,
     },
     /// A file of certificate authorities cannot be used.
-    #[error("the certificate authorities in `{file}` cannot be read")]
+    #[error("cannot read the CA certificates in `{file}`")]
     Certificates {
         /// The file.
         file: String,
@@ -63,7 +63,7 @@ pub enum Error {
         source: std::io::Error,
     },
     /// A plan was made for another cluster.
-    #[error("the plan was made for cluster `{planned}` but this is cluster `{actual}`")]
+    #[error("the plan was created for cluster `{planned}`, but this is cluster `{actual}`")]
     OtherCluster {
         /// The cluster of the plan.
         planned: String,
@@ -71,7 +71,7 @@ pub enum Error {
         actual: String,
     },
     /// A plan was made with another registry.
-    #[error("the plan was made for the schema registry at {planned}, but the one configured is {actual}")]
+    #[error("the plan was created for the schema registry at {planned}, but the configured registry is {actual}")]
     OtherRegistry {
         /// The registry of the plan.
         planned: String,
@@ -91,7 +91,7 @@ pub enum Error {
         missing: Vec<MissingPassword>,
     },
     /// The cluster does not tell what manifests have made, or this release does not understand it.
-    #[error("who has made what on this cluster is not known: {why}")]
+    #[error("cannot read the ownership records of this cluster: {why}")]
     ClaimsNotKnown {
         /// Why: a phrase.
         why: String,
@@ -107,7 +107,7 @@ pub enum Error {
         lasts: Duration,
     },
     /// Another run has changed the cluster since a plan was made.
-    #[error("run {run} has changed this cluster since the plan was made")]
+    #[error("run {run} has changed this cluster since the plan was created")]
     Overtaken {
         /// Its name.
         run: RunId,
@@ -151,14 +151,14 @@ pub struct MissingPassword {
 
 impl fmt::Display for MissingPassword {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "that of user `{}`, in {}: {}", self.user, self.source, self.why)
+        write!(f, "user `{}`, from {}: {}", self.user, self.source, self.why)
     }
 }
 
 fn no_such_run(name: &str, count: usize) -> String {
     match count {
-        0 => format!("the cluster remembers no run `{name}`"),
-        count => format!("the names of {count} runs begin with `{name}`"),
+        0 => format!("the cluster has no record of run `{name}`"),
+        count => format!("{count} run ids begin with `{name}`"),
     }
 }
 
@@ -199,10 +199,10 @@ pub enum Reason {
     #[error("connection refused")]
     Refused,
     /// The host name has no address.
-    #[error("the host name is not known")]
+    #[error("unknown host")]
     UnknownHost,
     /// No answer in time.
-    #[error("no answer in time")]
+    #[error("timed out")]
     Timeout,
     /// The other side closed the connection.
     #[error("the connection was closed")]
@@ -220,10 +220,10 @@ pub enum Reason {
     #[error("the listener expects TLS")]
     ExpectsTls,
     /// Something answers, in another protocol.
-    #[error("what listens there does not speak {0}")]
+    #[error("the server does not speak {0}")]
     OtherProtocol(&'static str),
     /// It names another address to ask.
-    #[error("it sends on to {0}")]
+    #[error("redirected to {0}")]
     Elsewhere(String),
     /// It is starting, or cannot serve at the moment.
     #[error("not ready: {0}")]
@@ -240,25 +240,27 @@ impl Error {
             Self::Credentials { source, .. } => format!("set the environment variable `{}` and try again", source.name),
             Self::Unreachable { attempts } => attempts
                 .first()
-                .map_or("name a broker in `bootstrap_servers`", |attempt| attempt.reason.help(Server::Broker))
+                .map_or("add a broker to `bootstrap_servers`", |attempt| attempt.reason.help(Server::Broker))
                 .into(),
             Self::Cluster { reason, .. } => reason.help(Server::Broker).to_owned(),
             Self::Registry { reason, .. } => reason.help(Server::Registry).to_owned(),
             Self::Certificates { .. } => "check `ca_file`: it must be a PEM file with at least one certificate".into(),
             Self::OtherCluster { .. } | Self::OtherRegistry { .. } => {
-                "choose the environment that the plan was made for, or plan again".into()
+                "select the environment that the plan was created for, or plan again".into()
             }
             Self::Blocked { .. } => "solve the problems that the plan lists and plan again".into(),
-            Self::Passwords { .. } => "put them there and try again; nothing was changed".into(),
-            Self::ClaimsNotKnown { .. } => "ask for the right to read it, or use the latest release".into(),
+            Self::Passwords { .. } => "provide the passwords and try again; nothing was changed".into(),
+            Self::ClaimsNotKnown { .. } => {
+                "grant this principal Read on topic `__topology_claims`, or upgrade topology".into()
+            }
             Self::UnderWay { lasts, .. } => format!(
-                "try again when it has ended; if it dies, its lease ends by itself within {} s",
+                "try again when that run has finished; if it crashes, its lease expires within {} s",
                 lasts.as_secs().max(1)
             ),
-            Self::Overtaken { .. } => "plan again, and look at what is left to do".into(),
-            Self::NoSuchRun { .. } => "`topology runs` lists all that the cluster remembers".into(),
+            Self::Overtaken { .. } => "plan again and review the remaining changes".into(),
+            Self::NoSuchRun { .. } => "`topology runs` lists the recorded runs".into(),
             Self::UnreadableRun { help, .. } => help.clone(),
-            Self::SavedPlan { .. } => "plan again with this version of the tool".into(),
+            Self::SavedPlan { .. } => "plan again with this version of topology".into(),
         }
     }
 }
@@ -272,11 +274,11 @@ impl Reason {
             Self::Refused => "start the registry, or check its `url` (host and port)",
             Self::UnknownHost => "check the spelling of the host, and your network or VPN",
             Self::Timeout if broker => {
-                "check that the host is up, that the port is one of Kafka's, and that a firewall lets you through; a busy broker \
-                 may need another try"
+                "check that the host is up, that the port is a Kafka listener, and that no firewall blocks it; if \
+                 the broker is busy, try again"
             }
             Self::Timeout => {
-                "check that the host is up and that a firewall lets you through; a busy server may need another try"
+                "check that the host is up and that no firewall blocks it; if the server is busy, try again"
             }
             Self::Closed if broker => {
                 "check `security.protocol`: a listener that expects TLS or SASL closes a connection without it"
@@ -294,17 +296,17 @@ impl Reason {
                 "check `username` and `password` under `registry` of the environment; with `--registry-url` they are \
                  `TOPOLOGY_SCHEMA_REGISTRY_USERNAME` and `TOPOLOGY_SCHEMA_REGISTRY_PASSWORD`"
             }
-            Self::Authorization(_) => "ask for the right on this resource, or use another principal",
-            Self::ExpectsTls => "set `security.protocol` to `ssl`, or to `sasl_ssl` if it asks for a login as well",
+            Self::Authorization(_) => "grant this principal access to the resource, or use another principal",
+            Self::ExpectsTls => "set `security.protocol` to `ssl`, or to `sasl_ssl` if the listener also requires SASL",
             Self::OtherProtocol(_) if broker => {
                 "check host and port in `bootstrap_servers`, and `security.protocol`: the listener may expect TLS"
             }
             Self::OtherProtocol(_) => "check host, port and scheme of the registry's `url`",
             Self::Elsewhere(_) => {
-                "name that address, without the path of the request: credentials are not sent after a redirect"
+                "use that address, without the request path: credentials are not sent after a redirect"
             }
             Self::NotReady(_) => "wait until it has started, and try again",
-            Self::Other(_) => "read the cause above; the server's log may say more",
+            Self::Other(_) => "see the cause above; the server's log may have details",
         }
     }
 }

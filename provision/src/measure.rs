@@ -55,8 +55,8 @@ pub async fn note_replaced_throttles(connection: &Connection, plan: &mut Plan) -
         let replaced: Vec<i32> = throttled_brokers(step).into_iter().filter(is_foreign).collect();
         if !replaced.is_empty() {
             step.risks.push(format!(
-                "These brokers already have a replication throttle: {}. The new rate replaces it for all their topics, and it is \
-                 restored when the copies are complete.",
+                "These brokers already have a replication throttle: {}. The new rate replaces it for all their \
+                 topics, and the old rate is restored when the reassignment completes.",
                 ids(&replaced)
             ));
         }

@@ -38,7 +38,7 @@ impl Passwords {
         let absent = wanted(plan).filter(|(user, _)| !self.0.contains_key(*user));
         let missing: Vec<MissingPassword> = absent
             .map(|(user, source)| {
-                let why = "nobody has read it".to_owned();
+                let why = "it was not provided".to_owned();
                 MissingPassword { user: user.to_owned(), source: source.to_string(), why }
             })
             .collect();
@@ -65,7 +65,7 @@ fn checked(text: &str) -> Result<String, String> {
         return Err("it is empty".to_owned());
     }
     if password.chars().any(char::is_control) {
-        return Err("it has several lines, or characters that nobody can type".to_owned());
+        return Err("it contains line breaks or control characters".to_owned());
     }
     Ok(password.to_owned())
 }

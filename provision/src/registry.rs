@@ -257,7 +257,7 @@ fn unreadable(error: &serde_json::Error) -> Refusal {
         status: 200,
         code: 0,
         message: String::new(),
-        reason: crate::error::Reason::Other(format!("it listed something that is no schema ({error})")),
+        reason: crate::error::Reason::Other(format!("it listed an entry that is not a schema ({error})")),
     }
 }
 

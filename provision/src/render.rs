@@ -67,17 +67,17 @@ impl Plan {
             return paint.change("Incomplete: no steps were found, but what is listed above could not be read.");
         }
         if let Some(run) = self.undoes.as_ref().filter(|_| self.steps.is_empty()) {
-            return format!("Nothing to undo: nothing else is as run {run} has left it.");
+            return format!("Nothing to undo: no remaining change of run {run} can be reverted.");
         }
         if self.steps.is_empty() && self.destroys {
-            return "Nothing to destroy: this manifest has made nothing that is still there.".into();
+            return "Nothing to destroy: this manifest owns no existing resources.".into();
         }
         if self.steps.is_empty() {
             let others = match (self.unchanged_rights, self.unchanged_clients) {
                 (0, 0) => String::new(),
-                (rights, 0) => format!(", and {rights} rights"),
+                (rights, 0) => format!(", and {rights} ACLs"),
                 (0, clients) => format!(", and {clients} users and quotas"),
-                (rights, clients) => format!(", {rights} rights, and {clients} users and quotas"),
+                (rights, clients) => format!(", {rights} ACLs, and {clients} users and quotas"),
             };
             return format!("No changes: {} topics and subjects{others} are as declared.", self.unchanged);
         }
@@ -95,7 +95,7 @@ impl Drift {
                 Fate::Gone => line(&mut text, 0, format!("{} {claimed}", paint.remove("-"))),
                 Fate::MadeAnew => {
                     line(&mut text, 0, format!("{} {claimed}", paint.change("~")));
-                    line(&mut text, 4, "somebody has deleted it, and made another one of this name");
+                    line(&mut text, 4, "deleted and recreated outside this manifest");
                 }
                 Fate::Changed { settings } => {
                     line(&mut text, 0, format!("{} {claimed}", paint.change("~")));
@@ -124,10 +124,11 @@ impl Drift {
             &mut text,
             0,
             match (count, self.unchanged) {
-                (0, 0) => "No drift: this manifest has made nothing here.".to_owned(),
-                (0, unchanged) => format!("No drift: {unchanged} of {unchanged} things are as they were applied."),
+                (0, 0) => "No drift: this manifest owns no resources on this cluster.".to_owned(),
+                (0, unchanged) => format!("No drift: {unchanged} of {unchanged} resources are as last applied."),
                 (count, _) => format!(
-                    "Drift: {count} of {total} things are not as they were applied. `topology apply` brings back what is still declared."
+                    "Drift: {count} of {total} resources have changed since they were applied. `topology apply` \
+                     restores those that are still declared."
                 ),
             },
         );
@@ -159,7 +160,7 @@ impl Report {
             }
         }
         let summary = format!("Applied: {} done, {failed} failed, {skipped} not attempted.", self.done());
-        let again = if self.is_complete() { "" } else { " Apply again to finish: what is done is not repeated." };
+        let again = if self.is_complete() { "" } else { " Apply again to finish: completed steps are not repeated." };
         line(&mut text, 0, summary + again);
         text
     }
@@ -256,7 +257,7 @@ fn write_step(text: &mut String, step: &Step, paint: Paint) {
 
 fn write_copy(text: &mut String, CopyRecords { topic, from, records, groups, .. }: &CopyRecords, paint: Paint) {
     line(text, 0, format!("{} topic {topic}", paint.change("~")));
-    let groups = (!groups.is_empty()).then(|| ("positions", format!("of {}", in_line(groups))));
+    let groups = (!groups.is_empty()).then(|| ("offsets", format!("of {}", in_line(groups))));
     attributes(text, [("records", format!("about {records}, copied from topic {from}"))].into_iter().chain(groups));
 }
 
@@ -325,7 +326,7 @@ impl Display for Notice {
             format!("Not in the manifest, left alone: {}", in_line(topics))
         }
         Notice::SettingsNotCompared { topics } => format!(
-            "Settings are left alone: to see them, this principal needs the right DescribeConfigs on these topics: {}",
+            "Settings not compared, because this principal needs DescribeConfigs on these topics: {}",
             in_line(topics)
         ),
         Notice::TopicsNotVisible { topics } => format!(
@@ -347,17 +348,17 @@ impl Display for Notice {
             listed(acls)
         ),
         Notice::SubjectsNotCompared { subjects, why } => format!(
-            "Subjects are left alone: to see them, this principal needs the right to read them and their settings in the \
-             registry, which says {why}: {}",
+            "Subjects not compared, because this principal needs read access to them and their settings (the \
+             registry returned: {why}): {}",
             in_line(subjects)
         ),
         Notice::ReadersNotKnown { topics, groups } => format!(
-            "Not deleted: {}. To see whether they are read, this principal needs the right Describe on these groups: {}",
+            "Not deleted: {}. To check for consumers, this principal needs Describe on these groups: {}",
             in_line(topics),
             in_line(groups)
         ),
         Notice::Copied { from, topic } => {
-            format!("Topic {topic} has all records of {from}, which it was")
+            format!("Topic {topic} has all records of {from}, from which it was renamed")
         }
         Notice::CopiesDeleted { from, topic, why } => {
             format!("Topic {topic} may lack records that {from} still has: {why}")
@@ -367,68 +368,71 @@ impl Display for Notice {
             in_line(topics)
         ),
         Notice::NameShared { manifest, things } => format!(
-            "Another manifest appears to be named {manifest} too. Give this one another name; these are not its own: {}",
+            "Another manifest appears to be named {manifest} too. Rename this manifest; it does not own: {}",
             in_line(things)
         ),
         Notice::NotCopied { from, topic } => format!(
-            "Nothing is copied from {from}: topic {topic} has records, and the cluster does not remember that they are from there"
+            "Nothing is copied from {from}: topic {topic} already has records, and the cluster has no record of an \
+             earlier copy"
         ),
         Notice::NotMadeHere { topics } => format!(
-            "Changed here, and not made by this manifest (`topology adopt` makes them its own): {}",
+            "Changed by this plan, but not owned by this manifest (`topology adopt` takes ownership): {}",
             in_line(topics)
         ),
         Notice::ClaimsDamaged { things } => format!(
-            "The cluster's record of whose these are is damaged; `topology adopt` with the right manifest writes it anew: {}",
+            "Damaged ownership records (run `topology adopt` with the owning manifest to rewrite them): {}",
             in_line(things)
         ),
         Notice::NewerVersion { subject, declared, latest } => format!(
-            "Subject {subject}: the declared schema is version {declared}; version {latest} follows it and is left alone"
+            "Subject {subject}: the declared schema is version {declared}; the newer version {latest} is left alone"
         ),
         Notice::RegistryDisagrees { subject } => {
-            format!("Subject {subject}: the registry would take this schema, and readers would fail all the same")
+            format!("Subject {subject}: the registry would accept this schema, but consumers would still fail")
         }
         Notice::Alias { subject, target } => {
-            format!("Subject {subject}: the registry has it as an alias of {target}, so its schema is registered there")
+            format!("Subject {subject} is an alias of {target} in the registry, so its schema is registered there")
         }
         Notice::ProgressLeftBehind { service, group, left, topic } => format!(
-            "Service {service} begins {topic} anew, and the progress of group {left} is left behind: write `group: {left}` to go \
-             on there, or `group: {group}` to begin anew on purpose"
+            "Service {service} starts reading {topic} without committed offsets, and those of group {left} are \
+             abandoned: set `group: {left}` to resume from them, or `group: {group}` to confirm the new group"
         ),
-        Notice::AccessNotCompared { why } => format!("Rights are left alone: {why}"),
-        Notice::UsersNotCompared { why } => format!("Users are left alone: {why}"),
+        Notice::AccessNotCompared { why } => format!("ACLs are not compared: {why}"),
+        Notice::UsersNotCompared { why } => format!("Users are not compared: {why}"),
         Notice::PasswordsNotCompared { why } => {
-            format!("Passwords of users that are there are left alone, as nobody knows their revisions: {why}")
+            format!("Passwords of existing users are left alone, because their revisions are unknown: {why}")
         }
-        Notice::QuotasNotCompared { why } => format!("Quotas are left alone: {why}"),
+        Notice::QuotasNotCompared { why } => format!("Quotas are not compared: {why}"),
         Notice::SurplusRights { rights } => {
-            format!("Nothing in the manifest needs this; `--delete` takes it away:\n    {}", listed(rights))
+            format!("ACLs that the manifest does not need; `--delete` deletes them:\n    {}", listed(rights))
         }
         Notice::LeftManifest { things } => {
-            format!("Left the manifest, and would be deleted with `--delete`:\n    {}", listed(things))
+            format!("Removed from the manifest, and would be deleted with `--delete`:\n    {}", listed(things))
         }
         Notice::MadeByOther { manifest, things } => {
-            format!("Made by manifest {manifest}, and declared here as it is: {}", in_line(things))
+            format!("Owned by manifest {manifest}, and declared here without changes: {}", in_line(things))
         }
         Notice::ClaimsNotKnown { why } => {
-            format!("Who has made what on this cluster is not known, so nothing that left the manifest is deleted: {why}")
+            format!("The ownership records cannot be read, so resources that were removed from the manifest are not \
+                 deleted: {why}")
         }
         Notice::RunInterrupted { run, errand, done, steps } => interrupted(run, errand, *done, *steps),
-        Notice::NotUndone { things } => format!("Stays as it is:\n    {}", things.join("\n    ")),
+        Notice::NotUndone { things } => format!("Not reverted:\n    {}", things.join("\n    ")),
         Notice::RunUnderWay { run, errand } => format!("Run {run}, {errand}, is changing this cluster now"),
         Notice::LeadersLacking { partitions } => {
-            format!("Their preferred leaders lack records, so others go on leading: {}", in_line(partitions))
+            format!("Leaders unchanged, because the preferred leader is not in sync: {}", in_line(partitions))
         }
         Notice::RightDenied { right, reason } => {
-            format!("The cluster denies what is needed, whatever allows it: {right}\n    {reason}")
+            format!("A DENY ACL overrides this required ACL: {right}\n    {reason}")
         }
         Notice::StateOutdated { aggregate } => format!(
-            "Aggregate {aggregate} will not start: what is kept of it has another schema than its `state` now. Its events are whole: \
-             `topology aggregates rebuild {aggregate}` makes it anew from them, with `--restart` where `up` runs it"
+            "Aggregate {aggregate} will not start: its stored state has a different schema than its declared \
+             `state`. Its events are intact: run `topology aggregates rebuild {aggregate}` to rebuild the state from \
+             them (add `--restart` under `topology up`)"
         ),
         Notice::StageOutdated { processor, stage } => format!(
-            "Processor {processor} will not start: stage {stage} keeps another schema, function or window than before. \
-             `topology replay {processor}` makes its state anew, with `--restart` where `up` runs it; with another name, the stage begins \
-             with nothing"
+            "Processor {processor} will not start: the state of stage {stage} was built with a different schema, \
+             function or window. Run `topology replay {processor}` to rebuild the state (add `--restart` under \
+             `topology up`), or rename the stage to start with empty state"
         ),
         Notice::RetractionsMissing { processor, stage } => format!(
             "Processor {processor} needs a replay: stage {stage} now retracts the previous value of each updated row, but its state \
@@ -436,9 +440,10 @@ impl Display for Notice {
              to correct the state. To keep counting each update, put a `to_stream` upstream of the stage"
         ),
         Notice::KeysElsewhere { processor, topic } => format!(
-            "Processor {processor} will miss records of topic {topic} that belong to others: the last ones are not in the partitions of their \
-             keys. Their producer has another partitioner than Java's (in librdkafka: `partitioner=murmur2_random`), or the topic has got \
-             more partitions since. A stage `key_by: key` behind the topic puts them where they belong"
+            "Processor {processor} will miss matches for records of topic {topic}: its latest records are not in the \
+             partitions of their keys. Either their producer does not use the Java client's partitioner (in \
+             librdkafka: `partitioner=murmur2_random`), or partitions were added later. Add a `key_by: key` stage \
+             downstream of the topic to repartition them"
         ),
         Notice::KeysMove { service, topic, is_aggregate: true } => format!(
             "Aggregate {service} will restart from empty state for most keys: the key schema of topic {topic} gets a new id, and producers \
@@ -457,7 +462,8 @@ impl Display for Notice {
             "Processor {processor} no longer reads topic {topic}, which could not be checked for unread records ({why}). To lose none, {help}"
         ),
         Notice::NotKept { subject, what } => {
-            format!("Subject {subject}: the registry has the schema without its {what}: it does not store that")
+            format!("Subject {subject}: the registry has the schema without its {what}, which this registry does not \
+                 store")
         }
         })
     }
@@ -466,8 +472,8 @@ impl Display for Notice {
 fn interrupted(run: &RunId, errand: &Errand, done: usize, steps: usize) -> String {
     let again = errand.again();
     format!(
-        "Run {run}, {errand}, was interrupted: {done} of {steps} steps are known to be done. `topology {again}` finishes it, and \
-         `topology undo {run}` returns what it has changed"
+        "Run {run}, {errand}, was interrupted: {done} of {steps} steps are known to be done. `topology {again}` \
+         finishes it, and `topology undo {run}` reverts its changes"
     )
 }
 

@@ -226,7 +226,7 @@ impl FromStr for RunId {
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let is_name = text.len() == 8 && text.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'));
-        if is_name { Ok(Self(text.into())) } else { Err("the name of a run has 8 characters, 0 to 9 and a to f") }
+        if is_name { Ok(Self(text.into())) } else { Err("a run id has 8 characters, 0 to 9 and a to f") }
     }
 }
 

@@ -116,7 +116,7 @@ fn value(document: &Document, payload: &[u8]) -> Result<Value, Misfit> {
         Document::Avro(document) => avro::read(document, payload),
         Document::Protobuf(document) => protobuf::read(document, payload),
         Document::Json(_) => {
-            serde_json::from_slice(payload).map_err(|error| Misfit::new(format!("it is no JSON: {error}")))
+            serde_json::from_slice(payload).map_err(|error| Misfit::new(format!("not valid JSON: {error}")))
         }
     }
 }

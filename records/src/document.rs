@@ -78,7 +78,7 @@ pub fn read_headers(headers: &Value) -> Result<Vec<Header>, Misfit> {
     let members = match headers {
         Value::Null => return Ok(Vec::new()),
         Value::Object(members) => members,
-        other => return Err(Misfit::new(format!("an object is needed, and this is {}", described(other)))),
+        other => return Err(Misfit::new(format!("expected an object, found {}", described(other)))),
     };
     let mut found = Vec::new();
     for (name, value) in members {
@@ -96,9 +96,7 @@ fn read_header_value(value: &Value) -> Result<Option<Vec<u8>>, Misfit> {
     match value {
         Value::Null => Ok(None),
         Value::String(text) => Ok(Some(text.as_bytes().to_vec())),
-        other => {
-            bytes().map(Some).ok_or_else(|| Misfit::new(format!("a text is needed, and this is {}", described(other))))
-        }
+        other => bytes().map(Some).ok_or_else(|| Misfit::new(format!("expected a string, found {}", described(other)))),
     }
 }
 
@@ -115,7 +113,7 @@ mod tests {
         assert_eq!(read_headers(&object), Ok(given.to_vec()));
         assert_eq!(
             read_headers(&json!({ "a": 7 })).expect_err("a number is no text").to_string(),
-            "`a`: a text is needed, and this is the number 7"
+            "`a`: expected a string, found the number 7"
         );
     }
 }

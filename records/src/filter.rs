@@ -243,13 +243,16 @@ mod tests {
     #[test]
     fn a_mistake_is_shown_at_its_place() {
         let mistake = |text: &str| text.parse::<Filter>().expect_err("it is a mistake").to_string();
-        assert_eq!(mistake("amount > 1"), "`amount` is no part of a record: is `value.amount` meant?\namount > 1\n^");
+        assert_eq!(
+            mistake("amount > 1"),
+            "`amount` is not a part of a record: did you mean `value.amount`?\namount > 1\n^"
+        );
         assert_eq!(mistake("value.a >"), "a value is missing after `>`\nvalue.a >\n         ^");
-        assert!(mistake("value.a = 1").starts_with("`=` compares nothing: write `==`"));
+        assert!(mistake("value.a = 1").starts_with("`=` is not a comparison: use `==`"));
         assert!(mistake("(key == 1").starts_with("a `)` is missing"));
-        assert!(mistake("key == 'a").starts_with("the text has no end"));
+        assert!(mistake("key == 'a").starts_with("unterminated string"));
         assert!(mistake("").starts_with("the filter is empty"));
-        assert!(mistake("key == a").starts_with("`a` is no part of a record"));
+        assert!(mistake("key == a").starts_with("`a` is not a part of a record"));
         assert!(mistake("key == 1 value").starts_with("`&&` or `||` is missing"));
     }
 }

@@ -47,7 +47,9 @@ impl Retrieve for Referenced {
         // A relative name was made absolute with the base of the schema.
         let is_meant = |name: &str| uri.as_str() == name || uri.as_str().ends_with(&format!("/{name}"));
         let found = self.texts.iter().find(|(name, _)| is_meant(name));
-        found.map(|(_, text)| text.clone()).ok_or_else(|| format!("the schema refers to `{uri}` without a text").into())
+        found
+            .map(|(_, text)| text.clone())
+            .ok_or_else(|| format!("the schema references `{uri}`, which was not provided").into())
     }
 }
 

@@ -101,7 +101,7 @@ impl Mailbox {
 
 impl Partitions {
     fn replayed(&self, bounds: &BTreeMap<PartitionId, Bounds>) -> Result<BTreeMap<PartitionId, Replayed>, Error> {
-        let failed = |error| self.listener.error("tell which letters were handled again", error);
+        let failed = |error| self.listener.error("return which DLQ records were replayed", error);
         let mut asked = TopicPartitionList::with_capacity(bounds.len());
         for (topic, partition) in bounds.keys() {
             asked.add_partition(topic, *partition);
@@ -123,7 +123,7 @@ impl Partitions {
     /// Commits what was handled again of one partition: of several, the client tells no error as long as one of them is fine.
     /// The metadata is made `length` bytes long at least.
     fn save(&self, (topic, partition): &PartitionId, replayed: &Replayed, length: usize) -> Result<(), Error> {
-        let failed = |error| self.listener.error("remember which letters were handled again", error);
+        let failed = |error| self.listener.error("record which DLQ records were replayed", error);
         let mut list = TopicPartitionList::with_capacity(1);
         let mut element = list.add_partition(topic, *partition);
         element.set_offset(Offset::Offset(replayed.position())).map_err(failed)?;

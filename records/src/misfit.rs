@@ -74,8 +74,8 @@ pub(crate) fn described(value: &serde_json::Value) -> String {
         serde_json::Value::Null => "null".to_owned(),
         serde_json::Value::Bool(value) => format!("{value}"),
         serde_json::Value::Number(number) => format!("the number {number}"),
-        serde_json::Value::String(text) if text.chars().count() <= 40 => format!("the text {text:?}"),
-        serde_json::Value::String(_) => "a text".to_owned(),
+        serde_json::Value::String(text) if text.chars().count() <= 40 => format!("the string {text:?}"),
+        serde_json::Value::String(_) => "a string".to_owned(),
         serde_json::Value::Array(_) => "a list".to_owned(),
         serde_json::Value::Object(_) => "an object".to_owned(),
     }

@@ -50,12 +50,12 @@ impl Partitions {
     pub fn connect(cluster: &Cluster, group: Option<&str>) -> Result<Self, Error> {
         let listener = Listener::default();
         let client = cluster.reading(group.unwrap_or("topology")).create_with_context(listener.clone());
-        Ok(Self { client: client.map_err(|error| listener.error("take these settings", error))?, listener })
+        Ok(Self { client: client.map_err(|error| listener.error("accept the client settings", error))?, listener })
     }
 
     /// The numbers of a topic's partitions; none if there is no such topic.
     pub fn of(&self, topic: &str) -> Result<Option<Vec<i32>>, Error> {
-        let failed = |error| self.listener.error(format!("tell the partitions of `{topic}`"), error);
+        let failed = |error| self.listener.error(format!("return the partitions of `{topic}`"), error);
         let metadata = self.client.fetch_metadata(Some(topic), PATIENCE).map_err(failed)?;
         let Some(found) = metadata.topics().iter().find(|found| found.name() == topic) else { return Ok(None) };
         match found.error().map(RDKafkaErrorCode::from) {
@@ -124,7 +124,7 @@ impl Partitions {
     }
 
     fn offsets(&self, partitions: &[PartitionId], time: i64) -> Result<BTreeMap<PartitionId, i64>, Error> {
-        let failed = |error| self.listener.error("tell the offsets of its partitions", error);
+        let failed = |error| self.listener.error("return the offsets of its partitions", error);
         if partitions.is_empty() {
             return Ok(BTreeMap::new());
         }

@@ -34,18 +34,17 @@ pub enum Payload {
 
 /// The value of bytes without a schema.
 pub(crate) fn read(payload: Payload, bytes: &[u8]) -> Result<Value, Misfit> {
-    let sized =
-        |name: &str, size: usize| Misfit::new(format!("{name} has {size} bytes, and there are {}", bytes.len()));
+    let sized = |name: &str, size: usize| Misfit::new(format!("{name} takes {size} bytes, found {}", bytes.len()));
     Ok(match payload {
         Payload::Bytes => BASE64.encode(bytes).into(),
         Payload::String => {
             let text = std::str::from_utf8(bytes);
-            text.map_err(|error| Misfit::new(format!("the text is not UTF-8 from byte {}", error.valid_up_to())))?
+            text.map_err(|error| Misfit::new(format!("the string is not valid UTF-8 at byte {}", error.valid_up_to())))?
                 .into()
         }
         Payload::Int => i32::from_be_bytes(bytes.try_into().map_err(|_| sized("an int", 4))?).into(),
         Payload::Long => i64::from_be_bytes(bytes.try_into().map_err(|_| sized("a long", 8))?).into(),
-        Payload::Schema => return Err(Misfit::new("it does not begin with byte 0 and the id of a schema")),
+        Payload::Schema => return Err(Misfit::new("the data does not begin with the magic byte 0 and a schema id")),
         Payload::Nothing | Payload::Unknown => match std::str::from_utf8(bytes) {
             Ok(text) => text.into(),
             Err(_) => BASE64.encode(bytes).into(),
@@ -55,7 +54,7 @@ pub(crate) fn read(payload: Payload, bytes: &[u8]) -> Result<Value, Misfit> {
 
 /// The bytes of a value without a schema.
 pub(crate) fn write(payload: Payload, value: &Value) -> Result<Vec<u8>, Misfit> {
-    let needed = |what: &str| Misfit::new(format!("{what} is needed, and this is {}", described(value)));
+    let needed = |what: &str| Misfit::new(format!("expected {what}, found {}", described(value)));
     match payload {
         Payload::Bytes => {
             let bytes = value.as_str().and_then(|text| BASE64.decode(text).ok());
@@ -63,10 +62,10 @@ pub(crate) fn write(payload: Payload, value: &Value) -> Result<Vec<u8>, Misfit> 
         }
         Payload::Int => {
             let int = whole(value).and_then(|number| i32::try_from(number).ok());
-            Ok(int.ok_or_else(|| needed("a whole number of 32 bits"))?.to_be_bytes().to_vec())
+            Ok(int.ok_or_else(|| needed("a 32-bit integer"))?.to_be_bytes().to_vec())
         }
-        Payload::Long => Ok(whole(value).ok_or_else(|| needed("a whole number of 64 bits"))?.to_be_bytes().to_vec()),
-        Payload::String => Ok(value.as_str().ok_or_else(|| needed("a text"))?.as_bytes().to_vec()),
+        Payload::Long => Ok(whole(value).ok_or_else(|| needed("a 64-bit integer"))?.to_be_bytes().to_vec()),
+        Payload::String => Ok(value.as_str().ok_or_else(|| needed("a string"))?.as_bytes().to_vec()),
         Payload::Nothing => Err(needed("null")),
         Payload::Schema | Payload::Unknown => Ok(match value {
             Value::String(text) => text.as_bytes().to_vec(),

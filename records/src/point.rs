@@ -2,7 +2,6 @@
 
 use std::fmt;
 use std::str::FromStr;
-use std::time::Duration;
 
 use crate::moment;
 
@@ -29,7 +28,7 @@ impl fmt::Display for UnknownPoint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(
             "expected `earliest`, `latest`, an offset, `-N` or `+N` records, a duration such as `10m` (that long \
-             ago), or a time such as `2026-03-01T09:30:00Z`",
+             ago), or a timestamp such as `2026-03-01T09:30:00Z`",
         )
     }
 }
@@ -46,42 +45,12 @@ impl FromStr for Point {
             ("latest", _) => Ok(Self::Latest),
             (_, Ok(count)) if signed => Ok(Self::Relative(count)),
             (_, Ok(offset)) => Ok(Self::Offset(offset)),
-            (_, Err(_)) => match duration(text) {
-                Some(distance) => Ok(Self::Time(moment::ago(distance))),
-                None => moment::parse(text).map(Self::Time).ok_or(UnknownPoint),
+            (_, Err(_)) => match codec::duration::parse(text) {
+                Ok(distance) => Ok(Self::Time(moment::ago(distance))),
+                Err(_) => moment::parse(text).map(Self::Time).ok_or(UnknownPoint),
             },
         }
     }
-}
-
-/// A number with a unit, such as `10m`; several add up.
-fn duration(text: &str) -> Option<Duration> {
-    let mut rest = text;
-    let mut total = Duration::ZERO;
-    while !rest.is_empty() {
-        let digits = rest.find(|letter: char| !letter.is_ascii_digit())?;
-        let (number, after) = rest.split_at(digits);
-        let letters = after.find(|letter: char| letter.is_ascii_digit()).unwrap_or(after.len());
-        let (unit, after) = after.split_at(letters);
-        let seconds = match unit {
-            "ms" => 0,
-            "s" => 1,
-            "m" => 60,
-            "h" => 3_600,
-            "d" => 86_400,
-            "w" => 604_800,
-            _ => return None,
-        };
-        let number: u64 = number.parse().ok()?;
-        let part = if unit == "ms" {
-            Duration::from_millis(number)
-        } else {
-            Duration::from_secs(number.checked_mul(seconds)?)
-        };
-        total = total.checked_add(part)?;
-        rest = after;
-    }
-    (!text.is_empty()).then_some(total)
 }
 
 /// A record of a topic, written `orders:3:1234`.

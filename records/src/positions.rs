@@ -28,7 +28,7 @@ pub struct Position {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum Unreachable {
     /// No record has the offset yet.
-    #[error("offset {offset} is beyond the end, which is {end}")]
+    #[error("offset {offset} is beyond the end offset {end}")]
     BeyondEnd {
         /// The offset.
         offset: i64,
@@ -36,7 +36,7 @@ pub enum Unreachable {
         end: i64,
     },
     /// Records of that time are deleted.
-    #[error("offset {offset} is deleted: the first record that is kept is {first}")]
+    #[error("offset {offset} has been deleted: the log start offset is {first}")]
     Deleted {
         /// The offset.
         offset: i64,
@@ -88,7 +88,7 @@ pub enum Commit {
 impl Partitions {
     /// Sets positions of the group that this connection is for, all in one request.
     pub fn commit(&self, offsets: &BTreeMap<PartitionId, i64>) -> Result<Commit, Error> {
-        let failed = |error| self.listener.error("commit the positions", error);
+        let failed = |error| self.listener.error("commit the offsets", error);
         let mut list = TopicPartitionList::with_capacity(offsets.len());
         for ((topic, partition), offset) in offsets {
             list.add_partition_offset(topic, *partition, Offset::Offset(*offset)).map_err(failed)?;

@@ -18,9 +18,8 @@ const MAX_INDEXES: i64 = 100;
 pub(crate) fn read(document: &Document, payload: &[u8]) -> Result<Value, Misfit> {
     let mut cursor = codec::Cursor::new(payload);
     let indexes = indexes(&mut cursor)?;
-    let message = message(document, &indexes).ok_or_else(|| {
-        Misfit::new(format!("the schema has no message at {indexes:?}, which the record's first bytes name"))
-    })?;
+    let message = message(document, &indexes)
+        .ok_or_else(|| Misfit::new(format!("the schema has no message at the record's message indexes {indexes:?}")))?;
     let decoded = DynamicMessage::decode(message, cursor.rest()).map_err(|error| Misfit::new(error.to_string()))?;
     let options =
         SerializeOptions::new().stringify_64_bit_integers(false).use_proto_field_name(true).skip_default_fields(false);
@@ -56,7 +55,7 @@ fn misfit(path: &Path, value: &Value, error: &serde_json::Error) -> Misfit {
         _ => None,
     });
     let place = if path.iter().next().is_none() { String::new() } else { path.to_string() };
-    Misfit::at(place, format!("{error}; this is {}", described(found.unwrap_or(value))))
+    Misfit::at(place, format!("{error}; found {}", described(found.unwrap_or(value))))
 }
 
 /// A made-up value of a message.
@@ -71,10 +70,10 @@ fn named(document: &Document, message: &str) -> Result<(MessageDescriptor, Vec<i
 }
 
 fn indexes(cursor: &mut codec::Cursor<'_>) -> Result<Vec<usize>, Misfit> {
-    let unreadable = |error: codec::DecodeError| Misfit::new(format!("the indexes of the message: {error}"));
+    let unreadable = |error: codec::DecodeError| Misfit::new(format!("cannot read the message indexes: {error}"));
     let count = cursor.long().map_err(unreadable)?;
     if !(0..=MAX_INDEXES).contains(&count) {
-        return Err(Misfit::new(format!("the record names its message by {count} indexes")));
+        return Err(Misfit::new(format!("the record has an out-of-range number of message indexes: {count}")));
     }
     // The first message of a file is so common that it has a form of its own.
     if count == 0 {

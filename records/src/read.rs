@@ -75,7 +75,7 @@ impl Reader {
     /// Begins to read. Must be called inside of a tokio runtime.
     pub fn open(cluster: &Cluster, ranges: BTreeMap<PartitionId, Range>) -> Result<Self, Error> {
         let listener = Listener::default();
-        let failed = |error| listener.error("let its records be read", error);
+        let failed = |error| listener.error("return the records", error);
         let has_records = |range: &Range| range.to.is_none_or(|to| range.from < to);
         let open: BTreeSet<PartitionId> =
             ranges.iter().filter(|(_, range)| has_records(range)).map(|(partition, _)| partition.clone()).collect();
@@ -131,7 +131,7 @@ impl Reader {
                 Received::Failed(error)
                     if error.rdkafka_error_code() == Some(RDKafkaErrorCode::GroupAuthorizationFailed) => {}
                 Received::Failed(error) if is_passing(&error) => {}
-                Received::Failed(error) => return Err(self.listener.error("let its records be read", error)),
+                Received::Failed(error) => return Err(self.listener.error("return the records", error)),
             }
         }
         Ok(None)
@@ -139,7 +139,7 @@ impl Reader {
 
     /// Reads one more partition from its beginning.
     fn add(&mut self, partition: PartitionId) -> Result<(), Error> {
-        let failed = |error| self.listener.error("let its records be read", error);
+        let failed = |error| self.listener.error("return the records", error);
         let mut added = TopicPartitionList::new();
         added.add_partition_offset(&partition.0, partition.1, Offset::Beginning).map_err(failed)?;
         self.clients[&partition.0].incremental_assign(&added).map_err(failed)?;
@@ -176,7 +176,7 @@ impl Reader {
 
 fn connect(cluster: &Cluster, listener: &Listener) -> Result<StreamConsumer<Listener>, Error> {
     let client = cluster.reading("topology").create_with_context(listener.clone());
-    client.map_err(|error| listener.error("let its records be read", error))
+    client.map_err(|error| listener.error("return the records", error))
 }
 
 /// What comes next of any topic. Cancel-safe, as each client is.

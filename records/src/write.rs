@@ -53,7 +53,7 @@ impl Writer {
     pub fn connect(cluster: &Cluster) -> Result<Self, Error> {
         let listener = Listener::default();
         let producer = cluster.writing().create_with_context(listener.clone());
-        Ok(Self { producer: producer.map_err(|error| listener.error("take these settings", error))?, listener })
+        Ok(Self { producer: producer.map_err(|error| listener.error("accept the client settings", error))?, listener })
     }
 
     /// Writes records in their order and tells where each landed, in the same order.
@@ -96,6 +96,6 @@ impl Writer {
     }
 
     fn refused(&self, topic: &str, error: KafkaError) -> Error {
-        self.listener.error(format!("take a record for `{topic}`"), error)
+        self.listener.error(format!("accept a record for `{topic}`"), error)
     }
 }

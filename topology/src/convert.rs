@@ -268,28 +268,30 @@ fn yaml(file: FileId, text: &str) -> Result<Vec<Node>, Vec<Diagnostic>> {
 fn template(file: FileId, offset: usize) -> Diagnostic {
     let place = Location { file, span: schema::Span::from(offset..offset + 2) };
     Diagnostic::error("import::template", "the file is a template")
-        .label(place, "this is worked out by another program")
-        .help("let the tool print what the template comes to, such as with `jikkou prepare` or `helm template`, and import that")
+        .label(place, "this placeholder is filled in by another program")
+        .help("render the template first, for example with `jikkou prepare` or `helm template`, and import the output")
 }
 
 fn empty(file: FileId) -> Diagnostic {
     Diagnostic::error("import::empty", "the file is empty")
         .label(start(file), "nothing is declared")
-        .help("leave it out")
+        .help("omit this file")
 }
 
 fn foreign(tool: Tool, document: &Node) -> Diagnostic {
-    let finding = Diagnostic::error("import::other-tool", format!("the file has nothing of {}", tool.name())).label(
-        Location { span: schema::Span::new(document.place.span.start, document.place.span.start), ..document.place },
-        "begins here",
-    );
+    let finding = Diagnostic::error("import::other-tool", format!("the file contains no {} resources", tool.name()))
+        .label(
+            Location {
+                span: schema::Span::new(document.place.span.start, document.place.span.start),
+                ..document.place
+            },
+            "the document begins here",
+        );
     let likely = Tool::ALL.into_iter().find(|other| other.is_ours(document));
     match likely {
-        Some(other) => {
-            finding.help(format!("it looks like a file of {}: write `--from {}`", other.name(), other.as_str()))
-        }
-        None if document.get("topology").is_some() => finding.help("it is a manifest of this program already"),
-        None => finding.help("choose the tool that it is for with `--from`"),
+        Some(other) => finding.help(format!("it looks like a {} file: use `--from {}`", other.name(), other.as_str())),
+        None if document.get("topology").is_some() => finding.help("it is already a topology manifest"),
+        None => finding.help("select the file's tool with `--from`"),
     }
 }
 

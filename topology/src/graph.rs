@@ -156,7 +156,7 @@ pub fn graph(topology: &Topology, environment: &Environment) -> Graph {
 pub fn data_flow(topology: &Topology) -> Graph {
     let nodes = topology.topics().map(topic).chain(services(topology)).collect();
     let groups = vec![Group { id: "flow", title: None, nodes }];
-    Graph { title: format!("{}: who writes and reads what", topology.name), groups, edges: records(topology) }
+    Graph { title: format!("{}: producers and consumers", topology.name), groups, edges: records(topology) }
 }
 
 impl Graph {
@@ -196,8 +196,8 @@ impl Node {
     fn about(&self) -> String {
         let mark = match self.mark {
             None | Some(Mark::Asked) => return self.label[1].clone(),
-            Some(Mark::Touched) => "touched directly",
-            Some(Mark::Absent) => "declared, and absent",
+            Some(Mark::Touched) => "directly affected",
+            Some(Mark::Absent) => "declared, but missing",
             Some(Mark::Undeclared) => "not in the manifest",
         };
         format!("{}, {mark}", self.label[1])

@@ -175,7 +175,7 @@ pub(crate) fn import_with_gaps(
             (name.clone(), Yaml::Map(fields))
         })
         .collect();
-    let unused = schemas.unused().map(|subject| (subject.to_owned(), "no topic is called so".to_owned()));
+    let unused = schemas.unused().map(|subject| (subject.to_owned(), "no topic matches its name".to_owned()));
     left_out.extend(unused);
     let names: BTreeSet<&str> = found.topics.keys().map(String::as_str).collect();
     let mut unnamed = Vec::new();
@@ -183,7 +183,7 @@ pub(crate) fn import_with_gaps(
     let mut text = format!("topology: {name}\nversion: 1\n");
     let allowances = services::allowances(found);
     if !allowances.is_empty() {
-        text += "\n# Until the services are here too.\nallow:\n";
+        text += "\n# Remove these once the services are declared.\nallow:\n";
         text.extend(allowances.iter().map(|(code, why)| format!("  {code}: {why}\n")));
     }
     let environments = gaps.cluster.as_deref().map_or_else(|| place.text(), unknown_cluster);
@@ -310,7 +310,7 @@ impl Defaults {
 
 fn number(key: &str, value: u32, default: u32) -> Option<(String, Yaml)> {
     let written = match value {
-        0 => Yaml::unresolved(&format!("some topics leave `{key}` to the brokers; write the brokers' default here")),
+        0 => Yaml::unresolved(&format!("some topics use the broker default for `{key}`; enter that default here")),
         _ => Yaml::Text(value.to_string()),
     };
     (value != default).then(|| (key.to_owned(), written))

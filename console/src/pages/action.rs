@@ -23,9 +23,9 @@ pub(crate) fn proposed(place: &Place, action: &Action, asked: &Asked, proposal: 
             @match plan {
                 Err(why) => pre .bad { (why) },
                 Ok(plan) => {
-                    h2 { "What would happen" }
+                    h2 { "Preview" }
                     pre .log tabindex="0" { (plan) }
-                    p { "This does the same: " code { (command) } }
+                    p { "Equivalent command: " code { (command) } }
                     form method="post" {
                         @for (name, value) in [
                             ("name", &asked.name), ("to", &asked.to), ("letter", &asked.letter), ("brokers", &asked.brokers),
@@ -47,7 +47,7 @@ pub(crate) fn done(place: &Place, action: &Action, done: &Result<String, String>
     let content = html! {
         @match done {
             Ok(done) => { h2 { "Done" } pre .log tabindex="0" { (done) } },
-            Err(why) => { h2 { "Not done" } pre .bad tabindex="0" { (why) } },
+            Err(why) => { h2 { "Failed" } pre .bad tabindex="0" { (why) } },
         }
     };
     page(place, "", &title(action), Renewal::OnRequest, &content)
@@ -55,11 +55,11 @@ pub(crate) fn done(place: &Place, action: &Action, done: &Result<String, String>
 
 fn title(action: &Action) -> String {
     match action {
-        Action::Move { group, .. } => format!("Move {group}"),
+        Action::Move { group, .. } => format!("Reset the offsets of {group}"),
         Action::Restart { process } => format!("Restart {process}"),
         Action::Replay { service, letter: None } => format!("Replay the dead letters of {service}"),
         Action::Replay { service, letter: Some(letter) } => format!("Replay {letter} of {service}"),
-        Action::Elect { topic } => format!("Let preferred leaders lead {}", topic.as_deref().unwrap_or("every topic")),
+        Action::Elect { topic } => format!("Elect preferred leaders for {}", topic.as_deref().unwrap_or("every topic")),
         Action::Reassign { topic, .. } => format!("Reassign {}", topic.as_deref().unwrap_or("every topic")),
         Action::Cancel { topic } => format!("Cancel the reassignment of {}", topic.as_deref().unwrap_or("every topic")),
     }
@@ -70,11 +70,11 @@ fn destination(asked: &Asked, to: &str) -> Markup {
         form {
             input type="hidden" name="name" value=(asked.name);
             label { "To " input name="to" value=(to) placeholder="earliest" autocomplete="off" required; }
-            " " button { "Show what would happen" }
+            " " button { "Preview" }
         }
         p {
             "“To” is " code { "earliest" } ", " code { "latest" } ", " code { "-50" } " or " code { "+50" }
-            " from where the group is, " code { "10m" } " for so long ago, or a time such as " code { "2026-03-01T09:30:00Z" } "."
+            " relative to the committed offset, " code { "10m" } " for that long ago, or a time such as " code { "2026-03-01T09:30:00Z" } "."
         }
     }
 }
@@ -84,12 +84,12 @@ fn brokers(asked: &Asked) -> Markup {
         form {
             input type="hidden" name="name" value=(asked.name);
             label { "Brokers " input name="brokers" value=(asked.brokers) placeholder="all" autocomplete="off"; }
-            " " label { "at most " input name="throttle" value=(asked.throttle) placeholder="50MB" size="8" autocomplete="off"; " a second" }
-            " " button { "Show what would happen" }
+            " " label { "Throttle " input name="throttle" value=(asked.throttle) placeholder="50MB" size="8" autocomplete="off"; " per second" }
+            " " button { "Preview" }
         }
         p {
-            "Each broker gets about as much as the others. With some named, such as " code { "1,2,3" }
-            ", all others are emptied. Without a limit, copying takes all of the network that it can get."
+            "Replicas are spread evenly across the brokers. If you list brokers, such as " code { "1,2,3" }
+            ", all others are drained. Without a throttle, replication can saturate the network."
         }
     }
 }

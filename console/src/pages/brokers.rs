@@ -35,7 +35,7 @@ fn silent(pulse: &Pulse) -> Markup {
     html! {
         @for BrokerPulse { id, address, problem, silent_ms } in &pulse.brokers {
             @if let Some(why) = problem {
-                p .bad { "Broker " (id) " at " (address) " has not answered for " (span(*silent_ms)) ": " (why) }
+                p .bad { "Broker " (id) " at " (address) " has not responded for " (span(*silent_ms)) ": " (why) }
             }
         }
     }
@@ -54,8 +54,8 @@ fn list(layout: &Layout) -> Markup {
             table {
                 thead {
                     tr {
-                        th { "Broker" } th { "Address" } th { "Rack" } th { "Kafka" } th { "Leads" } th { "Has" } th { "Behind" }
-                        th { "Folders" }
+                        th { "Broker" } th { "Address" } th { "Rack" } th { "Kafka" } th { "Leaders" } th { "Replicas" } th { "Out of sync" }
+                        th { "Log directories" }
                     }
                 }
                 tbody {
@@ -63,13 +63,14 @@ fn list(layout: &Layout) -> Markup {
                     @for id in absent {
                         tr {
                             th scope="row" { (id) }
-                            td colspan="7" { span .bad { "does not answer" } ", and has " (replicas(layout, id)) " partitions" }
+                            td colspan="7" { span .bad { "not responding" } ", with replicas of " (replicas(layout, id)) " partitions" }
                         }
                     }
                 }
             }
         }
-        p { "“Leads” and “has” count partitions; with how far that is from an equal share, if it is much. “Behind” are those that it does not have whole." }
+        p { "“Leaders” and “Replicas” count partitions; a percentage shows significant skew from an even share. “Out \
+             of sync” counts the broker's replicas that are not in the ISR." }
     }
 }
 
@@ -92,7 +93,7 @@ fn row(layout: &Layout, broker: &Broker) -> Markup {
             td .number { span .bad[behind > 0] { (behind) } }
             td {
                 @for folder in &broker.folders { div { (self::folder(folder)) } }
-                @if let Some(why) = &broker.problem { span .bad { "not known: " (why) } }
+                @if let Some(why) = &broker.problem { span .bad { "unknown: " (why) } }
             }
         }
     }
@@ -125,12 +126,12 @@ fn lacking(layout: &Layout) -> Markup {
         all.filter(|(_, partition)| partition.leader.is_none() || partition.in_sync.len() < partition.replicas.len());
     let lacking: Vec<_> = lacking.collect();
     html! {
-        h2 { "Partitions that lack a leader or a replica" }
+        h2 { "Offline and under-replicated partitions" }
         @if lacking.is_empty() { p { "None." } } @else {
-            p { (lacking.len()) @if lacking.len() > MOST { ", of which these are the first " (MOST) } }
+            p { (lacking.len()) @if lacking.len() > MOST { "; showing the first " (MOST) } }
             div .wide tabindex="0" role="region" aria-label="Partitions" {
                 table {
-                    thead { tr { th { "Topic" } th { "Partition" } th { "Leader" } th { "Replicas" } th { "In sync" } } }
+                    thead { tr { th { "Topic" } th { "Partition" } th { "Leader" } th { "Replicas" } th { "ISR" } } }
                     tbody {
                         @for (topic, partition) in lacking.into_iter().take(MOST) {
                             tr {

@@ -31,7 +31,7 @@ fn lag(course: &Course, gap_ms: u64) -> Markup {
         ((point.at - first.at) * WIDTH / time, HEIGHT - lag * (HEIGHT - 2) / height - 1)
     };
     let points: Vec<Point> = course.points().collect();
-    let words = format!("{} waiting, at most {most} in the last {}", last.lag(), span(last.at - first.at));
+    let words = format!("lag {}, maximum {most} in the last {}", last.lag(), span(last.at - first.at));
     html! {
         svg role="img" aria-label=(words) width=(WIDTH) height=(HEIGHT) viewBox={ "0 0 " (WIDTH) " " (HEIGHT) } {
             title { (words) }

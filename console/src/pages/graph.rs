@@ -6,7 +6,7 @@ use super::{Place, Renewal, page, unknown};
 use crate::watch::Seen;
 
 /// Why there is no picture without a manifest.
-pub(crate) const NOTHING: &str = "only a manifest says who writes and reads what";
+pub(crate) const NOTHING: &str = "the graph needs a manifest";
 
 pub(crate) fn graph(place: &Place, seen: &Seen, picture: Option<&str>) -> Markup {
     let content = match picture {
@@ -16,8 +16,9 @@ pub(crate) fn graph(place: &Place, seen: &Seen, picture: Option<&str>) -> Markup
                 (unknown(why))
             }
             p {
-                "Arrows to a topic say how much is written to it, arrows from it how much is handled and waits, both in the last "
-                "minute. A dashed outline is declared and absent, a dotted one is not in the manifest."
+                "Arrows into a topic show its produce rate; arrows out of it show the consume rate and the lag. \
+                 Rates cover the last "
+                "minute. A dashed outline means declared but missing; a dotted outline means not in the manifest."
             }
             (PreEscaped(picture))
         },

@@ -12,7 +12,7 @@ use crate::watch::Seen;
 const MOST: usize = 200;
 
 /// Why nothing is known of a group.
-pub(crate) const NOBODY: &str = "no broker has a group of this name";
+pub(crate) const NOBODY: &str = "consumer group not found";
 
 pub(crate) fn group(place: &Place, topology: Option<&Topology>, seen: &Seen, name: &str) -> Markup {
     let content = match (&seen.now.groups, seen.status(name)) {
@@ -33,15 +33,15 @@ fn summary(place: &Place, topology: Option<&Topology>, seen: &Seen, status: &Gro
     html! {
         dl {
             @if owner != status.group { dt { "Service" } dd { (owner) } }
-            dt { "Verdict" }
+            dt { "Status" }
             dd { (services::verdict(seen, &status.group)) @if let Some(problem) = &status.problem { ": " (problem) } }
-            dt { "State" } dd { (status.state) (action_link(place, "Move", owner, &[])) }
-            @if let Some(lag) = status.lag { dt { "Waiting" } dd { (lag) } }
+            dt { "Group state" } dd { (status.state) (action_link(place, "Reset offsets", owner, &[])) }
+            @if let Some(lag) = status.lag { dt { "Lag" } dd { (lag) } }
             @if let Some(age) = history.age() {
-                dt { "Oldest" } dd { @if age.is_at_least { "over " } (span(age.milliseconds)) }
+                dt { "Time lag" } dd { @if age.is_at_least { "over " } (span(age.milliseconds)) }
             }
-            dt { "10 minutes" } dd { (chart::recent(history)) }
-            dt { "A day" } dd { (chart::day(history)) }
+            dt { "Last 10 minutes" } dd { (chart::recent(history)) }
+            dt { "Last 24 hours" } dd { (chart::day(history)) }
         }
     }
 }
@@ -51,17 +51,17 @@ fn partitions(status: &GroupStatus) -> Markup {
     partitions.sort_by_key(|partition| std::cmp::Reverse(partition.lag));
     html! {
         h2 { "Partitions" }
-        @if partitions.len() > MOST { p { "Of " (partitions.len()) ", these are the " (MOST) " where most waits." } }
+        @if partitions.len() > MOST { p { "Of " (partitions.len()) ", showing the " (MOST) " with the highest lag." } }
         div .wide tabindex="0" role="region" aria-label="Partitions" {
             table {
-                thead { tr { th { "Topic" } th { "Partition" } th { "Handled up to" } th { "End" } th { "Waiting" } } }
+                thead { tr { th { "Topic" } th { "Partition" } th { "Committed offset" } th { "End offset" } th { "Lag" } } }
                 tbody {
                     @for partition in partitions.into_iter().take(MOST) {
                         tr {
                             th scope="row" { (topic_link(&partition.topic)) }
                             td .number { (partition.partition) }
-                            td .number { @match partition.committed { Some(offset) => (offset), None => "nothing yet" } }
-                            td .number { @match partition.end { Some(end) => (end), None => span .bad { "not known" } } }
+                            td .number { @match partition.committed { Some(offset) => (offset), None => "none" } }
+                            td .number { @match partition.end { Some(end) => (end), None => span .bad { "unknown" } } }
                             td .number { @if let Some(lag) = partition.lag { (lag) } }
                         }
                     }

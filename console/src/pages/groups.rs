@@ -23,16 +23,18 @@ pub(crate) fn groups(place: &Place, topology: Option<&Topology>, seen: &Seen, pa
                 table {
                     thead {
                         tr {
-                            th { "Group" } th { "Members" } th { "Waiting" } th { "Oldest" } th { "Verdict" }
-                            th { "10 minutes" } th { "A day" } th { "Waiting by topic" }
+                            th { "Group" } th { "Members" } th { "Lag" } th { "Time lag" } th { "Status" }
+                            th { "Last 10 minutes" } th { "Last 24 hours" } th { "Lag by topic" }
                         }
                     }
                     tbody { @for status in &found[part.rows(found.len())] { (row(place, topology, seen, status)) } }
                 }
             }
             p {
-                "“Waiting” counts offsets that are not committed yet; “oldest” is for how long the first of them has waited. "
-                "A group is stalled when a partition does not move on for half a minute though records wait."
+                "“Lag” counts the offsets that are not committed yet; “Time lag” is how long the oldest of them has \
+                 waited. "
+                "A group is stalled when a partition has lag and its committed offset does not advance for 30 \
+                 seconds."
             }
         },
     };
@@ -54,7 +56,7 @@ fn row(place: &Place, topology: Option<&Topology>, seen: &Seen, status: &GroupSt
     }
     html! {
         tr {
-            th scope="row" { (group_link(&status.group)) " " small { (status.state) } (action_link(place, "Move", owner(topology, &status.group), &[])) }
+            th scope="row" { (group_link(&status.group)) " " small { (status.state) } (action_link(place, "Reset offsets", owner(topology, &status.group), &[])) }
             td .number { (status.members) }
             td .number { @if let Some(lag) = status.lag { (lag) } }
             td .number {

@@ -17,14 +17,14 @@ pub(super) fn leaders(place: &Place, layout: &Layout) -> Markup {
     html! {
         @if count > 0 {
             p {
-                "Partitions that others lead than their preferred leaders: " (count) ". This lets those lead again: "
+                "Partitions not led by their preferred leader: " (count) ". To elect the preferred leaders: "
                 code { "topology topic elect" } (action_link(place, "Elect", "", &[]))
             }
         }
-        h2 { "Partitions on their way to other brokers" }
+        h2 { "Reassignments in progress" }
         @if layout.reassignments.is_empty() {
             p {
-                "None. This lets brokers have about as much as each other, or empties one: " code { "topology topic reassign" }
+                "None. To balance replicas across brokers, or to drain a broker: " code { "topology topic reassign" }
                 (action_link(place, "Reassign", "", &[]))
             }
         } @else {
@@ -38,11 +38,11 @@ fn reassignments(place: &Place, running: &[Reassignment]) -> Markup {
     html! {
         p {
             (running.len()) ", " (size(sum(|one| one.copied))) " of " (size(sum(|one| one.bytes))) " copied"
-            @if running.len() > MOST { "; these are the first " (MOST) }
-            ". This lets them stay where they were: " code { "topology topic reassignments --cancel" }
+            @if running.len() > MOST { "; showing the first " (MOST) }
+            ". To restore the original assignment: " code { "topology topic reassignments --cancel" }
             (action_link(place, "Cancel", "", &[]))
         }
-        div .wide tabindex="0" role="region" aria-label="Partitions on their way" {
+        div .wide tabindex="0" role="region" aria-label="Reassignments" {
             table {
                 thead { tr { th { "Topic" } th { "Partition" } th { "From brokers" } th { "To brokers" } th { "Copied" } } }
                 tbody {

@@ -12,7 +12,7 @@ pub(crate) fn letters(place: &Place, topology: Option<&Topology>, letters: &Resu
     let content = match letters {
         Err(why) => unknown(why),
         Ok(letters) if letters.is_empty() => html! {
-            p { "No service keeps dead letters. With " code { "on_error: { then: dead_letter }" } " one does." }
+            p { "No service has a dead-letter queue. Add " code { "on_error: { then: dead_letter }" } " to a service to give it one." }
         },
         Ok(letters) => html! { @for letters in letters { (of_service(place, topology, letters)) } },
     };
@@ -28,18 +28,18 @@ fn of_service(place: &Place, topology: Option<&Topology>, letters: &Letters) -> 
         h2 { (service) }
         p {
             @if !is_whole { "At least " }
-            (count) " in all, " span .bad[*waiting > 0] { (waiting) " not replayed" } "."
-            @if is_replayable && *waiting > 0 { " To handle those again: " code { "topology dlq replay " (service) } (action_link(place, "Replay", service, &[])) }
+            (count) " in total, " span .bad[*waiting > 0] { (waiting) " not replayed" } "."
+            @if is_replayable && *waiting > 0 { " To replay them: " code { "topology dlq replay " (service) } (action_link(place, "Replay", service, &[])) }
         }
         @if !last.is_empty() {
             div .wide tabindex="0" role="region" aria-label={ "Dead letters of " (service) } {
                 table {
-                    thead { tr { th { "Failed at" } th { "Record" } th { "Why" } th { "Key" } th { "Value" } th { "Again" } } }
+                    thead { tr { th { "Failed at" } th { "Record" } th { "Error" } th { "Key" } th { "Value" } th { "Replay" } } }
                     tbody { @for letter in last { (row(place, letter, is_replayable)) } }
                 }
             }
         }
-        @if last.len() < *count { p { "These are the last " (last.len()) ". All: " code { "topology dlq show " (service) } } }
+        @if last.len() < *count { p { "Showing the last " (last.len()) ". To see all: " code { "topology dlq show " (service) } } }
     }
 }
 
@@ -51,11 +51,11 @@ fn row(place: &Place, letter: &Value, is_replayable: bool) -> Markup {
         tr {
             td { time { (letter["failed_at"].as_str().unwrap_or_default()) } }
             td { (topic_link(topic)) (record.strip_prefix(topic).unwrap_or_default()) }
-            td { (text(&letter["kind"])) ", " @if letter["tries"] == 1 { "1 try" } @else { (letter["tries"]) " tries" } pre { (text(&letter["error"])) } }
+            td { (text(&letter["kind"])) ", " @if letter["tries"] == 1 { "1 attempt" } @else { (letter["tries"]) " attempts" } pre { (text(&letter["error"])) } }
             td { (part(letter, "key")) }
             td { (part(letter, "value")) }
             td {
-                @if letter["replayed"] == true { "was replayed" }
+                @if letter["replayed"] == true { "replayed" }
                 @else if is_replayable {
                     code { "topology dlq replay " (service) " " (record) }
                     (action_link(place, "Replay", &service, &[("letter", &record)]))

@@ -29,9 +29,9 @@ pub(crate) fn has_room_for(topology: &Topology) -> bool {
 pub(crate) fn overview(place: &Place, topology: Option<&Topology>, seen: &Seen, picture: Option<&str>) -> Markup {
     let reasons = reasons(seen);
     let verdict = match reasons.len() {
-        0 => "All is well".to_owned(),
-        1 => "1 thing needs attention".to_owned(),
-        count => format!("{count} things need attention"),
+        0 => "No problems".to_owned(),
+        1 => "1 problem needs attention".to_owned(),
+        count => format!("{count} problems need attention"),
     };
     let content = html! {
         @if !reasons.is_empty() {
@@ -60,9 +60,9 @@ pub(crate) fn overview(place: &Place, topology: Option<&Topology>, seen: &Seen, 
             }
         }
         @if let Some(topology) = topology {
-            h2 { a href="/graph" { "Who reads and writes what" } }
+            h2 { a href="/graph" { "Producers and consumers" } }
             @if let Some(picture) = picture {
-                div .wide tabindex="0" role="region" aria-label="Picture" { (PreEscaped(picture)) }
+                div .wide tabindex="0" role="region" aria-label="Diagram" { (PreEscaped(picture)) }
                 (services::declared(topology, seen))
             } @else {
                 p { (topology.services.len()) " " a href="/services" { "services" } }
@@ -77,7 +77,7 @@ fn controllers(controllers: Option<&Controllers>) -> Markup {
         dt { "Controller" }
         dd {
             @match controllers {
-                None => "the cluster does not tell",
+                None => "not reported by the cluster",
                 Some(Controllers { leader, voters }) if voters.is_empty() => { "broker " (leader) },
                 Some(Controllers { leader, voters }) => { "node " (leader) ", in a quorum of " (ids(voters)) },
             }
@@ -91,7 +91,7 @@ fn registry(comparison: &Comparison) -> Markup {
         @if let Some(registry) = &comparison.observed.registry {
             dt { "Schema registry" } dd { (registry.url) }
         } @else if comparison.registry_problem.is_some() {
-            dt { "Schema registry" } dd { span .bad { "does not answer" } }
+            dt { "Schema registry" } dd { span .bad { "not responding" } }
         }
     }
 }

@@ -37,7 +37,7 @@ impl Part {
     pub(super) fn form(&self) -> Markup {
         html! {
             form role="search" {
-                label { "Part of a name " input name="search" value=(self.search) autocomplete="off"; }
+                label { "Name contains " input name="search" value=(self.search) autocomplete="off"; }
                 " " button { "Search" }
             }
         }
@@ -51,7 +51,7 @@ impl Part {
         html! {
             p {
                 (count) " " (noun) @if count != 1 { "s" }
-                @if rows.len() < count { ", of which these are " (rows.start + 1) " to " (rows.end) }
+                @if rows.len() < count { "; showing " (rows.start + 1) " to " (rows.end) }
                 @if number > 1 { " " a rel="prev" href=(other(number - 1)) { "Previous" } }
                 @if rows.end < count { " " a rel="next" href=(other(number + 1)) { "Next" } }
             }

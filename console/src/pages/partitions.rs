@@ -19,15 +19,15 @@ pub(super) fn partitions(layout: &Result<Layout, String>, topic: &str) -> Markup
         @if let Some(partitions) = partitions {
             h2 { "Partitions" }
             p {
-                (partitions.len()) ", " (size(partitions.iter().map(|partition| partition.bytes).sum())) " with all replicas"
-                @if partitions.len() > MOST { "; these are the first " (MOST) }
+                (partitions.len()) ", " (size(partitions.iter().map(|partition| partition.bytes).sum())) " including replicas"
+                @if partitions.len() > MOST { "; showing the first " (MOST) }
             }
             div .wide tabindex="0" role="region" aria-label="Partitions" {
                 table {
                     thead {
                         tr {
-                            th { "Partition" } th { "Leader" } th { "Replicas" } th { "In sync" } th { "First offset" }
-                            th { "End" } th { "Size" }
+                            th { "Partition" } th { "Leader" } th { "Replicas" } th { "ISR" } th { "Log start offset" }
+                            th { "End offset" } th { "Size" }
                         }
                     }
                     tbody {

@@ -19,9 +19,9 @@ pub(crate) fn process(place: &Place, process: &ProcessStatus, told: &Told, kept:
     let record = &process.record;
     let content = html! {
         (services::processes(place, std::slice::from_ref(process)))
-        @if let Some(exit) = &record.last_exit { p { "Last end: " (exit) } }
+        @if let Some(exit) = &record.last_exit { p { "Last exit: " (exit) } }
         @if let Some((question, answer)) = kept { (keeps(question, answer)) }
-        h2 { "Since it has started" }
+        h2 { "Metrics since start" }
         @match &told.metrics {
             Err(why) => (unknown(why)),
             Ok(metrics) => (counted(metrics)),
@@ -29,7 +29,7 @@ pub(crate) fn process(place: &Place, process: &ProcessStatus, told: &Told, kept:
         h2 { "Log" }
         @match &told.log {
             Err(why) => (unknown(why)),
-            Ok(lines) if lines.is_empty() => p { "It has written nothing." },
+            Ok(lines) if lines.is_empty() => p { "The log is empty." },
             Ok(lines) => div .tail tabindex="0" role="region" aria-label="Log" { pre { (lines.join("\n")) } },
         }
         p { "More: " code { "topology logs -f " (record.name) } }
@@ -41,7 +41,7 @@ pub(crate) fn process(place: &Place, process: &ProcessStatus, told: &Told, kept:
 fn counted(metrics: &str) -> Markup {
     let figures = figures::read(metrics);
     html! {
-        @if figures.is_empty() { p { "It has counted nothing." } }
+        @if figures.is_empty() { p { "No metrics yet." } }
         dl {
             @for (name, figure) in &figures {
                 dt title=(name) { @if figure.help.is_empty() { (name) } @else { (figure.help) } }
@@ -62,12 +62,12 @@ fn number(value: f64) -> String {
 
 fn keeps(question: &Question, answer: &Result<Value, String>) -> Markup {
     html! {
-        h2 { "What it keeps" }
+        h2 { "State stores" }
         form {
             label { "Stage " input name="stage" value=(question.stage) autocomplete="off"; }
-            " " label { "key " input name="key" value=(question.key) autocomplete="off"; }
-            " " label { "or keys that begin with " input name="prefix" value=(question.prefix) autocomplete="off"; }
-            " " button { "Ask" }
+            " " label { "Key " input name="key" value=(question.key) autocomplete="off"; }
+            " " label { "or key prefix " input name="prefix" value=(question.prefix) autocomplete="off"; }
+            " " button { "Query" }
         }
         @match answer {
             Err(why) => (unknown(why)),
@@ -90,7 +90,7 @@ fn stages(stages: &[Value]) -> Markup {
         partitions.push(stage["partition"].to_string());
     }
     html! {
-        @if places.is_empty() { p { "Nothing yet." } } @else {
+        @if places.is_empty() { p { "No state yet." } } @else {
             div .wide tabindex="0" role="region" aria-label="Stages" {
                 table {
                     thead { tr { th { "Stage" } th { "Keys" } th { "Instance" } th { "Partitions" } } }
@@ -113,11 +113,11 @@ fn stages(stages: &[Value]) -> Markup {
 fn rows(rows: &[Value], has_more: bool) -> Markup {
     let has_windows = rows.iter().any(|row| !row["window"].is_null());
     html! {
-        @if rows.is_empty() { p { "There are no such keys." } } @else {
-            @if has_more { p { "There are more keys than these." } }
+        @if rows.is_empty() { p { "No matching keys." } } @else {
+            @if has_more { p { "More keys match than are shown." } }
             div .wide tabindex="0" role="region" aria-label="Rows" {
                 table {
-                    thead { tr { th { "Key" } @if has_windows { th { "From" } th { "Until" } } th { "Time" } th { "Value" } } }
+                    thead { tr { th { "Key" } @if has_windows { th { "Window start" } th { "Window end" } } th { "Time" } th { "Value" } } }
                     tbody {
                         @for row in rows {
                             tr {

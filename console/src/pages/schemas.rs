@@ -29,10 +29,10 @@ pub(crate) fn schemas(
         Err(why) => unknown(why),
         Ok(subjects) if subjects.is_empty() => html! { p { "The registry has no schemas." } },
         Ok(subjects) => html! {
-            @if let Some(registry) = registry { p { "Without a level of its own, a subject is " (registry.compatibility) "." } }
+            @if let Some(registry) = registry { p { "Default compatibility level: " (registry.compatibility) "." } }
             div .wide tabindex="0" role="region" aria-label="Subjects" {
                 table {
-                    thead { tr { th { "Subject" } th { "Version" } th { "Id" } th { "Format" } th { "Level" } th { "Topics" } } }
+                    thead { tr { th { "Subject" } th { "Version" } th { "Id" } th { "Format" } th { "Compatibility" } th { "Topics" } } }
                     tbody {
                         @for subject in subjects {
                             tr {
@@ -40,7 +40,7 @@ pub(crate) fn schemas(
                                 td .number { (subject.version) }
                                 td .number { (subject.id) }
                                 td { (subject.format) }
-                                td { (level(subject).as_deref().unwrap_or("see its page")) }
+                                td { (level(subject).as_deref().unwrap_or("see the subject's page")) }
                                 td { (topic_links(topics.get(&subject.name).into_iter().flatten().copied())) }
                             }
                         }
@@ -88,13 +88,13 @@ fn users(topology: &Topology, subject: &str) -> Markup {
 }
 
 fn listed(names: &[&str]) -> String {
-    if names.is_empty() { "nobody".to_owned() } else { names.join(", ") }
+    if names.is_empty() { "no service".to_owned() } else { names.join(", ") }
 }
 
 fn compared(versions: &Versions) -> Markup {
     let Versions { versions: numbers, level, old, new, differences, lines, problem } = versions;
     html! {
-        p { @if let Some(level) = level { "Level: " (level) ". " } "Versions: " (numbers.len()) "." }
+        p { @if let Some(level) = level { "Compatibility: " (level) ". " } "Versions: " (numbers.len()) "." }
         @if let Some(old) = old {
             form {
                 label { "From version " (choice("old", numbers, old.version)) }
@@ -105,7 +105,7 @@ fn compared(versions: &Versions) -> Markup {
         @if let Some(why) = problem { (unknown(why)) }
         @if let Some(differences) = differences { (table(differences)) }
         @if let Some(lines) = lines {
-            h2 { "Lines" }
+            h2 { "Diff" }
             pre .log tabindex="0" { @for line in lines.lines() { (changed(line)) } }
         }
         (whole(new, old.is_none()))
@@ -144,10 +144,10 @@ fn table(document: &Value) -> Markup {
     let levels = document["levels"].as_object().into_iter().flatten();
     let kept: Vec<&str> = levels.filter(|(_, is_kept)| **is_kept == true).map(|(level, _)| level.as_str()).collect();
     html! {
-        @if differences.is_empty() { p { "There is no difference that matters to a reader." } } @else {
+        @if differences.is_empty() { p { "No difference affects compatibility." } } @else {
             div .wide tabindex="0" role="region" aria-label="Differences" {
                 table {
-                    thead { tr { th { "New reads old" } th { "Old reads new" } th { "Difference" } th { "Rule" } th { "Where" } } }
+                    thead { tr { th { "Backward (new reads old)" } th { "Forward (old reads new)" } th { "Difference" } th { "Rule" } th { "Path" } } }
                     tbody {
                         @for difference in differences {
                             tr {
@@ -161,9 +161,9 @@ fn table(document: &Value) -> Markup {
                     }
                 }
             }
-            p { code { "topology schema explain RULE" } " says what a rule means, and what to do." }
+            p { code { "topology schema explain RULE" } " explains a rule and how to satisfy it." }
         }
-        p { "Together, the two keep " @if kept.is_empty() { "no level" } @else { (kept.join(", ")) } "." }
+        p { "Compatibility levels satisfied: " @if kept.is_empty() { "none" } @else { (kept.join(", ")) } "." }
     }
 }
 

@@ -15,7 +15,7 @@ pub(crate) fn services(place: &Place, topology: Option<&Topology>, seen: &Seen) 
         h2 { "Processes" }
         @match &seen.now.processes {
             Some(status) => (processes(place, &status.processes)),
-            None => p { "`topology up` does not run this environment, so that nothing is known of processes." },
+            None => p { "No process information: this environment is not run by `topology up`." },
         }
     };
     page(place, "/services", "Services", Renewal::Live, &content)
@@ -26,7 +26,7 @@ pub(super) fn declared(topology: &Topology, seen: &Seen) -> Markup {
     html! {
         div .wide tabindex="0" role="region" aria-label="Services" {
             table {
-                thead { tr { th { "Service" } th { "Reads" } th { "Writes" } th { "Waiting" } th { "Verdict" } th { "About" } } }
+                thead { tr { th { "Service" } th { "Reads" } th { "Writes" } th { "Lag" } th { "Status" } th { "Description" } } }
                 tbody {
                     @for service in &topology.services {
                         @let (reads, writes) = topics_of(topology, service);
@@ -60,7 +60,7 @@ pub(super) fn processes(place: &Place, processes: &[ProcessStatus]) -> Markup {
             table {
                 thead {
                     tr {
-                        th { "Process" } th { "State" } th { "Up for" } th { "Restarts" } th { "CPU" } th { "Memory" }
+                        th { "Process" } th { "State" } th { "Uptime" } th { "Restarts" } th { "CPU" } th { "Memory" }
                         th { "Detail" }
                     }
                 }

@@ -18,7 +18,7 @@ pub(super) fn settings(comparison: &Comparison, name: &str) -> Markup {
     html! {
         div .wide tabindex="0" role="region" aria-label="Settings" {
             table {
-                thead { tr { th { "Setting" } th { "In force" } @if declared.is_some() { th { "Manifest" } } } }
+                thead { tr { th { "Setting" } th { "Current value" } @if declared.is_some() { th { "Manifest" } } } }
                 tbody { @for row in rows(topic, declared) { (shown(&row, declared.is_some())) } }
             }
         }

@@ -39,7 +39,7 @@ pub(crate) fn topic(
         @if let Ok(comparison) = &seen.comparison {
             dl {
                 dt { "Manifest" } dd { (standing(comparison, name)) }
-                @for (what, services) in [("Written by", users.writers), ("Read by", users.readers)] {
+                @for (what, services) in [("Producers", users.writers), ("Consumers", users.readers)] {
                     @if !services.is_empty() { dt { (what) } dd { (services.join(", ")) } }
                 }
             }
@@ -48,8 +48,8 @@ pub(crate) fn topic(
         h2 { "Records" }
         form {
             label { "From " input name="from" value=(wanted.from) placeholder="-50" autocomplete="off"; }
-            " " label { "that meet " input name="filter" value=(wanted.filter) size="40" placeholder="value.amount > 10" autocomplete="off"; }
-            " " label { input type="checkbox" name="live" value="yes" checked[renewal == Renewal::Live]; " as they come" }
+            " " label { "Filter " input name="filter" value=(wanted.filter) size="40" placeholder="value.amount > 10" autocomplete="off"; }
+            " " label { input type="checkbox" name="live" value="yes" checked[renewal == Renewal::Live]; " Follow" }
             " " button { "Show" }
         }
         p {
@@ -69,7 +69,7 @@ fn list(Records { records, note }: &Records) -> Markup {
     html! {
         @if let Some(note) = note { p { (note) } }
         @if records.is_empty() {
-            p { "There are no such records." }
+            p { "No matching records." }
         } @else {
             div .wide tabindex="0" role="region" aria-label="Records" {
                 table {
@@ -132,6 +132,6 @@ pub(super) fn text(value: &Value) -> String {
 fn clipped(text: &str) -> String {
     match text.char_indices().nth(MOST_LETTERS) {
         None => text.to_owned(),
-        Some((end, _)) => format!("{} … and {} bytes more", &text[..end], text.len() - end),
+        Some((end, _)) => format!("{} … and {} more bytes", &text[..end], text.len() - end),
     }
 }

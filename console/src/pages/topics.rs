@@ -34,9 +34,9 @@ pub(crate) fn topics(
         Err(why) => unknown(why),
         Ok(comparison) => html! {
             @if let Some(why) = &comparison.registry_problem { p .bad { "Schemas are not compared: " (why) } }
-            @if let Some(why) = &comparison.manifest_problem { p .bad { "The manifest is shown as it was before it changed: " (why) } }
+            @if let Some(why) = &comparison.manifest_problem { p .bad { "Showing the previous version of the manifest: " (why) } }
             @if !comparison.plan.is_empty() {
-                h2 { "What differs from the manifest" }
+                h2 { "Differences from the manifest" }
                 (differences(&comparison.plan.to_text(false)))
             }
             (part.form())
@@ -51,7 +51,7 @@ fn differences(plan: &str) -> Markup {
     let end = plan.match_indices('\n').nth(MOST_LINES).map(|(end, _)| end);
     html! {
         pre tabindex="0" { (&plan[..end.unwrap_or(plan.len())]) }
-        @if end.is_some() { p { "There is more: " code { "topology plan" } " shows all." } }
+        @if end.is_some() { p { "The list is truncated: " code { "topology plan" } " shows all differences." } }
     }
 }
 
@@ -68,7 +68,7 @@ fn list(topology: Option<&Topology>, comparison: &Comparison, layout: Option<&La
             table {
                 thead {
                     tr {
-                        th { "Topic" } th { "Partitions" } th { "Replicas" } th { "Size" } th { "Written by" } th { "Read by" }
+                        th { "Topic" } th { "Partitions" } th { "Replicas" } th { "Size" } th { "Producers" } th { "Consumers" }
                         th { "Manifest" }
                     }
                 }
@@ -103,11 +103,11 @@ pub(super) fn standing(comparison: &Comparison, name: &str) -> Markup {
     match comparison.observed.topics.get(name) {
         Some(_) if is_declared => html! { "declared" },
         Some(topic) if topic.internal || provision::plan::is_internal(name) => {
-            html! { "kept by Kafka or the registry" }
+            html! { "internal to Kafka or the registry" }
         }
         Some(_) => html! { "not in the manifest" },
-        None if is_declared => html! { span .bad { "declared, and absent from the cluster" } },
-        None => html! { "not in the manifest; the cluster did not have it when it was compared last" },
+        None if is_declared => html! { span .bad { "declared, but missing from the cluster" } },
+        None => html! { "not in the manifest; not on the cluster at the last comparison" },
     }
 }
 

@@ -207,7 +207,7 @@ async fn ask(
 }
 
 fn unexpected(socket: &Path, answer: &Answer) -> Error {
-    let source = io::Error::other(format!("an answer to another question: {answer:?}"));
+    let source = io::Error::other(format!("unexpected response: {answer:?}"));
     Error::Control { socket: socket.to_owned(), source }
 }
 

@@ -64,7 +64,9 @@ async fn answer(stream: UnixStream, supervisor: Supervisor, probes: ProbeFactory
     let (read, mut write) = stream.into_split();
     let events = supervisor.events();
     let last = match read_request(read).await {
-        Err(message) => Answer::Refused { message, help: Some("use the same version of this tool as `up`".to_owned()) },
+        Err(message) => {
+            Answer::Refused { message, help: Some("use the same version of topology that started `up`".to_owned()) }
+        }
         Ok(Request::State) => Answer::State { state: saved_state(&supervisor) },
         Ok(Request::Status) => Answer::Status { status: supervisor.status().await },
         Ok(Request::Specs) => Answer::Specs { specs: supervisor.specs() },
@@ -141,7 +143,8 @@ async fn with_events(write: &mut OwnedWriteHalf, mut events: Events, work: impl 
 async fn read_request(read: OwnedReadHalf) -> Result<Request, String> {
     let mut line = String::new();
     BufReader::new(read).read_line(&mut line).await.map_err(|error| error.to_string())?;
-    serde_json::from_str(&line).map_err(|error| format!("the running supervisor does not know this request: {error}"))
+    serde_json::from_str(&line)
+        .map_err(|error| format!("the running supervisor does not support this request: {error}"))
 }
 
 async fn send(write: &mut OwnedWriteHalf, answer: &Answer) -> std::io::Result<()> {

@@ -135,8 +135,8 @@ async fn data_of_another_cluster_is_refused() {
     let error = machine.prepare(&spec("3.9.1", Coordination::ZooKeeper)).await.unwrap_err();
     let text = error.to_string();
     assert!(text.ends_with(
-        "holds data of Apache Kafka 4.3.1 with 3 brokers and `kraft`, \
-         but the manifest asks for Apache Kafka 3.9.1 with 3 brokers and `zookeeper`"
+        "contains data of Apache Kafka 4.3.1 with 3 brokers and `kraft`, \
+         but the manifest declares Apache Kafka 3.9.1 with 3 brokers and `zookeeper`"
     ));
     assert!(error.help().unwrap().contains("down --purge"));
 }
@@ -145,7 +145,7 @@ async fn data_of_another_cluster_is_refused() {
 async fn a_storage_tool_that_refuses_is_quoted() {
     let machine = Machine::new("#!/bin/sh\necho 'Invalid value 0 for num.partitions' >&2; exit 1\n");
     let error = machine.prepare(&spec("4.3.1", Coordination::Kraft)).await.unwrap_err();
-    assert!(error.to_string().ends_with("ended with status 1:\n    Invalid value 0 for num.partitions"), "{error}");
+    assert!(error.to_string().ends_with("exited with status 1:\n    Invalid value 0 for num.partitions"), "{error}");
 }
 
 #[tokio::test]

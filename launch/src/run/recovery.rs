@@ -50,7 +50,7 @@ pub(super) async fn end_orphans(project: &Project, progress: Progress<'_>) -> Re
         Ok(old) => old,
         // A state of another version of this tool cannot be acted on, and it must not block the project for ever.
         Err(Error::Corrupt { path, .. }) => {
-            progress(&format!("`{}` does not read and is replaced", path.display()));
+            progress(&format!("`{}` cannot be read and is replaced", path.display()));
             None
         }
         Err(error) => return Err(error),
@@ -69,7 +69,7 @@ pub(super) async fn end_orphans(project: &Project, progress: Progress<'_>) -> Re
     for (kind, orphans) in by_kind.into_iter().rev() {
         for orphan in &orphans {
             progress(&format!(
-                "ending `{}` (pid {}), left by a supervisor that was killed",
+                "stopping `{}` (pid {}), left behind by a supervisor that was killed",
                 orphan.name, orphan.identity.pid
             ));
         }
@@ -95,7 +95,7 @@ async fn end_supervisors(project: &Project, progress: Progress<'_>) -> Result<Ve
     }
     for supervisor in &supervisors {
         let pid = supervisor.identity.pid;
-        progress(&format!("ending the supervisor (pid {pid}), whose `.topology` was deleted while it ran"));
+        progress(&format!("stopping the supervisor (pid {pid}), whose `.topology` was deleted while it ran"));
     }
     // At worst each of its processes uses up its grace, one after the other.
     let processes = u32::try_from(find_strays(project)?.len()).unwrap_or(u32::MAX);

@@ -69,7 +69,7 @@ impl Events {
         match self.receiver.recv().await {
             Ok(event) => Some(event),
             Err(RecvError::Lagged(count)) => {
-                Some(Event::Notice { text: format!("{count} lines were too many to show; the log files have them") })
+                Some(Event::Notice { text: format!("{count} lines were skipped; see the log files") })
             }
             Err(RecvError::Closed) => None,
         }

@@ -20,7 +20,7 @@ pub(super) fn check(
     for spec in specs {
         if !is_file_name(&spec.name) {
             return Err(Error::Specification(format!(
-                "`{}` cannot name a process: it names a log file too",
+                "`{}` cannot be a process name, which must also be usable as a log file name",
                 spec.name
             )));
         }
@@ -43,7 +43,7 @@ pub(super) fn check(
     }
     let ordered: BTreeSet<String> = levels(&all).into_iter().flatten().collect();
     let cycle: Vec<&str> = all.keys().filter(|name| !ordered.contains(**name)).copied().collect();
-    Err(Error::Specification(format!("these processes wait for each other: {}", cycle.join(", "))))
+    Err(Error::Specification(format!("these processes depend on each other in a cycle: {}", cycle.join(", "))))
 }
 
 /// The processes in stop order: each level may stop at once, after every level before it has ended.
@@ -104,7 +104,7 @@ mod tests {
     #[test]
     fn a_cycle_is_named() {
         let error = check_all(&[spec("a", &["b"]), spec("b", &["a"]), spec("c", &[])]).unwrap_err();
-        assert_eq!(error, "these processes wait for each other: a, b");
+        assert_eq!(error, "these processes depend on each other in a cycle: a, b");
     }
 
     #[test]

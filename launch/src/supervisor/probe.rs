@@ -81,7 +81,7 @@ impl Probe {
         };
         match tokio::time::timeout(LIMIT, question).await {
             Ok(answer) => answer,
-            Err(_) => Err(format!("no answer within {} s", LIMIT.as_secs())),
+            Err(_) => Err(format!("no response within {} s", LIMIT.as_secs())),
         }
     }
 }
@@ -94,7 +94,7 @@ async fn http(url: &str) -> Result<(), String> {
     let answer = exchange(host, request.as_bytes()).await?;
     let (head, body) = answer.split_once("\r\n\r\n").unwrap_or((&answer, ""));
     let status: u16 =
-        head.split(' ').nth(1).and_then(|status| status.parse().ok()).ok_or("an answer that is not HTTP")?;
+        head.split(' ').nth(1).and_then(|status| status.parse().ok()).ok_or("the response is not HTTP")?;
     if (200..300).contains(&status) {
         return Ok(());
     }
@@ -124,7 +124,7 @@ async fn zookeeper(address: &str) -> Result<(), String> {
     if answer.lines().any(|line| line.starts_with("Mode:")) {
         Ok(())
     } else {
-        Err(answer.lines().next().unwrap_or("an empty answer").to_owned())
+        Err(answer.lines().next().unwrap_or("empty response").to_owned())
     }
 }
 
@@ -168,7 +168,7 @@ mod tests {
         assert_eq!(ask(unready).await, Err("status 503: no partition is assigned yet".to_owned()));
         let in_words = "HTTP/1.1 503 Service Unavailable\r\n\r\n{\"ready\": false, \"reasons\": [\"one\", \"two\"]}";
         assert_eq!(ask(in_words).await, Err("one; two".to_owned()));
-        assert_eq!(ask("nonsense").await, Err("an answer that is not HTTP".to_owned()));
+        assert_eq!(ask("nonsense").await, Err("the response is not HTTP".to_owned()));
     }
 
     #[tokio::test]

@@ -112,7 +112,10 @@ impl Runner {
                 Life::Stopped { how } => return self.settle(how),
                 Life::Ended { how, success, ready_for } => {
                     if success && self.spec.restart == Restart::UnlessStopped {
-                        let detail = format!("{how}, as if asked to; `topology start {}` starts it", self.spec.name);
+                        let detail = format!(
+                            "{how}, which counts as a requested stop; `topology start {}` starts it",
+                            self.spec.name
+                        );
                         return self.settle_and_wait(Phase::Stopped, detail).await;
                     }
                     if !self.is_restarted(success) {
@@ -121,7 +124,7 @@ impl Runner {
                     let verdict = exits.judge(Instant::now(), ready_for, jitter(), &self.shared.settings);
                     let Verdict::After(pause) = verdict else {
                         let times = self.shared.settings.crash_loop_exits;
-                        let detail = format!("{how}; it ended {times} times in a short time and is not restarted");
+                        let detail = format!("{how}; it exited {times} times in a short time and is not restarted");
                         return self.settle_and_wait(Phase::CrashLooping, detail).await;
                     };
                     self.set(Phase::Waiting, Some(format!("{how}; restarts in {:.1} s", pause.as_secs_f64())));
@@ -168,7 +171,7 @@ impl Runner {
             }
         };
         let Some(pid) = child.id() else {
-            return Life::Ended { how: "ended at once".to_owned(), success: false, ready_for: Duration::ZERO };
+            return Life::Ended { how: "exited immediately".to_owned(), success: false, ready_for: Duration::ZERO };
         };
         let group = Group::led_by(pid);
         self.update(|record| {
@@ -243,7 +246,7 @@ impl Runner {
                 status = child.wait() => return stopped_in_words(status),
                 () = tokio::time::sleep(self.spec.grace) => {
                     let grace = self.spec.grace.as_secs_f64();
-                    self.set(Phase::Stopping, Some(format!("did not end within {grace} s and is killed")));
+                    self.set(Phase::Stopping, Some(format!("did not exit within {grace} s and is killed")));
                     group.kill();
                     let _ = child.wait().await;
                     return format!("killed after {grace} s");
@@ -362,11 +365,11 @@ fn stopped_in_words(status: std::io::Result<ExitStatus>) -> String {
     }
 }
 
-/// How a process ended, as a phrase: `ended with status 1`, `was ended by SIGKILL (9)`.
+/// How a process ended, as a phrase: `exited with status 1`, `was terminated by SIGKILL (9)`.
 pub(crate) fn exit_in_words(status: ExitStatus) -> String {
     match (status.code(), status.signal()) {
-        (Some(0), _) => "ended normally".to_owned(),
-        (Some(code), _) => format!("ended with status {code}"),
+        (Some(0), _) => "exited normally".to_owned(),
+        (Some(code), _) => format!("exited with status {code}"),
         (None, Some(number)) => {
             let name = match number {
                 1 => "SIGHUP",
@@ -382,8 +385,8 @@ pub(crate) fn exit_in_words(status: ExitStatus) -> String {
                 15 => "SIGTERM",
                 _ => "a signal",
             };
-            format!("was ended by {name} ({number})")
+            format!("was terminated by {name} ({number})")
         }
-        (None, None) => "ended".to_owned(),
+        (None, None) => "exited".to_owned(),
     }
 }

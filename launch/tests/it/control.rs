@@ -52,7 +52,7 @@ async fn another_command_sees_reconciles_restarts_and_stops() {
     assert_eq!(after.processes[0].record.identity, before.processes[0].record.identity);
     assert_ne!(after.processes[1].record.identity, before.processes[1].record.identity);
     let unknown = restart("nothing").await.unwrap_err();
-    assert_eq!(unknown.to_string(), "no process is named `nothing`; there are broker, service");
+    assert_eq!(unknown.to_string(), "no process is named `nothing`; the processes are broker, service");
 
     let mut waited = Vec::new();
     let stop = client.stop(Urgency::Graceful, |event| {

@@ -9,7 +9,7 @@ async fn a_file_in_the_place_of_the_folder_is_told_with_its_path() {
     let folder = TempDir::new().unwrap();
     std::fs::write(folder.path().join(".topology"), "").unwrap();
     let error = Run::begin(&Project::new(folder.path()), "local", &|_| {}).await.unwrap_err();
-    assert_eq!(error.to_string(), format!("cannot create the folder `{}/.topology`", folder.path().display()));
+    assert_eq!(error.to_string(), format!("cannot create the directory `{}/.topology`", folder.path().display()));
     assert!(std::error::Error::source(&error).is_some());
 }
 
@@ -17,7 +17,7 @@ async fn a_file_in_the_place_of_the_folder_is_told_with_its_path() {
 async fn a_folder_of_the_system_that_takes_no_files_is_told() {
     // Nobody can create a folder in /proc, not even root.
     let error = Run::begin(&Project::new("/proc/self"), "local", &|_| {}).await.unwrap_err();
-    assert_eq!(error.to_string(), "cannot create the folder `/proc/self/.topology`");
+    assert_eq!(error.to_string(), "cannot create the directory `/proc/self/.topology`");
 }
 
 #[test]

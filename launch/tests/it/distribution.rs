@@ -85,7 +85,7 @@ async fn a_java_that_is_too_old_is_named() {
     let machine = Machine::new();
     machine.java("11.0.22");
     let error = machine.find("4.3.1").await.unwrap_err().to_string();
-    assert!(error.starts_with("Apache Kafka 4.3.1 needs Java 17 or newer, but there is only Java 11 at `"), "{error}");
+    assert!(error.starts_with("Apache Kafka 4.3.1 needs Java 17 or newer, but found only Java 11 at `"), "{error}");
 }
 
 #[tokio::test]
@@ -120,7 +120,7 @@ async fn an_interrupted_download_is_not_taken() {
     let error = machine.find("4.3.1").await.unwrap_err();
     assert_eq!(
         error.to_string(),
-        "Maven could not fetch Apache Kafka 4.3.1 (ended with status 1):\n    \
+        "Maven could not fetch Apache Kafka 4.3.1 (exited with status 1):\n    \
          Could not resolve dependencies: offline"
     );
 }
@@ -145,10 +145,10 @@ async fn kafka_home_counts_only_with_the_version_asked_for() {
     let text = |error: Error| error.to_string();
     assert!(
         text(machine.find("4.3.1").await.unwrap_err())
-            .ends_with("which holds no folder `libs` instead of Apache Kafka 4.3.1")
+            .ends_with("which contains no `libs` directory instead of Apache Kafka 4.3.1")
     );
     touch_jars(&home.join("libs"), &["kafka_2.13-4.2.0-javadoc.jar", "kafka_2.13-4.2.0.jar"]);
-    assert!(text(machine.find("4.3.1").await.unwrap_err()).contains("which holds Apache Kafka 4.2.0 instead of"));
+    assert!(text(machine.find("4.3.1").await.unwrap_err()).contains("which contains Apache Kafka 4.2.0 instead of"));
     touch_jars(&home.join("libs"), &WHOLE);
     fs::remove_file(home.join("libs/kafka_2.13-4.2.0.jar")).unwrap();
     assert_eq!(machine.find("4.3.1").await.unwrap().0.source, Source::KafkaHome);

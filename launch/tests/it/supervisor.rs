@@ -54,11 +54,11 @@ async fn a_process_that_falls_is_restarted_and_counted() {
     )
     .unwrap();
     let detail = fixture.wait_phase("service", Phase::Waiting).await.unwrap();
-    assert!(detail.starts_with("was ended by SIGKILL (9); restarts in 0.0"), "{detail}");
+    assert!(detail.starts_with("was terminated by SIGKILL (9); restarts in 0.0"), "{detail}");
     fixture.wait_phase("service", Phase::Ready).await;
     let status = fixture.supervisor.status().await;
     let record = &status.processes[0].record;
-    assert_eq!((record.restarts, record.last_exit.as_deref()), (1, Some("was ended by SIGKILL (9)")));
+    assert_eq!((record.restarts, record.last_exit.as_deref()), (1, Some("was terminated by SIGKILL (9)")));
     assert_ne!(record.identity, Some(first));
     assert!(status.processes[0].usage.unwrap().resident_bytes > 0);
 }
@@ -97,7 +97,7 @@ async fn a_crash_loop_ends_with_the_last_lines() {
     let error = fixture.supervisor.wait_ready(&names, LIMIT).await.unwrap_err();
     let Error::NotReady { processes } = &error else { panic!("{error}") };
     assert_eq!(processes.len(), 1);
-    assert_eq!(processes[0].reason, "ended with status 3; it ended 5 times in a short time and is not restarted");
+    assert_eq!(processes[0].reason, "exited with status 3; it exited 5 times in a short time and is not restarted");
     assert!(error.to_string().contains("    no such table"), "{error}");
     let lines = fixture
         .wait(|event| match event {
@@ -383,7 +383,7 @@ async fn a_helper_tells_its_status_and_its_last_lines() {
     let helper = Helper::new("sh", &run).args(["-c", "seq 100; echo last >&2; exit 7"]);
     let mut count = 0;
     let outcome = helper.run(|_, _| count += 1).await.unwrap();
-    assert_eq!((count, outcome.in_words().as_str()), (101, "ended with status 7"));
+    assert_eq!((count, outcome.in_words().as_str()), (101, "exited with status 7"));
     assert_eq!(outcome.lines.len(), 30);
     let missing = Helper::new("no-such-program-at-all", &run).run(|_, _| {}).await.unwrap_err();
     assert_eq!(missing.to_string(), "cannot start `no-such-program-at-all`");

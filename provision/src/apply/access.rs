@@ -72,7 +72,10 @@ async fn reassessed<'a>(
     let (why, help) = match reassess(cluster, verb, &steps, journal.plan).await {
         Ok(Assessment::AsReviewed { own }) => return steps.into_iter().partition(|(_, acl)| own.contains(acl)),
         Ok(Assessment::Exceeded { risk }) => (
-            format!("the cluster's ACLs have changed since the plan, and more is at stake than was reviewed. {risk}"),
+            format!(
+                "the cluster's ACLs have changed since the plan, and the risk is greater than the reviewed plan \
+                 showed. {risk}"
+            ),
             "plan again and review the risks".to_owned(),
         ),
         Err(error) => (error.to_string(), error.help()),

@@ -9,7 +9,7 @@ use crate::error::{Error, Reason};
 use crate::plan::{Plan, Step};
 use crate::runs::Errand;
 
-const LOST: &str = "this run has lost the right to change the cluster: it has not heard from it for too long";
+const LOST: &str = "this run has lost its lease on the cluster: the lease could not be renewed in time";
 
 /// What has happened to the steps of a plan so far.
 pub(super) struct Journal<'a> {
@@ -137,7 +137,8 @@ impl<'a> Journal<'a> {
         let open: Vec<&Step> = plan.steps.iter().filter(|step| !self.outcomes.contains_key(step.id.as_str())).collect();
         for step in open {
             let why = LOST.to_owned();
-            let help = "run `apply` again: it may or may not have been carried out, and what is done is not repeated";
+            let help =
+                "run `apply` again: the step may or may not have taken effect, and completed steps are not repeated";
             let is_started = self.started.contains(step.id.as_str());
             let failed = || Outcome::Failed { why: why.clone(), help: help.into() };
             self.finish(step, if is_started { failed() } else { Outcome::NotAttempted { why } });
@@ -149,7 +150,7 @@ impl<'a> Journal<'a> {
         if let Some(recorder) = self.recorder.take() {
             recorder.end().await;
         }
-        let untouched = || Outcome::NotAttempted { why: "nothing has carried it out".into() };
+        let untouched = || Outcome::NotAttempted { why: "the step was never started".into() };
         let steps = self.plan.steps.iter().map(|step| StepReport {
             step: step.id.clone(),
             outcome: self.outcomes.remove(step.id.as_str()).unwrap_or_else(untouched),

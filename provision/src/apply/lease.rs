@@ -46,7 +46,7 @@ impl Deadline {
 impl From<Lost> for Error {
     fn from(_: Lost) -> Self {
         let reason = Reason::Timeout;
-        Self::Cluster { action: "remember what is done to it", source: Box::new(reason.clone()), reason }
+        Self::Cluster { action: "store the run record", source: Box::new(reason.clone()), reason }
     }
 }
 
@@ -61,7 +61,7 @@ impl Hold {
         let timeouts = cluster.timeouts();
         let lease = Lease::new(errand.clone(), timeouts.longest_request());
         let writer = cluster.writer(timeouts.request * 2).await;
-        let writer = writer.map_err(|error| failed("remember what is done to it", error))?;
+        let writer = writer.map_err(|error| failed("store the run record", error))?;
         let mut hold = Self { run: RunId::random(), writer, until: Deadline::after(lease.lasts()), lease };
         match hold.wait(cluster, tell).await {
             Ok(book) => Ok((hold, book)),
@@ -77,9 +77,9 @@ impl Hold {
     /// Waits until nobody is before this run who may be alive.
     async fn wait(&mut self, cluster: &Cluster, tell: &(dyn Fn(Event<'_>) + Send + Sync)) -> Result<Book, Error> {
         let ticket = self.writer.write(vec![self.line()]).await;
-        let ticket = ticket.map_err(|error| failed("remember what is done to it", error))?;
+        let ticket = ticket.map_err(|error| failed("store the run record", error))?;
         self.lease = self.lease.renewed(ticket);
-        let unread = |error| failed("say what has been done to it", error);
+        let unread = |error| failed("return its run history", error);
         let mut reader = cluster.reader().await.map_err(unread)?;
         let mut seen = BTreeMap::new();
         let mut renewed = Instant::now();

@@ -56,7 +56,10 @@ pub(super) async fn finish<'a>(
     let missing = cluster.wait_until_usable(wanted, deadline, |topics| journal.tell(Event::Waiting { topics })).await;
     for (step, topic, _) in growing {
         let note = missing.contains_key(topic.as_str()).then(|| {
-            format!("after {} s some brokers still know no leader for all of its partitions", deadline.as_secs())
+            format!(
+                "after {} s, some brokers still report partitions of the topic without a leader",
+                deadline.as_secs()
+            )
         });
         journal.finish(step, Outcome::Done { note });
     }

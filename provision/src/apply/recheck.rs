@@ -12,7 +12,7 @@ use crate::error::Error;
 use crate::observed::Observed;
 use crate::plan::{Assessor, Change, Plan, ReplicaChange, Scope, Step};
 
-const HELP: &str = "plan again, and review what is at stake now";
+const HELP: &str = "plan again and review the current risks";
 
 /// Returns the steps that may run, and fails the others.
 pub(super) async fn admit<'a, C>(
@@ -29,10 +29,13 @@ pub(super) async fn admit<'a, C>(
         let (why, help) = match &excess {
             Ok(excess) => match (excess.get(step.id.as_str()), &step.change) {
                 (None, _) => return true,
-                (Some(why), Change::DeleteTopic(_)) => {
-                    (format!("the topic stays, since it has changed after it was planned: {why}"), HELP.to_owned())
+                (Some(why), Change::DeleteTopic(_)) => (
+                    format!("the topic was not deleted, because it has changed since the plan: {why}"),
+                    HELP.to_owned(),
+                ),
+                (Some(why), _) => {
+                    (format!("the risk is greater than the reviewed plan showed: {why}"), HELP.to_owned())
                 }
-                (Some(why), _) => (format!("more is at stake than was reviewed: {why}"), HELP.to_owned()),
             },
             Err(_) if !can_harm(step) => return true,
             Err(error) => (error.to_string(), error.help()),

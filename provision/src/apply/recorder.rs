@@ -204,7 +204,7 @@ fn remembered(change: &Change) -> Change {
     if let Change::RegisterSchema(RegisterSchema { schema, before, .. }) = &mut change {
         let texts = [Some(schema), before.as_mut().map(|before| &mut before.schema)];
         for text in texts.into_iter().flatten().filter(|text| text.len() > RECORD) {
-            *text = format!("({} bytes, too long to be remembered)", text.len());
+            *text = format!("({} bytes, too long to store)", text.len());
         }
     }
     change

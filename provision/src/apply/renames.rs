@@ -41,7 +41,7 @@ pub(super) async fn carry_out<'a>(
 ) {
     for (step, change) in steps {
         if !journal.is_well() {
-            journal.skip([step], "an earlier step has failed, and the new topic may not be ready");
+            journal.skip([step], "an earlier step failed, and the new topic may not be ready");
             continue;
         }
         if admit(cluster, vec![(step, ())], journal).await.is_empty() {
@@ -53,7 +53,7 @@ pub(super) async fn carry_out<'a>(
             Ok(None) => Outcome::Done { note: None },
             Ok(Some(why)) => Outcome::Failed {
                 why: format!("topic `{}` is still in use: {why}", change.from),
-                help: "stop whoever writes or reads it, and run `apply` again: it copies what is left".into(),
+                help: "stop its producers and consumers, and run `apply` again to copy the remaining records".into(),
             },
             Err(error) => Outcome::Failed { why: error.to_string(), help: error.help() },
         };
@@ -91,7 +91,8 @@ async fn copy(cluster: &Cluster, change: &CopyRecords, tell: &(impl Fn(u64) + Sy
 
 fn user(now: &ObservedRename, planned: &CopyRecords) -> Option<String> {
     let is_written = now.is_in_transaction || now.ends() != planned.ends;
-    reader(&now.seen).or_else(|| is_written.then(|| "somebody has written to it since the plan was made".to_owned()))
+    reader(&now.seen)
+        .or_else(|| is_written.then(|| "records were produced to it after the plan was created".to_owned()))
 }
 
 impl Partition<'_> {

@@ -146,7 +146,7 @@ pub(super) async fn finish<'a>(
             }
             Err(error) if heard.elapsed() > PATIENCE => {
                 let why = error.to_string();
-                let help = "run `apply` again: the reassignment goes on, and is followed";
+                let help = "run `apply` again: the reassignment continues, and `apply` resumes waiting for it";
                 for (step, _) in left {
                     journal.finish(step, Outcome::Failed { why: why.clone(), help: help.into() });
                 }
@@ -168,8 +168,8 @@ async fn settle(cluster: &Cluster, change: &Reassign) -> Result<(), Answer> {
     restore(cluster, change).await;
     if !has_arrived {
         return Err(Answer::Refused {
-            why: "somebody has given up the reassignment, or begun another one".into(),
-            help: "plan again to see where the partitions are".into(),
+            why: "another client cancelled the reassignment or started a different one".into(),
+            help: "plan again to see the current replica assignment".into(),
         });
     }
     let has_other_leader = |partition: &ReassignedPartition| partition.before.first() != partition.after.first();

@@ -23,7 +23,7 @@ use crate::registry::Client;
 use crate::runs::Errand;
 
 const NO_REGISTRY: &str = "the environment has no schema registry";
-const STILL_NEEDED: &str = "an earlier step has failed, and may have been meant to take the place of this";
+const STILL_NEEDED: &str = "an earlier step failed, and it may have been meant to replace this resource";
 
 /// How a plan is carried out.
 #[derive(Clone, Copy, Debug)]

@@ -77,10 +77,10 @@ pub(super) async fn carry_out<'a>(
         };
         let (blocked, ready): (Vec<_>, Vec<_>) = wave.into_iter().partition(|(_, change)| needs_failed(*change));
         failed.extend(blocked.iter().map(|(_, change)| change.subject()));
-        let why = "an earlier step of the same subject, or of one that it refers to, failed";
+        let why = "an earlier step failed for this subject or for a subject that it references";
         journal.skip(blocked.into_iter().map(|(step, _)| step), why);
         if !is_reachable {
-            journal.skip(ready.into_iter().map(|(step, _)| step), "the schema registry stopped answering");
+            journal.skip(ready.into_iter().map(|(step, _)| step), "the schema registry stopped responding");
             continue;
         }
         journal.start(ready.iter().map(|(step, _)| *step)).await;
@@ -137,10 +137,10 @@ pub(super) fn refused(refusal: &Refusal) -> Outcome {
     let help = match (refusal.status, &refusal.reason) {
         (409, _) => "change the schema so that it is compatible, or declare a looser `compatibility` for it",
         (422, _) if refusal.code == 42_205 => {
-            "the subject's mode does not allow it: `GET /mode/SUBJECT?defaultToGlobal=true` tells the mode, and `mode: readwrite` \
-             in the manifest opens the subject"
+            "the subject's mode does not allow this change: `GET /mode/SUBJECT?defaultToGlobal=true` shows the mode, \
+             and `mode: readwrite` in the manifest makes the subject writable"
         }
-        (422, _) if refusal.code == REFERRED_TO => "delete the schemas that refer to it first, or keep it",
+        (422, _) if refusal.code == REFERRED_TO => "first delete the schemas that reference it, or keep it",
         (422, _) => "correct the schema: the registry does not accept it",
         (_, Reason::Timeout) => "run `apply` again: registering the same schema twice yields the same id",
         (_, reason) => reason.help(Server::Registry),

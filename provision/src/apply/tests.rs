@@ -46,7 +46,7 @@ fn refuses_a_plan_for_another_registry_before_it_connects() {
     let error = apply_offline(&connection, &plan);
     assert_eq!(
         error.to_string(),
-        "the plan was made for the schema registry at http://a, but the one configured is http://b"
+        "the plan was created for the schema registry at http://a, but the configured registry is http://b"
     );
 }
 
@@ -70,7 +70,7 @@ fn a_report_says_what_failed_and_what_to_do() {
     failed topic/b/create: no
       help: ask for it
     not attempted subject/b/schema: too late
-    Applied: 2 done, 1 failed, 1 not attempted. Apply again to finish: what is done is not repeated.
+    Applied: 2 done, 1 failed, 1 not attempted. Apply again to finish: completed steps are not repeated.
     ");
     let json = serde_json::to_string(&report).unwrap();
     assert_eq!(serde_json::from_str::<Report>(&json).unwrap(), report);

@@ -52,7 +52,7 @@ impl<'r, 'a> Controller<'r, 'a> {
         for batch in batches(steps, |(_, change)| change.records()) {
             let sent = batch.iter().map(|(step, _)| *step);
             if !self.is_reachable {
-                self.journal.skip(sent, "the cluster stopped answering");
+                self.journal.skip(sent, "the cluster stopped responding");
                 continue;
             }
             self.journal.start(sent).await;

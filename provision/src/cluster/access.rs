@@ -33,14 +33,14 @@ impl Cluster {
         let code = match self.acls(is_named).await {
             Ok(rights) => return Ok(ObservedAccess::Told(rights)),
             Err(KrafkaError::Broker { code, .. }) => code,
-            Err(error) => return Err(failed("say who may do what", error)),
+            Err(error) => return Err(failed("return its ACLs", error)),
         };
         Ok(ObservedAccess::Withheld(match code {
             ErrorCode::SecurityDisabled => NO_AUTHORIZER.to_owned(),
             ErrorCode::ClusterAuthorizationFailed => {
-                "to see them, this principal needs the right to describe the cluster".to_owned()
+                "this principal needs Describe on the cluster to list ACLs".to_owned()
             }
-            code => format!("the cluster does not tell them ({code:?})"),
+            code => format!("the cluster refused to list ACLs ({code:?})"),
         }))
     }
 
@@ -76,7 +76,7 @@ impl Cluster {
         };
         match outcomes {
             Ok(outcomes) if outcomes.len() == rights.len() => outcomes.into_iter().map(answer_of).collect(),
-            Ok(_) => vec![answer_of(Err(KrafkaError::timeout("an answer for each right"))); rights.len()],
+            Ok(_) => vec![answer_of(Err(KrafkaError::timeout("a result for each ACL"))); rights.len()],
             Err(error) => vec![answer_of(Err(error)); rights.len()],
         }
     }
@@ -120,8 +120,8 @@ async fn send(connection: &BrokerConnection, api: ApiKey, question: &[u8]) -> Re
 fn answer_of(outcome: Result<(), KrafkaError>) -> Answer {
     match outcome {
         Err(KrafkaError::Broker { code: ErrorCode::ClusterAuthorizationFailed, .. }) => Answer::Refused {
-            why: "this principal may not change rights".to_owned(),
-            help: "ask for the right to alter the cluster, or use another principal".to_owned(),
+            why: "this principal is not authorized to change ACLs".to_owned(),
+            help: "grant this principal Alter on the cluster, or use another principal".to_owned(),
         },
         outcome => Answer::of(outcome),
     }

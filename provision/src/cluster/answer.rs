@@ -45,7 +45,7 @@ impl Answer {
     }
 
     fn lost(why: String) -> Self {
-        let help = "run `apply` again: it may or may not have been carried out, and what is done is not repeated";
+        let help = "run `apply` again: the step may or may not have taken effect, and completed steps are not repeated";
         Self::Lost { why, help: help.into() }
     }
 }
@@ -53,7 +53,7 @@ impl Answer {
 /// The broker's own sentence, with Kafka's name of the error where the sentence says nothing.
 fn refusal(code: ErrorCode, message: &str) -> String {
     if message.is_empty() || message == format!("{code:?}") {
-        format!("Kafka answered {code:?}")
+        format!("Kafka returned {code:?}")
     } else {
         message.to_owned()
     }
@@ -62,19 +62,21 @@ fn refusal(code: ErrorCode, message: &str) -> String {
 fn help(code: ErrorCode) -> &'static str {
     match code {
         ErrorCode::TopicAuthorizationFailed | ErrorCode::ClusterAuthorizationFailed => {
-            "ask for the rights Create, Alter and AlterConfigs on the topic, or use another principal"
+            "grant this principal Create, Alter and AlterConfigs on the topic, or use another principal"
         }
         ErrorCode::InvalidReplicationFactor => "lower `replication_factor`, or start more brokers",
-        ErrorCode::PolicyViolation => "read what the cluster's policy asks for and change the manifest accordingly",
+        ErrorCode::PolicyViolation => "change the manifest to satisfy the cluster's policy",
         ErrorCode::InvalidConfig => "correct the value under `config` in the manifest",
         ErrorCode::InvalidPartitions => "plan again: the number of partitions changed in the meantime",
         ErrorCode::InvalidTopic => {
-            "choose another name: it collides with one that exists (`.` and `_` are the same to metrics)"
+            "choose another name: this one collides with an existing topic (metric names treat `.` and `_` alike)"
         }
         ErrorCode::UnknownTopicOrPartition => "plan again: the topic was deleted in the meantime",
-        ErrorCode::NotController | ErrorCode::BrokerNotAvailable => "run `apply` again when the controller is back",
-        ErrorCode::ThrottlingQuotaExceeded => "run `apply` again later: the cluster limits how fast topics change",
-        _ => "read the answer above; the controller's log may say more",
+        ErrorCode::NotController | ErrorCode::BrokerNotAvailable => {
+            "run `apply` again when the controller is available"
+        }
+        ErrorCode::ThrottlingQuotaExceeded => "run `apply` again later: the cluster is throttling topic changes",
+        _ => "see the error above; the controller's log may have details",
     }
 }
 

@@ -58,10 +58,10 @@ pub(crate) async fn probe(connection: &Connection, brokers: usize, deadline: Dur
     let mut failures = each_server(connection, deadline, move |metadata| {
         let known = metadata.brokers.len();
         if known < brokers {
-            return Err(Reason::Other(format!("knows {known} of {brokers} brokers")));
+            return Err(Reason::Other(format!("reports {known} of {brokers} brokers")));
         }
         if metadata.controller_id < 0 {
-            return Err(Reason::Other("knows no controller yet".into()));
+            return Err(Reason::Other("reports no controller yet".into()));
         }
         Ok(())
     })

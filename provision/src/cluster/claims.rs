@@ -26,7 +26,7 @@ impl Cluster {
                 Ok(Claims { log, damaged, unfinished, last_run, ..Claims::default() })
             }
             Err(error) if is_refusal(&error) => Ok(Claims { log: withheld(), ..Claims::default() }),
-            Err(error) => Err(failed("say what manifests have made on it", error)),
+            Err(error) => Err(failed("return the ownership records", error)),
         }
     }
 
@@ -43,12 +43,12 @@ impl Cluster {
             writer.write(lines).await?;
             writer.close().await
         };
-        written.await.map_err(|error| failed("remember what the manifest has made", error))
+        written.await.map_err(|error| failed("store the ownership records", error))
     }
 }
 
 fn withheld() -> ClaimLog {
-    ClaimLog::Withheld(format!("this principal may not read topic {CLAIMS_TOPIC}"))
+    ClaimLog::Withheld(format!("this principal is not authorized to read topic {CLAIMS_TOPIC}"))
 }
 
 /// The claims, and what is claimed by records that cannot be read.

@@ -30,11 +30,11 @@ impl Cluster {
 pub(super) fn withheld<T>(error: KrafkaError, action: &'static str) -> Result<Reply<T>, Error> {
     Ok(Reply::Withheld(match error {
         KrafkaError::Broker { code: ErrorCode::ClusterAuthorizationFailed, .. } => {
-            "to see them, this principal needs the rights to describe the cluster and its settings".to_owned()
+            "this principal needs Describe and DescribeConfigs on the cluster to list them".to_owned()
         }
-        KrafkaError::Broker { code, .. } => format!("the cluster does not tell them ({code:?})"),
+        KrafkaError::Broker { code, .. } => format!("the cluster refused to list them ({code:?})"),
         KrafkaError::Protocol { kind: ProtocolErrorKind::UnknownApiVersion, .. } => {
-            "the cluster does not know such a thing".to_owned()
+            "the cluster does not support this API".to_owned()
         }
         error => return Err(failed(action, error)),
     }))
@@ -44,8 +44,8 @@ pub(super) fn withheld<T>(error: KrafkaError, action: &'static str) -> Result<Re
 pub(super) fn answer_of(outcome: Result<(), KrafkaError>, things: &str) -> Answer {
     match outcome {
         Err(KrafkaError::Broker { code: ErrorCode::ClusterAuthorizationFailed, .. }) => Answer::Refused {
-            why: format!("this principal may not change {things}"),
-            help: "ask for the rights to alter the cluster and its settings, or use another principal".to_owned(),
+            why: format!("this principal is not authorized to change {things}"),
+            help: "grant this principal Alter and AlterConfigs on the cluster, or use another principal".to_owned(),
         },
         outcome => Answer::of(outcome),
     }

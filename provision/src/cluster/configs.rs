@@ -97,7 +97,7 @@ impl Cluster {
         names: &[String],
         options: DescribeConfigsOptions,
     ) -> Result<Vec<(String, Option<Vec<ConfigEntry>>)>, Error> {
-        let fail = |error| failed("say how its topics are configured", error);
+        let fail = |error| failed("return its topic configurations", error);
         let answers =
             self.admin.describe_configs(names.iter().map(ConfigResource::topic), options).await.map_err(fail)?;
         let told = answers.into_iter().map(|(resource, entries)| match entries {

@@ -21,8 +21,8 @@ use crate::observed::ObservedTopic;
 
 const POLL: Duration = Duration::from_millis(100);
 
-const READ: &str = "give the records of a topic";
-const WRITE: &str = "take the copies of records";
+const READ: &str = "return the records of a topic";
+const WRITE: &str = "accept the copied records";
 
 /// The largest uncompressed size of a batch of copies.
 const BATCH_BYTES: usize = 512 * 1024;

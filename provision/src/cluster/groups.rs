@@ -89,7 +89,7 @@ impl Cluster {
             .map(|(topic, partition)| (TopicPartition::new(topic.clone(), *partition), OffsetSpec::Latest));
         let ends = self.admin.list_offsets(specs, ListOffsetsOptions::default()).await;
         Ok(ends
-            .map_err(|error| failed("say where its partitions end", error))?
+            .map_err(|error| failed("return the end offsets of its partitions", error))?
             .into_iter()
             .filter_map(|(partition, end)| Some(((partition.topic, partition.partition), end.ok()?.offset)))
             .collect())
@@ -114,7 +114,7 @@ pub(super) async fn committed(
 }
 
 pub(super) fn silent() -> KrafkaError {
-    KrafkaError::broker(ErrorCode::UnknownServerError, "the coordinator gave no answer for it")
+    KrafkaError::broker(ErrorCode::UnknownServerError, "the coordinator returned no result for it")
 }
 
 /// What a coordinator says of the members of a group.

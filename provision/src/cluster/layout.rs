@@ -51,7 +51,7 @@ impl Cluster {
             self.progress(),
             self.controllers()
         );
-        let mut folders = folders.map_err(|error| failed("say how large its topics are", error))?;
+        let mut folders = folders.map_err(|error| failed("return the sizes of its topics", error))?;
         let controller = metadata.controller().map(|broker| broker.id());
         let brokers = known.iter().map(|broker| {
             let (folders, problem) =

@@ -35,10 +35,10 @@ impl Cluster {
         let brokers: Vec<_> =
             krafka::__private::kafka_metadata(&self.kafka).brokers().iter().map(krafka::BrokerInfo::id).collect();
         let answers = self.admin.describe_log_dirs(brokers, DescribeLogDirsOptions::default()).await;
-        let answers = answers.map_err(|error| failed("say how large its topics are", error))?;
+        let answers = answers.map_err(|error| failed("return the sizes of its topics", error))?;
         let mut sizes: BTreeMap<(String, i32), u64> = BTreeMap::new();
         for answer in answers.into_values() {
-            let folders = answer.map_err(|error| failed("say how large its topics are", error))?;
+            let folders = answer.map_err(|error| failed("return the sizes of its topics", error))?;
             let replicas = folders.into_values().flatten().flat_map(|folder| folder.replicas);
             for (partition, replica) in replicas.filter(|(partition, _)| topics.contains(partition.topic.as_str())) {
                 let size = sizes.entry((partition.topic, partition.partition)).or_default();
@@ -59,7 +59,7 @@ impl Cluster {
         }
         let specs = partitions.keys().map(|(topic, number)| (TopicPartition::new(topic.clone(), *number), place));
         let answer = self.admin.list_offsets(specs, ListOffsetsOptions::default()).await;
-        let answer = answer.map_err(|error| failed("say where its partitions begin and end", error))?;
+        let answer = answer.map_err(|error| failed("return the start and end offsets of its partitions", error))?;
         let found = answer
             .into_iter()
             .filter_map(|(partition, offset)| Some(((partition.topic, partition.partition), offset.ok()?.offset)));

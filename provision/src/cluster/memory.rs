@@ -45,7 +45,7 @@ pub(crate) struct Writer {
 impl Cluster {
     /// What the cluster has written down of runs; nothing where no manifest was applied yet.
     pub(crate) async fn book(&self) -> Result<Book, Error> {
-        let fail = |error| failed("say what has been done to it", error);
+        let fail = |error| failed("return its run history", error);
         if !self.has_memory() {
             let is_hidden = !self.hidden_topics(&[CLAIMS_TOPIC]).await?.is_empty();
             return if is_hidden { Err(fail(read_denied())) } else { Ok(Book::default()) };
@@ -114,17 +114,17 @@ impl Cluster {
         let config = BTreeMap::from([("cleanup.policy".to_owned(), "compact".to_owned())]);
         let replication_factor = brokers.clamp(1, REPLICAS);
         let topic = TopicToCreate { name: CLAIMS_TOPIC, partitions: 1, replication_factor, config: &config };
-        let action = "remember what the manifest has made";
+        let action = "store the ownership records";
         let fail = |reason: Reason| Error::Cluster { action, source: Box::new(reason.clone()), reason };
         match self.create_topics(&[topic]).await.pop() {
             Some(Answer::Refused { why, .. }) => {
-                return Err(fail(Reason::Authorization(format!("topic {CLAIMS_TOPIC} cannot be made: {why}"))));
+                return Err(fail(Reason::Authorization(format!("cannot create topic {CLAIMS_TOPIC}: {why}"))));
             }
             // A controller that has not answered in time, as right after its start, may still be at it.
             Some(Answer::Lost { why, .. }) => {
                 let topic = BTreeMap::from([(CLAIMS_TOPIC.to_owned(), 1)]);
                 if !self.wait_until_usable(topic, self.timeouts.longest_request(), |_| {}).await.is_empty() {
-                    return Err(fail(Reason::Other(format!("topic {CLAIMS_TOPIC} cannot be made: {why}"))));
+                    return Err(fail(Reason::Other(format!("cannot create topic {CLAIMS_TOPIC}: {why}"))));
                 }
             }
             // It is hidden from this principal, or somebody has just made it: to write will tell.
@@ -196,7 +196,7 @@ pub(crate) fn now() -> i64 {
 fn read_denied() -> KrafkaError {
     KrafkaError::broker(
         ErrorCode::TopicAuthorizationFailed,
-        format!("this principal may not read topic {CLAIMS_TOPIC}"),
+        format!("this principal is not authorized to read topic {CLAIMS_TOPIC}"),
     )
 }
 

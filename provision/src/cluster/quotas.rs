@@ -23,7 +23,7 @@ impl Cluster {
         let options = DescribeClientQuotasOptions::default();
         let told = match self.admin.describe_client_quotas(ClientQuotaFilter::all(), options).await {
             Ok(told) => told,
-            Err(error) => return withheld(error, "say how much clients may use"),
+            Err(error) => return withheld(error, "return its client quotas"),
         };
         let quotas = told.into_iter().filter_map(|(entity, values)| {
             let limit = |usage: Usage| Some((usage, Limit::try_from(*values.get(usage.as_str())?).ok()?));
@@ -45,7 +45,7 @@ impl Cluster {
         let result = self.admin.alter_client_quotas(alterations.collect(), AlterClientQuotasOptions::default()).await;
         let outcome = |change: &SetQuota| match &result {
             Ok(items) => {
-                let silent = || Err(KrafkaError::timeout("an answer for each quota"));
+                let silent = || Err(KrafkaError::timeout("a result for each quota"));
                 items.get(&entity(&change.clients)).cloned().unwrap_or_else(silent)
             }
             Err(error) => Err(error.clone()),

@@ -64,7 +64,9 @@ impl Cluster {
     /// Where a group is.
     pub(crate) async fn positions_of(&self, group: &str) -> Result<Positions, Error> {
         let positions = each_positions(&self.admin, &[group]).await.remove(group);
-        positions.unwrap_or_else(|| Ok(Positions::new())).map_err(|error| failed("say where a group is", error))
+        positions
+            .unwrap_or_else(|| Ok(Positions::new()))
+            .map_err(|error| failed("return the committed offsets of a group", error))
     }
 
     /// Sets the positions of a group in one partition of these topics, in one request.
@@ -79,7 +81,7 @@ impl Cluster {
         let options = AlterConsumerGroupOffsetsOptions::default();
         let answers = self.admin.alter_consumer_group_offsets(group, offsets, options).await;
         let set: Result<(), KrafkaError> = answers.and_then(|answers| answers.into_values().collect());
-        set.map_err(|error| failed("set the position of a group", error))
+        set.map_err(|error| failed("commit the offsets of a group", error))
     }
 
     /// The offset that the next record of a partition gets.
@@ -98,7 +100,7 @@ impl Cluster {
     async fn bounds(&self, topic: &str, spec: OffsetSpec, options: ListOffsetsOptions) -> Result<Vec<i64>, Error> {
         let numbers = (0..self.partition_count(topic)).map(u32::cast_signed);
         let specs = numbers.clone().map(|number| (TopicPartition::new(topic, number), spec));
-        let action = "say where its partitions begin and end";
+        let action = "return the start and end offsets of its partitions";
         let mut answers = self.admin.list_offsets(specs, options).await.map_err(|error| failed(action, error))?;
         let offset = |number| match answers.remove(&TopicPartition::new(topic, number)) {
             Some(answer) => answer.map(|answer| answer.offset).map_err(|error| failed(action, error)),

@@ -94,7 +94,7 @@ impl Cluster {
     /// The partitions that are being reassigned.
     pub(crate) async fn reassignments(&self) -> Result<HashMap<TopicPartition, PartitionReassignment>, Error> {
         let running = self.admin.list_partition_reassignments(ListPartitionReassignmentsOptions::default()).await;
-        running.map_err(|error| failed("say which partitions are being reassigned", error))
+        running.map_err(|error| failed("list its partition reassignments", error))
     }
 
     /// Where the partitions that are being reassigned go.

@@ -50,7 +50,7 @@ impl Cluster {
             self.admin.describe_user_scram_credentials(everybody, DescribeUserScramCredentialsOptions::default());
         let told = match asked.await {
             Ok(told) => told,
-            Err(error) => return withheld(error, "say who can log in"),
+            Err(error) => return withheld(error, "list its SCRAM users"),
         };
         let credentials = |(name, infos): (String, Result<Vec<krafka::admin::ScramCredentialInfo>, KrafkaError>)| {
             let known = infos.ok()?.into_iter().filter_map(|info| {
@@ -91,7 +91,7 @@ impl Cluster {
             Ok(items) => match items.get(user) {
                 Some(Err(KrafkaError::Broker { code: ErrorCode::ResourceNotFound, .. })) => Ok(()),
                 Some(outcome) => outcome.clone(),
-                None => Err(KrafkaError::timeout("an answer for each user")),
+                None => Err(KrafkaError::timeout("a result for each user")),
             },
             Err(error) => Err(error.clone()),
         };
@@ -149,7 +149,7 @@ fn salted(mechanism: ScramMechanism, iterations: u32, password: &str) -> Result<
 
 fn no_chance(error: getrandom::Error) -> Answer {
     Answer::Refused {
-        why: format!("this machine gives no random numbers: {error}"),
+        why: format!("cannot get random numbers from the operating system: {error}"),
         help: "run `apply` again, or on another machine".to_owned(),
     }
 }

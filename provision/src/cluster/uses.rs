@@ -107,7 +107,7 @@ fn known<T>(answer: Result<T, KrafkaError>) -> Result<Option<T>, Error> {
     match answer {
         Ok(found) => Ok(Some(found)),
         Err(KrafkaError::Broker { code: ErrorCode::GroupIdNotFound | ErrorCode::UnsupportedVersion, .. }) => Ok(None),
-        Err(error) => Err(failed("say who reads its topics", error)),
+        Err(error) => Err(failed("list the consumers of its topics", error)),
     }
 }
 
@@ -140,6 +140,6 @@ fn members_by_topic(group: &ConsumerGroupDescription) -> BTreeMap<String, usize>
 }
 
 pub(super) fn silent((topic, number): &(String, i32)) -> Error {
-    let reason = crate::error::Reason::Other(format!("the leader of partition {number} of `{topic}` does not answer"));
-    Error::Cluster { action: "say what is in its topics", source: Box::new(reason.clone()), reason }
+    let reason = crate::error::Reason::Other(format!("the leader of partition {number} of `{topic}` does not respond"));
+    Error::Cluster { action: "return the record counts of its topics", source: Box::new(reason.clone()), reason }
 }

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 /// The reason in [`ObservedAccess::Withheld`](super::ObservedAccess::Withheld) when the cluster has no ACLs to read.
-pub(crate) const NO_AUTHORIZER: &str = "the cluster has no authorizer, so everybody may do everything";
+pub(crate) const NO_AUTHORIZER: &str = "the cluster has no authorizer, so every client has full access";
 
 /// What decides the effect of an ACL besides the other ACLs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

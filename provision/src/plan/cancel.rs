@@ -37,7 +37,7 @@ pub fn cancel(observed: &Observed, topics: &BTreeSet<String>) -> Plan {
             let change = ReplicaChange::Cancel(CancelReassignment { topic: topic.clone(), partitions });
             findings.steps.push(Step {
                 id: format!("topic/{topic}/cancel"),
-                reason: "its reassignment is given up".into(),
+                reason: "cancelling its reassignment was requested".into(),
                 ..step(Change::Replicas(change))
             });
         }

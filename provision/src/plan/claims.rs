@@ -17,8 +17,8 @@ use crate::claims::{Applied, Claim, ClaimLog, Claimant, Claimed, Claims, Deletio
 use crate::desired::{Desired, DesiredAccess, DesiredTopic, Subject};
 use crate::observed::{Observed, ObservedAccess, ObservedRename, ObservedRight};
 
-const LEFT: &str = "it left the manifest";
-const DESTROYED: &str = "this manifest has made it";
+const LEFT: &str = "it was removed from the manifest";
+const DESTROYED: &str = "this manifest owns it";
 
 /// What the cluster is to remember of a step.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -279,7 +279,7 @@ impl View<'_> {
                 // `hand_on` turns this step into a change of owner, so nothing in the topic is at stake.
                 findings.steps.push(delete_topic(name, 0, None));
             } else if seen.reading().next().is_some() {
-                findings.problems.push(still_read(name, "go", &seen));
+                findings.problems.push(still_read(name, "deleted", &seen));
             } else if !seen.hidden_groups.is_empty() {
                 unknown.push((*name).to_owned());
                 groups = seen.hidden_groups;
@@ -418,7 +418,7 @@ pub(super) fn step(change: Change) -> Step {
 fn protection(topic: &TopicName, protected: bool) -> Step {
     Step {
         id: format!("topic/{topic}/protection"),
-        reason: if protected { "it is declared `protected`" } else { "it is not declared `protected` any more" }.into(),
+        reason: if protected { "it is declared `protected`" } else { "it is no longer declared `protected`" }.into(),
         ..step(Change::ProtectTopic(ProtectTopic { topic: topic.clone(), protected }))
     }
 }
@@ -438,8 +438,8 @@ fn delete_subject(subject: Subject) -> Step {
 fn not_ours(claimed: &Claimed, manifest: &str) -> Problem {
     Problem {
         about: about(claimed),
-        what: format!("{} was made by manifest `{manifest}`, and this one would change it", quoted(claimed)),
-        why: "Two manifests that ask for different things would change it back and forth.".into(),
+        what: format!("{} is owned by manifest `{manifest}`, and this manifest would change it", quoted(claimed)),
+        why: "Two manifests with different declarations would keep overwriting each other's changes.".into(),
         help: format!("declare it here as `{manifest}` does, or take it over with `topology adopt --from {manifest}`"),
         details: Vec::new(),
     }
@@ -448,9 +448,9 @@ fn not_ours(claimed: &Claimed, manifest: &str) -> Problem {
 fn damaged(claimed: &Claimed) -> Problem {
     Problem {
         about: about(claimed),
-        what: format!("this manifest would change {}, and the record of whose that is cannot be read", quoted(claimed)),
-        why: "It could be another manifest's.".into(),
-        help: "run `topology adopt` with the manifest whose it is".into(),
+        what: format!("this manifest would change {}, whose ownership record cannot be read", quoted(claimed)),
+        why: "Another manifest may own it.".into(),
+        help: "run `topology adopt` with the manifest that owns it".into(),
         details: Vec::new(),
     }
 }
@@ -478,8 +478,8 @@ fn quoted(claimed: &Claimed) -> String {
 fn protected(name: &str) -> Problem {
     Problem {
         about: format!("topic/{name}"),
-        what: format!("topic `{name}` is to go and is protected"),
-        why: "It was declared with `protected: true`, so nothing deletes it.".into(),
+        what: format!("topic `{name}` cannot be deleted: it is protected"),
+        why: "It was declared with `protected: true`, which prevents deletion.".into(),
         help: "declare it without `protected` and apply that first".into(),
         details: Vec::new(),
     }
@@ -490,9 +490,9 @@ pub(super) fn still_read(name: &str, is_to: &str, seen: &TopicUse) -> Problem {
     let readers = seen.reading();
     Problem {
         about: format!("topic/{name}"),
-        what: format!("topic `{name}` is to {is_to} and is still read"),
-        why: "Whoever reads it would fail, or wait for ever.".into(),
-        help: "stop these services, or let them read something else, and plan again".into(),
+        what: format!("topic `{name}` cannot be {is_to}: it still has active consumers"),
+        why: "Its consumers would fail or wait indefinitely.".into(),
+        help: "stop these consumers or move them to another topic, and plan again".into(),
         details: readers.map(|reader| format!("group `{}`, consumers: {}", reader.group, reader.members)).collect(),
     }
 }
@@ -501,10 +501,10 @@ fn not_accepted(lossy: &BTreeMap<&str, String>) -> Problem {
     let names: Vec<&str> = lossy.keys().copied().collect();
     Problem {
         about: "topics".into(),
-        what: format!("topics that are to go have something to lose ({})", lossy.len()),
-        why: "What is in a topic goes with it, and cannot be brought back.".into(),
+        what: format!("deleting these topics would lose data ({})", lossy.len()),
+        why: "The records of a deleted topic cannot be recovered.".into(),
         help: format!(
-            "accept that with `--accept-loss {}`, or keep them with `topology release {}`",
+            "accept the loss with `--accept-loss {}`, or keep the topics with `topology release {}`",
             names.join(","),
             names.join(" ")
         ),

@@ -49,7 +49,7 @@ pub(super) fn between(old: &Document, new: &Document) -> Vec<Difference> {
         Document::Json(_) => texts.map(|text| json::parts(&text)),
     };
     let found = compare(&old, &new);
-    if found.is_empty() { vec![Difference::Changed("the order of its parts".to_owned())] } else { found }
+    if found.is_empty() { vec![Difference::Changed("the order of its elements".to_owned())] } else { found }
 }
 
 /// A schema in a few words: its name and how many fields it has, or how long it is.

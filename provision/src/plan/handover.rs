@@ -26,7 +26,7 @@ pub fn adopt(desired: &Desired, observed: &Observed, claims: &Claims, adoption: 
         let present: Vec<Claimed> = present(view).into_iter().filter(is_named).collect();
         for name in &adoption.names {
             if present.iter().all(|claimed| claimed.name() != Some(name)) {
-                findings.problems.push(unknown(name, "is not both declared here and on the cluster"));
+                findings.problems.push(unknown(name, "must be declared in this manifest and exist on the cluster"));
             }
         }
         let manifest = Some(view.claimant.manifest.clone());
@@ -58,7 +58,7 @@ pub fn release(desired: &Desired, observed: &Observed, claims: &Claims, names: &
         let ours: Vec<&Claimed> = ours.filter(|claimed| names.is_empty() || is_named(claimed, names)).collect();
         for name in names {
             if ours.iter().all(|claimed| claimed.name() != Some(name)) {
-                findings.problems.push(unknown(name, "is not what this manifest has made"));
+                findings.problems.push(unknown(name, "is not owned by this manifest"));
             }
         }
         let released = ours.into_iter().map(|claimed| hand_over(claimed.clone(), Some(manifest.clone()), None));
@@ -105,7 +105,7 @@ fn present(view: &View<'_>) -> Vec<Claimed> {
 pub(super) fn hand_over(claimed: Claimed, before: Option<String>, after: Option<String>) -> Step {
     Step {
         id: format!("{}/manifest", about(&claimed)),
-        reason: if after.is_some() { "it is declared here" } else { "this manifest gives it up" }.into(),
+        reason: if after.is_some() { "it is declared here" } else { "this manifest releases it" }.into(),
         ..step(Change::HandOver(HandOver { claimed, before, after }))
     }
 }
@@ -114,20 +114,21 @@ fn unknown(name: &str, why: &str) -> Problem {
     Problem {
         about: name.to_owned(),
         what: format!("`{name}` {why}"),
-        why: "Only topics and subjects have names of their own; rights, users and quotas go with all the others."
+        why: "Only topics and subjects can be selected by name; ACLs, users and quotas are included when no name is \
+             given."
             .into(),
-        help: "check the spelling; `topology plan` lists what is there".into(),
+        help: "check the spelling; `topology plan` lists the resources".into(),
         details: Vec::new(),
     }
 }
 
 pub(super) fn not_known(log: &ClaimLog) -> Problem {
-    let why = log.why_unknown().unwrap_or("nobody has asked");
+    let why = log.why_unknown().unwrap_or("they were not requested");
     Problem {
         about: "claims".into(),
-        what: format!("who has made what on this cluster is not known: {why}"),
-        why: "Something could be taken from another manifest.".into(),
-        help: "ask for the right to read it, or use the latest release".into(),
+        what: format!("cannot read the ownership records of this cluster: {why}"),
+        why: "Without them, this command could take a resource from another manifest.".into(),
+        help: "grant this principal Read on topic `__topology_claims`, or upgrade topology".into(),
         details: Vec::new(),
     }
 }

@@ -54,7 +54,7 @@ pub fn elect(observed: &Observed, topics: &BTreeSet<String>) -> Plan {
             let change = ReplicaChange::ElectLeaders(ElectLeaders { topic: topic.clone(), partitions: elected });
             findings.steps.push(Step {
                 id: format!("topic/{topic}/leaders"),
-                reason: "others lead in place of the preferred leaders".into(),
+                reason: "some partitions are not led by their preferred leader".into(),
                 ..step(Change::Replicas(change))
             });
         }

@@ -2,6 +2,7 @@
 //!
 //! Every plan passes through [`assess`], whether it comes from `apply`, `undo` or `destroy`, and `apply` repeats the assessment
 //! with the current ACLs before it changes them. The two are compared by their text, so a risk reads the same each time.
+//! Saved plans store that text, so a released sentence of this module must never be reworded.
 //!
 //! A client cannot tell whether it is a super user, so risks to its own access are stated with that condition.
 

@@ -32,7 +32,7 @@ fn fewer_partitions(name: &TopicName, actual: u32, declared: u32) -> Problem {
     Problem {
         about: format!("topic/{name}"),
         what: format!("topic `{name}` has more partitions ({actual}) than the manifest declares ({declared})"),
-        why: "Kafka cannot take partitions away from a topic: their records would be lost.".into(),
+        why: "Kafka cannot reduce the partition count of a topic.".into(),
         help: format!(
             "declare `partitions: {actual}`, or declare a new topic and move its producers and consumers there"
         ),
@@ -46,10 +46,10 @@ fn moved_aggregates(name: &TopicName, aggregate: &str, actual: u32, declared: u3
         what: format!(
             "topic `{name}` of aggregate `{aggregate}` has {actual} partitions but the manifest declares {declared}"
         ),
-        why:
-            "Keys would move to other partitions, where nobody knows what has happened to them: each would begin anew."
-                .into(),
-        help: format!("declare `partitions: {actual}`, or declare a new aggregate with topics of its own"),
+        why: "Keys would move to partitions that do not have their events, so those aggregates would restart from \
+             empty state."
+            .into(),
+        help: format!("declare `partitions: {actual}`, or declare a new aggregate with new topics"),
         details: Vec::new(),
     }
 }

@@ -67,7 +67,7 @@ fn moved(topic: &str, partitions: &[PlacedPartition], placed: Vec<Vec<i32>>) -> 
     };
     Some(Step {
         id: format!("topic/{topic}/reassign"),
-        reason: "it is spread over brokers".into(),
+        reason: "its replicas are redistributed across brokers".into(),
         ..step(Change::Replicas(ReplicaChange::Reassign(change)))
     })
 }
@@ -76,9 +76,9 @@ fn no_broker(id: i32, live: &BTreeSet<i32>) -> Problem {
     let live: Vec<String> = live.iter().map(i32::to_string).collect();
     Problem {
         about: format!("broker/{id}"),
-        what: format!("the cluster has no broker {id} that answers"),
-        why: "Nothing can be copied to it.".into(),
-        help: format!("name some of these: {}", live.join(",")),
+        what: format!("the cluster has no live broker {id}"),
+        why: "Replicas can be assigned only to live brokers.".into(),
+        help: format!("choose from these brokers: {}", live.join(",")),
         details: Vec::new(),
     }
 }
@@ -88,11 +88,11 @@ fn too_few(topic: &str, partitions: &[PlacedPartition], brokers: &BTreeSet<i32>)
     Problem {
         about: format!("topic/{topic}"),
         what: format!(
-            "topic `{topic}` has {most} replicas, which is more than the brokers that are named: {}",
+            "topic `{topic}` has {most} replicas, more than the number of selected brokers: {}",
             brokers.len()
         ),
-        why: "Each replica of a partition needs a broker of its own.".into(),
-        help: format!("name at least {most} brokers"),
+        why: "Each replica of a partition must be on a different broker.".into(),
+        help: format!("select at least {most} brokers"),
         details: Vec::new(),
     }
 }

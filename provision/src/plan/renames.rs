@@ -60,32 +60,33 @@ fn obstacle(topic: &TopicName, from: &TopicName, wanted: &DesiredTopic, seen: &O
     let partitions = seen.partitions.len();
     if (wanted.partitions as usize) < partitions {
         let what = format!(
-            "topic `{topic}` has fewer partitions than `{from}`, which it was: {} of {partitions}",
+            "topic `{topic}` has fewer partitions than its predecessor `{from}`: {} instead of {partitions}",
             wanted.partitions
         );
         return problem(
             what,
-            "Each record is copied to the partition that it is in.",
+            "Each record is copied to the partition with the same number.",
             format!("write `partitions: {partitions}`"),
         );
     }
     if seen.seen.reading().next().is_some() {
-        return Some(still_read(from.as_str(), &format!("become `{topic}`"), &seen.seen));
+        return Some(still_read(from.as_str(), &format!("renamed to `{topic}`"), &seen.seen));
     }
     if !seen.seen.hidden_groups.is_empty() {
-        let what = format!("topic `{from}` is to become `{topic}`, and nobody knows whether some groups read it");
+        let what =
+            format!("topic `{from}` cannot be renamed to `{topic}`: some groups that may read it cannot be described");
         let help =
-            format!("ask for the rights Describe and Read on these groups: {}", seen.seen.hidden_groups.join(", "));
-        return problem(what, "They would lose their positions.", help);
+            format!("grant this principal Describe and Read on these groups: {}", seen.seen.hidden_groups.join(", "));
+        return problem(what, "These groups would lose their committed offsets.", help);
     }
     if !seen.is_in_transaction {
         return None;
     }
-    let what = format!("topic `{from}` is to become `{topic}` and is still written");
+    let what = format!("topic `{from}` cannot be renamed to `{topic}`: it still has an active producer");
     problem(
         what,
-        "A transaction is open in it, whose records would be missing.",
-        "stop whoever writes it, and plan again".into(),
+        "The topic has an open transaction, whose records would not be copied.",
+        "stop its producers and plan again".into(),
     )
 }
 
@@ -93,16 +94,23 @@ fn copy(topic: &TopicName, from: &TopicName, wanted: &DesiredTopic, seen: &Obser
     let is_wider = wanted.partitions as usize > seen.partitions.len();
     let is_stamped = wanted.config.get("message.timestamp.type").is_some_and(|kind| kind == "LogAppendTime");
     let risks = [
-        (is_wider, "It has more partitions, so new records of a key may go to another one than the copied ones."),
-        (is_stamped, "Its brokers give each record the time at which it is copied."),
-        (seen.is_new_in_use, "These records come after all that it has, whoever has written that."),
+        (
+            is_wider,
+            "The new topic has more partitions, so new records of a key may go to a different partition than the \
+             copied ones.",
+        ),
+        (is_stamped, "The new topic uses LogAppendTime, so each record gets the time of the copy as its timestamp."),
+        (
+            seen.is_new_in_use,
+            "The copies are appended after the records that the new topic already has, whichever producer wrote them.",
+        ),
     ];
     let groups = seen.seen.readers.iter().map(|reader| reader.group.clone()).collect();
     let change =
         CopyRecords { topic: topic.clone(), from: from.clone(), records: seen.left(), ends: seen.ends(), groups };
     Step {
         id: format!("topic/{topic}/records"),
-        reason: format!("it was `{from}`"),
+        reason: format!("it is renamed from `{from}`"),
         risks: risks.iter().filter(|(holds, _)| *holds).map(|(_, risk)| (*risk).to_owned()).collect(),
         ..step(Change::CopyRecords(change))
     }

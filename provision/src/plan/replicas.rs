@@ -22,7 +22,7 @@ use crate::setting::words;
 /// How many replicas must have a record before a producer with `acks=all` is told that it is written.
 pub(crate) const MIN_IN_SYNC: &str = "min.insync.replicas";
 
-const THROTTLED: &str = "Copies never catch up where more is written than the throttle lets through.";
+const THROTTLED: &str = "New replicas never catch up if the topic's write rate exceeds the throttle.";
 
 /// What happens to the replicas of a topic.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -268,7 +268,7 @@ fn left_over(
         let change = LiftThrottle { topic: name.to_string(), brokers: brokers.into_iter().collect() };
         findings.steps.push(Step {
             id: format!("topic/{name}/throttle"),
-            reason: "a reassignment that is over has left it behind".into(),
+            reason: "a finished reassignment left its throttle in place".into(),
             ..step(Change::Replicas(ReplicaChange::LiftThrottle(change)))
         });
     } else if let Some(Notice::ForeignThrottles { topics }) = findings.notices.last_mut() {
@@ -288,8 +288,8 @@ pub(super) fn chosen<'o>(
     findings.problems.extend(unknown.map(|name| Problem {
         about: format!("topic/{name}"),
         what: format!("the cluster has no topic `{name}`"),
-        why: "Nothing is done for the others before it is clear what was meant.".into(),
-        help: "check the spelling; `topology plan` lists what is there".into(),
+        why: "No topic is changed while one of the names is unknown.".into(),
+        help: "check the spelling; `topology plan` lists the topics".into(),
         details: Vec::new(),
     }));
     observed.placement.topics.iter().filter(|(name, _)| topics.is_empty() || topics.contains(*name))
@@ -299,8 +299,7 @@ fn not_placed(name: &TopicName, actual: u32, declared: u32) -> Problem {
     Problem {
         about: format!("topic/{name}"),
         what: format!("topic `{name}` has replication factor {actual} but the manifest declares {declared}"),
-        why: "The cluster does not say which brokers have it, so that nobody can say where other replicas would go."
-            .into(),
+        why: "The cluster did not report the current replica assignment, so a new one cannot be computed.".into(),
         help: format!("declare `replication_factor: {actual}`, or plan again"),
         details: Vec::new(),
     }
@@ -309,8 +308,10 @@ fn not_placed(name: &TopicName, actual: u32, declared: u32) -> Problem {
 fn too_few_brokers(name: &TopicName, declared: u32, brokers: u32) -> Problem {
     Problem {
         about: format!("topic/{name}"),
-        what: format!("topic `{name}` shall have {declared} replicas but the number of live brokers is {brokers}"),
-        why: "Each replica of a partition needs a broker of its own.".into(),
+        what: format!(
+            "topic `{name}` is declared with {declared} replicas but the number of live brokers is {brokers}"
+        ),
+        why: "Each replica of a partition must be on a different broker.".into(),
         help: format!("declare `replication_factor: {brokers}`, or start more brokers"),
         details: Vec::new(),
     }

@@ -38,11 +38,11 @@ impl Change {
                 let topic = topic.to_string();
                 Reversal::by(Self::DeleteTopic(DeleteTopic { topic, records: 0, accepted: false }))
             }
-            Self::AddPartitions(_) => Reversal::never("Kafka takes no partitions away."),
+            Self::AddPartitions(_) => Reversal::never("Kafka cannot remove partitions."),
             Self::Replicas(ReplicaChange::Reassign(change)) => {
                 Reversal::by(Self::Replicas(ReplicaChange::Reassign(moved_back(change))))
             }
-            Self::Replicas(_) => Reversal::never("Leaders stay, and so does what was given up of a reassignment."),
+            Self::Replicas(_) => Reversal::never("Leader elections and cancelled reassignments are not reverted."),
             Self::AlterConfig(AlterConfig { topic, config }) => {
                 Reversal::by(Self::AlterConfig(AlterConfig { topic: topic.clone(), config: swapped(config) }))
             }
@@ -65,7 +65,7 @@ impl Change {
                     let (subject, before) = (subject.clone(), Some(after.as_str().to_owned()));
                     Reversal::by(Self::SetMode(SetMode { subject, before, after: mode }))
                 }
-                None => Reversal::never("The subject had no mode of its own, and keeps the one that it has got."),
+                None => Reversal::never("The subject inherited its mode before, and keeps the mode that is set now."),
             },
             Self::RegisterSchema(RegisterSchema { subject, before: None, .. }) => {
                 Reversal::by(Self::DeleteSubject(DeleteSubject { subject: subject.clone() }))
@@ -80,7 +80,7 @@ impl Change {
                 let (user, earlier, credentials) = (change.user.clone(), change.credentials.clone(), [].into());
                 Reversal::by(Self::SetUser(SetUser { user, earlier, credentials, password: None, revision: None }))
             }
-            Self::SetUser(_) => Reversal::never("The old password does not come back: nobody can read it."),
+            Self::SetUser(_) => Reversal::never("The old password cannot be read, so it cannot be restored."),
             Self::SetQuota(SetQuota { clients, limits }) => {
                 let swap = |(usage, limit): (&Usage, &LimitChange)| {
                     (*usage, LimitChange { before: limit.after, after: limit.before })
@@ -99,10 +99,10 @@ impl Change {
             }
             Self::DeleteTopic(DeleteTopic { topic, .. }) => Reversal {
                 by: made_again(topic, claim).map(Self::CreateTopic),
-                lost: Some("Its records, and the positions that groups had in it, do not come back."),
+                lost: Some("The topic's records and committed offsets cannot be restored."),
             },
             Self::DeleteSubject(_) | Self::DeleteVersion(_) => Reversal::never(
-                "What is deleted of a subject does not come back: a schema that is registered again is a new version.",
+                "Deleted versions cannot be restored: a schema that is registered again gets a new version.",
             ),
         }
     }

@@ -35,6 +35,8 @@ pub(super) struct Risk {
 }
 
 /// The kind of damage. A cause is a phrase that identifies the risk: it has no figure that changes with traffic.
+///
+/// Saved plans store causes and `apply` compares them as strings, so a released cause must never be reworded.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Harm {
     /// Records or committed offsets can be deleted.
@@ -107,9 +109,10 @@ impl<'a> Assessor<'a> {
     fn risks(&self, change: &Change) -> Vec<Risk> {
         match change {
             Change::AddPartitions(_) => vec![
-                Risk::disruption("New records of a key may go to another partition than its old ones."),
+                Risk::disruption("New records of a key may go to a different partition than its old ones."),
                 Risk::disruption(
-                    "Order by key breaks at this moment, and state that services keep by partition no longer matches.",
+                    "Per-key ordering breaks at that point, and the partitioned state of services no longer matches \
+                     the keys.",
                 ),
             ],
             Change::AlterConfig(change) => {
@@ -144,10 +147,10 @@ impl<'a> Assessor<'a> {
         let name = &change.user;
         self.observed.clients.users.told()?.get(name)?;
         if change.destroys() {
-            let text = format!("Whoever logs in as `{name}` is refused.");
+            let text = format!("Clients can no longer authenticate as `{name}`.");
             return Some(Risk::lockout(format!("user `{name}` is deleted"), text));
         }
-        let text = format!("Clients that log in as `{name}` with its current password are refused.");
+        let text = format!("Clients that authenticate as `{name}` with its current password are rejected.");
         change.adds().then(|| Risk::lockout(format!("user `{name}` exists, and its password would be replaced"), text))
     }
 

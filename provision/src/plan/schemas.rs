@@ -48,7 +48,7 @@ fn differences(
     let references = wanted.references.iter().filter_map(|to| reference(to, latest, registry));
     let texts = match (contracts::registered(latest), contracts::declared(desired, wanted)) {
         (Ok(old), Some(new)) => differences::between(&old, &new),
-        _ => vec![Difference::Changed("the text".to_owned())],
+        _ => vec![Difference::Changed("the schema text".to_owned())],
     };
     texts.into_iter().chain(references).collect()
 }
@@ -77,12 +77,12 @@ fn closed(name: &Subject, desired: &DesiredSubject, seen: Option<&ObservedSubjec
         Some(Mode::ReadOnly) | None => seen.and_then(|seen| seen.effective_mode.as_deref().or(seen.mode.as_deref()))?,
     };
     let (what, why) = match mode {
-        "IMPORT" => ("in mode IMPORT", "In this mode a registry takes only schemas that bring their id with them."),
+        "IMPORT" => ("in mode IMPORT", "In this mode a registry accepts only schemas with an explicit id."),
         "READONLY" | "READONLY_OVERRIDE" => ("read-only", "A registry refuses new versions of a read-only subject."),
         _ => return None,
     };
     let (state, help) = if seen.is_some_and(|seen| seen.latest.is_some()) {
-        ("its schema has changed", "declare `mode: readwrite` for the schema, or take the change back")
+        ("its schema has changed", "declare `mode: readwrite` for the schema, or revert the change")
     } else {
         ("it has no schema yet", "declare `mode: readwrite` for the schema")
     };
@@ -108,8 +108,10 @@ fn not_kept(name: &Subject, desired: &DesiredSubject, latest: &Registered) -> Ve
 fn other_format(name: &Subject, format: &str, desired: &DesiredSubject) -> Problem {
     Problem {
         about: format!("subject/{name}"),
-        what: format!("subject `{name}` is in {format} and its declared schema in {}", desired.format),
-        why: "Readers of one format cannot read the other, so a registry refuses it unless the level is NONE.".into(),
+        what: format!("subject `{name}` has format {format}, but its declared schema has format {}", desired.format),
+        why: "Consumers of one format cannot read the other, so a registry rejects the change unless compatibility is \
+             NONE."
+            .into(),
         help: "declare another topic, or delete the subject if nothing uses it".into(),
         details: Vec::new(),
     }
@@ -131,7 +133,7 @@ fn register(
         reason: match latest {
             None => "the subject has no schema".into(),
             Some(latest) if latest.schema == desired.schema => {
-                format!("what is declared beside the schema differs from version {}", latest.version)
+                format!("the declared references, metadata or rules differ from version {}", latest.version)
             }
             Some(latest) => format!("the declared schema differs from version {}", latest.version),
         },
@@ -173,9 +175,9 @@ pub(super) fn contract(
             let details = report.failures.iter().flat_map(failure);
             findings.problems.push(Problem {
                 about: format!("subject/{name}"),
-                what: format!("the schema of subject `{name}` breaks the contract with {}", versions(report)),
-                why: format!("The subject's level is {}: {}.", report.level, promise(report)),
-                help: "change the schema so that it fits, or declare a looser `compatibility` for it".into(),
+                what: format!("the schema of subject `{name}` is incompatible with {}", versions(report)),
+                why: format!("The subject's compatibility level is {}: {}.", report.level, promise(report)),
+                help: "change the schema so that it is compatible, or declare a looser `compatibility` for it".into(),
                 details: details.chain(said()).collect(),
             });
             if verdict.is_some_and(|verdict| verdict.is_compatible) {
@@ -185,9 +187,11 @@ pub(super) fn contract(
         (None, Some(_)) => findings.problems.push(Problem {
             about: format!("subject/{name}"),
             what: format!("the registry refuses the schema of subject `{name}`"),
-            why: "The versions fit by the rules known here, so the registry has rules of its own, in its own words below."
+            why: "The schema passes topology's compatibility check, so the registry applies other rules. Its response \
+                 follows."
                 .into(),
-            help: "change the schema so that the registry accepts it, or declare a looser `compatibility` for it".into(),
+            help: "change the schema so that the registry accepts it, or declare a looser `compatibility` for it"
+                .into(),
             details: said().collect(),
         }),
     }
@@ -199,7 +203,7 @@ fn failure(failure: &Failure) -> Vec<String> {
         Direction::Forward => format!("readers of version {}, new data", failure.version),
     };
     if failure.differences.is_empty() {
-        return vec![format!("{who}: the formats are not the same")];
+        return vec![format!("{who}: the formats differ")];
     }
     let line = |difference: &compatibility::Difference| {
         format!("{who}: {} ({} at {})", difference.what, difference.rule.name, difference.path)
@@ -217,8 +221,8 @@ fn versions(report: &Report) -> String {
 
 fn promise(report: &Report) -> &'static str {
     match report.level.directions() {
-        [Direction::Backward] => "new readers must read what is stored",
-        [Direction::Forward] => "readers that run must read what is written from now on",
-        _ => "new and old readers must read new and old data",
+        [Direction::Backward] => "new readers must be able to read existing data",
+        [Direction::Forward] => "existing readers must be able to read new data",
+        _ => "new and old readers must be able to read new and old data",
     }
 }

@@ -50,9 +50,11 @@ fn compatibility(name: &Subject, desired: &DesiredSubject, registry: &ObservedRe
     findings.steps.push(Step {
         id: format!("subject/{name}/compatibility"),
         reason: match (desired.compatibility, implied) {
-            (Some(level), _) => format!("the level {level} is declared"),
-            (None, Some(_)) => "a subject with other settings does not inherit the registry's level".into(),
-            (None, None) => "the manifest declares no level".into(),
+            (Some(level), _) => format!("compatibility level {level} is declared"),
+            (None, Some(_)) => {
+                "a subject with other settings does not inherit the registry's compatibility level".into()
+            }
+            (None, None) => "the manifest declares no compatibility level".into(),
         },
         irreversible: false,
         risks: Vec::new(),

@@ -92,8 +92,9 @@ impl Stake {
     /// How the records that are beyond a new retention by now exceed the reviewed ones: a phrase.
     pub(crate) fn ageing(&self, now: &Measurement) -> Option<String> {
         let (before, after) = (self.measured.as_ref()?.records, now.records);
-        (after > before.saturating_mul(TOLERATED_GROWTH))
-            .then(|| format!("about {after} records are beyond the new retention by now, and {before} were reviewed"))
+        (after > before.saturating_mul(TOLERATED_GROWTH)).then(|| {
+            format!("about {after} records are now beyond the new retention, and the reviewed plan counted {before}")
+        })
     }
 
     /// How a new measurement, with ages taken at the time of the review, exceeds the reviewed one: a phrase.
@@ -102,12 +103,13 @@ impl Stake {
         let (before, after) = (reviewed.records, now.records);
         match self.scope {
             Scope::Topic if reviewed.topic_id != now.topic_id => Some("the topic was recreated".to_owned()),
-            Scope::Topic if now.written > reviewed.written => {
-                Some(format!("it was written to since ({} new offsets)", now.written - reviewed.written))
-            }
-            Scope::OlderThan(_) if after > before => {
-                Some(format!("about {after} records are beyond the new retention, and {before} were reviewed"))
-            }
+            Scope::Topic if now.written > reviewed.written => Some(format!(
+                "records were produced to it after the plan ({} new offsets)",
+                now.written - reviewed.written
+            )),
+            Scope::OlderThan(_) if after > before => Some(format!(
+                "about {after} records are beyond the new retention, and the reviewed plan counted {before}"
+            )),
             Scope::Any if after > before.saturating_mul(TOLERATED_GROWTH) => {
                 Some(format!("the topic has about {after} records, and had {before} when it was reviewed"))
             }

@@ -33,8 +33,8 @@ fn no_registry(subjects: usize) -> Problem {
     Problem {
         about: "registry".into(),
         what: format!("the environment has no schema registry for the declared subjects ({subjects})"),
-        why: "Keys and values that are records of a schema carry its id, which only a registry gives out.".into(),
-        help: "give the environment a `registry` with a `url`".into(),
+        why: "Keys and values with a schema carry a schema id, which only a registry can assign.".into(),
+        help: "add a `registry` with a `url` to the environment".into(),
         details: Vec::new(),
     }
 }

@@ -378,7 +378,7 @@ fn state_that_begins_with_nothing_behind_what_was_read_is_a_risk() {
     assert_eq!(risks(&[]), [""; 0]);
     let risk = &risks(&["orders"])[0];
     assert!(
-        risk.contains("what it keeps begins with nothing") && risk.contains("stops at the first old row"),
+        risk.contains("starts with empty state") && risk.contains("stops at the first update of an existing row"),
         "{risk}"
     );
 }

@@ -73,17 +73,17 @@ fn begins_with_nothing(changelog: &TopicName, desired: &Desired, observed: &Obse
     observed.groups.iter().find(|group| group.name == reader.group && !group.topics.is_empty())?;
     let service = &reader.service;
     let until_then = if reader.sums_of_rows.contains(changelog) {
-        " Until then it stops at the first old row that changes."
+        " Until then, the processor stops at the first update of an existing row."
     } else {
         ""
     };
     let is_aggregate = desired.aggregates.values().any(|aggregate| aggregate == service);
     let command = if is_aggregate { "aggregates rebuild" } else { "processors reset" };
     let renamed = left_behind(reader, desired, observed)
-        .map(|stage| format!(" If it was called `{stage}`, write `was: {stage}`."));
+        .map(|stage| format!(" If the stage was renamed from `{stage}`, add `was: {stage}`."));
     Some(format!(
-        "Processor `{service}` has read records before that this stage will not know: what it keeps begins with nothing. \
-         `topology {command} {service}` lets it read them again.{until_then}{}",
+        "This stage starts with empty state, without the records that processor `{service}` has already consumed. \
+         `topology {command} {service}` reprocesses them.{until_then}{}",
         renamed.unwrap_or_default()
     ))
 }

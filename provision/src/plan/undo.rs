@@ -81,7 +81,7 @@ impl Undo<'_> {
         };
         let is_handed_over = matches!(change, Change::HandOver(_));
         if let Some(manifest) = self.view.other(&claimed).filter(|_| !is_handed_over) {
-            self.left.push(format!("{claimed}: it is manifest {manifest}'s now"));
+            self.left.push(format!("{claimed}: manifest {manifest} owns it now"));
             return;
         }
         if let Some(manifest) = self.view.heir(&claimed).filter(|_| change.destroys()) {
@@ -107,7 +107,7 @@ impl Undo<'_> {
                 }
                 self.findings.steps.push(Step {
                     id,
-                    reason: format!("run {} has changed it", self.run.id),
+                    reason: format!("run {} changed it", self.run.id),
                     risks: reversal.lost.into_iter().map(str::to_owned).collect(),
                     ..step(change)
                 });
@@ -123,7 +123,7 @@ impl Undo<'_> {
         self.view.delete_topics(&[(topic, claim)], &deletion, self.findings);
         for step in &mut self.findings.steps[before..] {
             id.clone_into(&mut step.id);
-            step.reason = format!("run {} has made it", self.run.id);
+            step.reason = format!("run {} created it", self.run.id);
         }
     }
 }
@@ -143,13 +143,13 @@ impl View<'_> {
         match change {
             Change::CreateTopic(ref wanted) => {
                 let is_there = self.observed.topics.contains_key(wanted.topic.as_str());
-                if is_there { Since::Other("somebody has made it again".into()) } else { Since::Same(change) }
+                if is_there { Since::Other("it has been recreated".into()) } else { Since::Same(change) }
             }
             Change::DeleteTopic(ref wanted) => {
                 let claimed = Claimed::Topic(wanted.topic.clone());
                 match (self.observed.topics.contains_key(&wanted.topic), self.manifest(&claimed)) {
                     (false, _) => Since::Back,
-                    (true, None) => Since::Other("somebody has made another one of this name".into()),
+                    (true, None) => Since::Other("it has been deleted and recreated".into()),
                     (true, Some(_)) => Since::Same(change),
                 }
             }
@@ -236,7 +236,7 @@ impl View<'_> {
         match latest.filter(|latest| latest.version > before) {
             None => Since::Back,
             Some(latest) if is_same(&latest.schema, done) => Since::Same(change(latest.version)),
-            Some(latest) => Since::Other(format!("version {} has followed", latest.version)),
+            Some(latest) => Since::Other(format!("version {} was registered after it", latest.version)),
         }
     }
 
@@ -270,11 +270,11 @@ impl ObservedSubject {
 }
 
 fn gone() -> Since {
-    Since::Other("it is not there any more".into())
+    Since::Other("it no longer exists".into())
 }
 
 fn untold() -> Since {
-    Since::Other("the cluster does not tell how it is now".into())
+    Since::Other("its current state cannot be read".into())
 }
 
 fn compared<T: PartialEq>(now: &T, before: &T, after: &T, change: Change) -> Since {

@@ -47,7 +47,8 @@ fn step(change: &SetUser, wanted: &DesiredUser, log: &ClaimLog) -> Option<Step> 
     let known = log.told().map(|claims| claims.get(&Claimed::User(name.clone())).and_then(Applied::revision_of));
     let is_renewed = wanted.revision.is_some() && known.is_some_and(|known| known != wanted.revision);
     let lost: Vec<&str> = change.lost().map(ScramMechanism::as_str).collect();
-    let lost = (!lost.is_empty()).then(|| format!("Whoever logs in as `{name}` with {} is refused.", lost.join(", ")));
+    let lost =
+        (!lost.is_empty()).then(|| format!("Clients can no longer authenticate as `{name}` with {}.", lost.join(", ")));
     let bare = |id: &str, reason: &str, change| Step {
         id: format!("user/{name}/{id}"),
         reason: reason.to_owned(),
@@ -63,21 +64,23 @@ fn step(change: &SetUser, wanted: &DesiredUser, log: &ClaimLog) -> Option<Step> 
     let is_set = change.credentials.iter().all(has);
     if is_set && !is_renewed {
         let change = SetUser { password: None, ..change.clone() };
-        return lost.is_some().then(|| bare("mechanisms", "it is to log in in fewer ways", change));
+        return lost.is_some().then(|| bare("mechanisms", "a SCRAM mechanism was removed", change));
     }
     let reason = match (is_renewed, known.flatten(), wanted.revision) {
-        (true, Some(known), Some(wanted)) => format!("its password is revision {wanted} now, and was {known}"),
-        (true, None, Some(wanted)) => format!("its password is revision {wanted}, and nobody knows which it had"),
-        _ => "its password is to be kept in another way, and only whoever sets it can do that".to_owned(),
+        (true, Some(known), Some(wanted)) => format!("its password revision is now {wanted}, and was {known}"),
+        (true, None, Some(wanted)) => {
+            format!("its password revision is {wanted}, and the previous revision is unknown")
+        }
+        _ => "its SCRAM mechanisms or iterations have changed, which requires setting the password".to_owned(),
     };
     let mut step = bare("password", &reason, change.clone());
     step.irreversible = true;
     let old = if is_renewed {
         "the old password".to_owned()
     } else {
-        format!("another password than that in {}", wanted.password)
+        format!("a password other than the one in {}", wanted.password)
     };
-    step.risks.insert(0, format!("Whoever logs in as `{name}` with {old} is refused."));
+    step.risks.insert(0, format!("Clients can no longer authenticate as `{name}` with {old}."));
     Some(step)
 }
 
@@ -87,7 +90,7 @@ pub(super) fn removal(name: &str, observed: &Observed) -> Option<Step> {
     let change = SetUser { user: name.to_owned(), earlier, credentials: [].into(), password: None, revision: None };
     Some(Step {
         id: format!("user/{name}/delete"),
-        risks: vec![format!("Whoever logs in as `{name}` is refused.")],
+        risks: vec![format!("Clients can no longer authenticate as `{name}`.")],
         ..super::claims::step(Change::SetUser(change))
     })
 }

@@ -139,7 +139,7 @@ impl Client {
     /// What it has of these subjects, whatever is declared.
     pub(crate) async fn present(&self, subjects: BTreeSet<Subject>) -> Result<ObservedRegistry, Error> {
         let defaults = self.blocking(Self::defaults).await;
-        let defaults = defaults.map_err(|refusal| self.error("tell its settings", refusal))?;
+        let defaults = defaults.map_err(|refusal| self.error("return its settings", refusal))?;
         let asked = subjects.into_iter().map(|subject| {
             move |client: &Self| {
                 let seen = client.present_subject(subject.as_str());

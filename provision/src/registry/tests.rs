@@ -141,9 +141,9 @@ fn what_is_no_registry_is_called_what_it_is() {
         let (client, _requests) = registry(&[(status, text)]);
         client.latest("s").unwrap_err().reason.to_string()
     };
-    assert!(reason(200, "<html>Log in</html>").ends_with("it answers with a web page"));
+    assert!(reason(200, "<html>Log in</html>").ends_with("it returned a web page"));
     assert_eq!(reason(403, "<html>Forbidden</html>"), "not authorized: a web page (HTTP 403)");
-    assert_eq!(reason(302, ""), "it sends on to nowhere");
+    assert_eq!(reason(302, ""), "redirected to nowhere");
     assert_eq!(reason(418, "short\u{7} and\nstout"), "short and (HTTP 418)");
 }
 
@@ -173,7 +173,7 @@ fn a_failed_import_says_which_subjects_stay_in_mode_import() {
     let refusal = client.import(&one_version(), &|_| ControlFlow::Continue(())).unwrap_err();
     assert_eq!(
         refusal.reason.to_string(),
-        "taken (HTTP 422); the mode IMPORT could not be taken back from `a` (not authorized: not you (HTTP 403))"
+        "taken (HTTP 422); could not revert mode IMPORT on `a` (not authorized: not you (HTTP 403))"
     );
 }
 

@@ -96,9 +96,9 @@ impl Transport {
             code: 0,
             message: String::new(),
             reason: if is_page(&text) {
-                Reason::OtherProtocol("the API of a schema registry: it answers with a web page")
+                Reason::OtherProtocol("the Schema Registry API: it returned a web page")
             } else {
-                Reason::Other(format!("it answered something that is not a registry's answer ({error})"))
+                Reason::Other(format!("the response is not a Schema Registry response ({error})"))
             },
         })
     }
@@ -243,7 +243,7 @@ fn unanswered(error: &ureq::Error) -> Refusal {
             _ => Reason::Other(error.to_string()),
         },
         ureq::Error::Tls(_) | ureq::Error::Rustls(_) | ureq::Error::Pem(_) => Reason::Tls(error.to_string()),
-        ureq::Error::Protocol(_) => Reason::OtherProtocol("HTTP, or only under TLS (`https://`)"),
+        ureq::Error::Protocol(_) => Reason::OtherProtocol("plain HTTP; it may require TLS (`https://`)"),
         other => Reason::Other(other.to_string()),
     };
     Refusal { status: 0, code: 0, message: String::new(), reason }
@@ -271,7 +271,7 @@ fn trusted(file: Option<&str>) -> Result<RootCerts, Error> {
         if certificates.len() == before {
             return Err(unreadable(std::io::Error::new(
                 std::io::ErrorKind::InvalidData,
-                "it holds no PEM certificate",
+                "it contains no PEM certificate",
             )));
         }
     }

@@ -58,10 +58,10 @@ fn reassigned(change: &Reassign) -> Vec<(&'static str, String)> {
     }
     if let Some(rate) = change.throttle {
         let seconds = load.busiest().div_ceil(rate.max(1));
-        shown.push(("throttle", format!("{}/s for each broker, so at least {}", size(rate), span(seconds))));
+        shown.push(("throttle", format!("{}/s per broker, so at least {}", size(rate), span(seconds))));
     }
     if change.min_in_sync.is_some() {
-        shown.push(("min.insync.replicas", format!("{} until the copies are complete", change.before)));
+        shown.push(("min.insync.replicas", format!("{} until the reassignment completes", change.before)));
     }
     shown
 }

@@ -29,7 +29,7 @@ impl Run {
 fn shown(fate: &Fate, paint: Paint) -> String {
     match fate {
         Fate::Planned => paint.change("not sent"),
-        Fate::Sent => paint.change("sent, and not answered: it may or may not have been done"),
+        Fate::Sent => paint.change("sent without a response: it may or may not have taken effect"),
         Fate::Answered { outcome: Outcome::Done { note: None } } => paint.add("done"),
         Fate::Answered { outcome: Outcome::Done { note: Some(note) } } => format!("{}: {note}", paint.add("done")),
         Fate::Answered { outcome: Outcome::Failed { why, .. } } => format!("{}: {why}", paint.remove("failed")),

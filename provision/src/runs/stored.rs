@@ -253,10 +253,10 @@ impl PlannedStep {
 impl Damage {
     fn of(self, id: &RunId) -> Unreadable {
         let (why, help) = match self {
-            Self::Later => ("a later release of this program has written it", "use the latest release to see it"),
+            Self::Later => ("it was written by a newer version of topology", "upgrade topology to read it"),
             Self::Broken => (
                 "its records are damaged",
-                "run `topology plan`, which compares the cluster itself and needs no record",
+                "run `topology plan`, which reads the cluster directly and needs no run record",
             ),
         };
         Unreadable { id: id.clone(), why: why.into(), help: help.into() }

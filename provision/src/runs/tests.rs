@@ -49,10 +49,10 @@ fn runs_that_cannot_be_read_do_not_hide_the_others() {
     assert_eq!((found.state, found.ended, found.done()), (RunState::Ended, Some(9), 0));
     assert_eq!(found.steps[0].fate, Fate::Sent);
     let why = |name: &str| runs.find(name).unwrap_err().to_string();
-    assert_eq!(why("b"), "run bbbbbbbb cannot be read: a later release of this program has written it");
+    assert_eq!(why("b"), "run bbbbbbbb cannot be read: it was written by a newer version of topology");
     assert_eq!(why("c"), "run cccccccc cannot be read: its records are damaged");
-    assert_eq!(why("d"), "the cluster remembers no run `d`");
-    assert_eq!(why(""), "the names of 3 runs begin with ``");
+    assert_eq!(why("d"), "the cluster has no record of run `d`");
+    assert_eq!(why(""), "3 run ids begin with ``");
 }
 
 #[test]

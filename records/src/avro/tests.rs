@@ -58,27 +58,24 @@ fn what_does_not_fit_is_told_with_its_place() {
         order.as_object_mut().expect("it is an object").extend(change.as_object().cloned().unwrap_or_default());
         encoder().write(&order).expect_err("it does not fit").to_string()
     };
-    assert_eq!(wrong(json!({ "id": 7 })), "`id`: a text is needed, and this is the number 7");
+    assert_eq!(wrong(json!({ "id": 7 })), "`id`: expected a string, found the number 7");
     assert_eq!(
         wrong(json!({ "lines": [{ "sku": "x", "count": 1 }, { "sku": "x" }] })),
-        "`lines[1].count`: it is missing, and the schema has no default for it"
+        "`lines[1].count`: the field is missing, and the schema has no default for it"
     );
-    assert_eq!(wrong(json!({ "amuont": 1 })), "`amuont`: the schema has no such field; is `amount` meant?");
-    assert_eq!(
-        wrong(json!({ "status": "LOST" })),
-        "`status`: one of NEW, PAID is needed, and this is the text \"LOST\""
-    );
+    assert_eq!(wrong(json!({ "amuont": 1 })), "`amuont`: the schema has no such field; did you mean `amount`?");
+    assert_eq!(wrong(json!({ "status": "LOST" })), "`status`: expected one of NEW, PAID, found the string \"LOST\"");
     assert_eq!(
         wrong(json!({ "amount": "1.234" })),
-        "`amount`: a decimal with at most 2 digits after the point is needed, and this is the text \"1.234\""
+        "`amount`: expected a decimal with at most 2 digits after the point, found the string \"1.234\""
     );
     assert_eq!(
         wrong(json!({ "paid_at": "noon" })),
-        "`paid_at`: a time such as `2026-03-01T09:30:00Z` is needed, and this is the text \"noon\""
+        "`paid_at`: expected a time such as `2026-03-01T09:30:00Z`, found the string \"noon\""
     );
     assert_eq!(
         wrong(json!({ "source": true })),
-        "`source`: a value of one of int, string, shop.Status is needed, and this is true"
+        "`source`: expected a value of one of int, string, shop.Status, found true"
     );
 }
 

@@ -38,12 +38,12 @@ impl Writer<'_> {
             Type::Null => value.is_null().then_some(()).ok_or_else(|| needed("null", value))?,
             Type::Boolean => encode::boolean(value.as_bool().ok_or_else(|| needed("true or false", value))?, out),
             Type::Int => encode::int(int(value)?, out),
-            Type::Long => encode::long(whole(value).ok_or_else(|| needed("a whole number of 64 bits", value))?, out),
+            Type::Long => encode::long(whole(value).ok_or_else(|| needed("a 64-bit integer", value))?, out),
             #[expect(clippy::cast_possible_truncation, reason = "a float has fewer digits than JSON's numbers")]
             Type::Float => encode::float(number(value)? as f32, out),
             Type::Double => encode::double(number(value)?, out),
             Type::Bytes => encode::bytes(&self.bytes(value)?, out),
-            Type::String => encode::string(value.as_str().ok_or_else(|| needed("a text", value))?, out),
+            Type::String => encode::string(value.as_str().ok_or_else(|| needed("a string", value))?, out),
             Type::Logical(logical) => self.logical(*logical, value, out)?,
             Type::Array(items) => {
                 let list = value.as_array().ok_or_else(|| needed("a list", value))?;
@@ -112,7 +112,7 @@ impl Writer<'_> {
     fn record(self, fields: &[Field], members: &Map<String, Value>, out: &mut Vec<u8>) -> Result<(), Misfit> {
         let names = || fields.iter().map(|field| &*field.name);
         if let Some(unknown) = members.keys().find(|key| !names().any(|name| name == key.as_str())) {
-            let help = nearest(unknown, names()).map(|name| format!("; is `{name}` meant?")).unwrap_or_default();
+            let help = nearest(unknown, names()).map(|name| format!("; did you mean `{name}`?")).unwrap_or_default();
             return Err(Misfit::at(unknown, format!("the schema has no such field{help}")));
         }
         for field in fields {
@@ -122,7 +122,7 @@ impl Writer<'_> {
                     let default = plain(default);
                     Self { bytes_are: Notation::Characters, ..self }.value(&field.schema, &default, out)
                 }
-                (None, None) => Err(Misfit::absence("it is missing, and the schema has no default for it")),
+                (None, None) => Err(Misfit::absence("the field is missing, and the schema has no default for it")),
             }
             .map_err(|misfit| misfit.in_field(&field.name))?;
         }
@@ -169,7 +169,7 @@ impl Writer<'_> {
         if bytes.len() == size {
             return Ok(bytes);
         }
-        Err(Misfit::new(format!("{size} bytes are needed, and these are {}", bytes.len())))
+        Err(Misfit::new(format!("expected {size} bytes, found {}", bytes.len())))
     }
 
     fn bytes(self, value: &Value) -> Result<Vec<u8>, Misfit> {
@@ -203,7 +203,7 @@ fn symbol(symbols: &[Symbol], value: &Value) -> Result<usize, Misfit> {
 
 fn int(value: &Value) -> Result<i32, Misfit> {
     let int = whole(value).and_then(|number| i32::try_from(number).ok());
-    int.ok_or_else(|| needed("a whole number of 32 bits", value))
+    int.ok_or_else(|| needed("a 32-bit integer", value))
 }
 
 fn number(value: &Value) -> Result<f64, Misfit> {
@@ -237,7 +237,7 @@ fn sign_extended(number: i128, size: usize) -> Option<Vec<u8>> {
 }
 
 fn needed(what: &str, value: &Value) -> Misfit {
-    Misfit::new(format!("{what} is needed, and this is {}", described(value)))
+    Misfit::new(format!("expected {what}, found {}", described(value)))
 }
 
 /// A default as the schema writes it.

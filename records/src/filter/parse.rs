@@ -16,8 +16,8 @@ pub(super) fn parse(text: &str) -> Result<Expression, Mistake> {
     let expression = parser.either()?;
     match parser.tokens.get(parser.next) {
         None => Ok(expression),
-        Some(Token { kind: Kind::Sign("="), .. }) => Err(parser.mistake("`=` compares nothing: write `==`")),
-        Some(Token { kind: Kind::Sign(")"), .. }) => Err(parser.mistake("this `)` closes nothing")),
+        Some(Token { kind: Kind::Sign("="), .. }) => Err(parser.mistake("`=` is not a comparison: use `==`")),
+        Some(Token { kind: Kind::Sign(")"), .. }) => Err(parser.mistake("unmatched `)`")),
         Some(_) => Err(parser.mistake("`&&` or `||` is missing")),
     }
 }
@@ -61,7 +61,7 @@ impl Parser<'_> {
     fn single(&mut self) -> Result<Expression, Mistake> {
         self.depth += 1;
         if self.depth > DEPTH {
-            return Err(self.mistake("this is nested too deep"));
+            return Err(self.mistake("the filter is nested too deeply"));
         }
         let expression = if self.take("!") {
             Expression::Not(Box::new(self.single()?))
@@ -107,7 +107,7 @@ impl Parser<'_> {
             Some(Kind::Word(word)) if word == "true" || word == "false" => Operand::Literal((word == "true").into()),
             Some(Kind::Word(word)) if PARTS.contains(&word.as_str()) => return self.path(),
             Some(Kind::Word(word)) => {
-                return Err(self.mistake(format!("`{word}` is no part of a record: is `value.{word}` meant?")));
+                return Err(self.mistake(format!("`{word}` is not a part of a record: did you mean `value.{word}`?")));
             }
             Some(Kind::Sign(_)) | None => return Err(self.missing()),
         };
@@ -143,7 +143,7 @@ impl Parser<'_> {
 
     fn name(&mut self) -> Result<Step, Mistake> {
         let Some(Token { kind: Kind::Word(name), .. }) = self.tokens.get(self.next) else {
-            return Err(self.mistake("the name of a field is missing"));
+            return Err(self.mistake("a field name is missing"));
         };
         let name = Step::Name(name.clone());
         self.next += 1;
@@ -158,7 +158,7 @@ impl Parser<'_> {
             }
             _ => None,
         };
-        let step = step.ok_or_else(|| self.mistake("a position or a name in quotes is missing"))?;
+        let step = step.ok_or_else(|| self.mistake("an index or a quoted field name is missing"))?;
         self.next += 1;
         Ok(step)
     }

@@ -43,14 +43,15 @@ fn token(text: &str, at: usize, first: char) -> Result<(Kind, usize), Mistake> {
     let rest = &text[at..];
     let mistake = |reason: String| Mistake { text: text.to_owned(), at, reason };
     if matches!(first, '"' | '\'') {
-        return quoted(rest, first).ok_or_else(|| mistake(format!("the text has no end: a `{first}` is missing")));
+        return quoted(rest, first)
+            .ok_or_else(|| mistake(format!("unterminated string: the closing `{first}` is missing")));
     }
     let is_negative = first == '-' && rest[1..].starts_with(|next: char| next.is_ascii_digit());
     if first.is_ascii_digit() || is_negative {
         let is_part = |letter: char| letter.is_ascii_alphanumeric() || letter == '.';
         let length = 1 + rest[1..].find(|letter| !is_part(letter)).unwrap_or(rest.len() - 1);
         let number = serde_json::from_str(&rest[..length]);
-        let number = number.map_err(|_| mistake(format!("`{}` is no number", &rest[..length])))?;
+        let number = number.map_err(|_| mistake(format!("`{}` is not a number", &rest[..length])))?;
         return Ok((Kind::Literal(number), length));
     }
     if first.is_alphabetic() || first == '_' {
@@ -58,7 +59,7 @@ fn token(text: &str, at: usize, first: char) -> Result<(Kind, usize), Mistake> {
         return Ok((Kind::Word(rest[..length].to_owned()), length));
     }
     let sign = SIGNS.iter().find(|sign| rest.starts_with(**sign));
-    let sign = sign.ok_or_else(|| mistake(format!("`{first}` means nothing here")))?;
+    let sign = sign.ok_or_else(|| mistake(format!("unexpected character `{first}`")))?;
     Ok((Kind::Sign(sign), sign.len()))
 }
 

@@ -15,7 +15,7 @@ use crate::partitions::{PartitionId, Partitions};
 impl Partitions {
     /// As [`commit`](Self::commit), and each offset retains the metadata that is committed in its partition.
     pub fn commit_with_metadata(&self, offsets: &BTreeMap<PartitionId, i64>) -> Result<Commit, Error> {
-        let failed = |error| self.listener.error("commit the positions", error);
+        let failed = |error| self.listener.error("commit the offsets", error);
         let mut asked = TopicPartitionList::with_capacity(offsets.len());
         for (topic, partition) in offsets.keys() {
             asked.add_partition(topic, *partition);

@@ -15,8 +15,8 @@ use super::node::{Kind, Node, Section};
 use crate::import::FoundService;
 use crate::source::Location;
 
-const NO_PLACE: &str = "the manifest has no place for it";
-const DESCRIBES: &str = "it only describes, and the manifest has no place for it";
+const NO_PLACE: &str = "the manifest has no equivalent";
+const DESCRIBES: &str = "it is documentation, and the manifest has no equivalent";
 
 /// The path from a channel to the settings of its topic.
 const BINDINGS: [&str; 3] = ["bindings", "kafka", "topicConfiguration"];
@@ -64,9 +64,9 @@ pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
             application.operation(&key.text, operation, &topics, draft);
         }
         if !version.starts_with(['2', '3']) {
-            draft.leave(root.place, &format!("version {version}"), "", "versions 2 and 3 are known");
+            draft.leave(root.place, &format!("version {version}"), "", "only versions 2 and 3 are supported");
         }
-        document.leave("servers", "where a cluster is belongs into `environments`", draft);
+        document.leave("servers", "cluster addresses belong in `environments`", draft);
         for key in ["info", "id", "tags", "externalDocs"] {
             document.leave(key, DESCRIBES, draft);
         }
@@ -89,7 +89,7 @@ fn choose_counts(topic: &str, place: Location, draft: &mut Draft) {
         chosen.push((noun, default));
     }
     for (noun, default) in chosen {
-        let why = format!("the document does not give it; the manifest says {default}");
+        let why = format!("the document does not specify it; the manifest uses {default}");
         draft.leave(place, &format!("the number of {noun}"), &kafka_of(topic), &why);
     }
 }
@@ -153,7 +153,7 @@ impl Application<'_> {
             config: kafka.settings("topicConfiguration"),
         };
         drop(kafka.take("bindingVersion"));
-        kafka.end("the bindings for Kafka have no such key", draft);
+        kafka.end("the Kafka bindings have no such key", draft);
         bindings.end("it is for another protocol", draft);
         let doc = channel.text("description", draft);
         let mut messages: Vec<Node> = Vec::new();
@@ -200,7 +200,9 @@ impl Application<'_> {
                 draft.unresolved(operation.place, "`action`", &operation.of, "it is neither `send` nor `receive`");
             }
             Some(topic) => Self::action(&action, topic, operation, service, draft),
-            None => draft.leave(operation.place, &operation.of.clone(), "", "its channel is no topic of the manifest"),
+            None => {
+                draft.leave(operation.place, &operation.of.clone(), "", "its channel is not a topic of the manifest")
+            }
         }
     }
 
@@ -211,7 +213,7 @@ impl Application<'_> {
         let group = kafka.take("groupId").and_then(|node| constant(&node));
         kafka.leave("clientId", DESCRIBES, draft);
         drop(kafka.take("bindingVersion"));
-        kafka.end("the bindings for Kafka have no such key", draft);
+        kafka.end("the Kafka bindings have no such key", draft);
         bindings.end("it is for another protocol", draft);
         let doc = operation.text("description", draft).map(|doc| line(&doc));
         for key in ["operationId", "title", "summary", "tags", "externalDocs", "traits", "security", "reply"] {

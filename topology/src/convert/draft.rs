@@ -122,7 +122,7 @@ impl Draft {
         for (key, count) in [("partitions", &topic.partitions), ("replication_factor", &topic.replication_factor)] {
             let is_default = count.as_ref().is_none_or(|count| count.as_text().and_then(whole) == Some(-1));
             if is_default && !lint::is_internal(&topic.name) && topic.name.parse::<TopicName>().is_ok() {
-                self.mark(Slot::Implicit, topic.place, (&format!("`{key}`"), &topic.of), "it is left to the brokers");
+                self.mark(Slot::Implicit, topic.place, (&format!("`{key}`"), &topic.of), "it uses the broker default");
             }
         }
         self.add(topic, |known, new| {
@@ -223,7 +223,7 @@ impl Draft {
             count => count
                 .filter(|count| (1..=most).contains(count))
                 .and_then(|count| count.try_into().ok())
-                .ok_or_else(|| format!("`{text}` is not a whole number from 1 to {most}")),
+                .ok_or_else(|| format!("`{text}` is not an integer from 1 to {most}")),
         });
         count.unwrap_or_else(|why| {
             self.mark(Slot::Field(topic.name.clone(), key), node.place, (&format!("`{key}`"), &topic.of), &why);

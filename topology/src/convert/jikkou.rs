@@ -15,7 +15,7 @@ const UNKNOWN: &str = "Jikkou has no such key";
 /// How often it hashes a password.
 const ITERATIONS: &str = "8192";
 const AUTHORIZATION: &str = "KafkaPrincipalAuthorization";
-const NO_PLACE: &str = "the manifest has no place for it";
+const NO_PLACE: &str = "the manifest has no equivalent";
 
 pub(super) fn is_ours(document: &Node) -> bool {
     document.get("apiVersion").and_then(Node::as_text).is_some_and(|api| api.contains("jikkou.io/"))
@@ -262,12 +262,17 @@ fn user(resource: Resource, draft: &mut Draft) {
                 let iterations = way.or("iterations", ITERATIONS).ok();
                 match iterations.and_then(|count| whole(&count)?.try_into().ok()) {
                     Some(iterations) => drop(credentials.insert(mechanism, iterations)),
-                    None => draft.unresolved(way.place, "`iterations`", &way.of, "it is not a whole number"),
+                    None => draft.unresolved(way.place, "`iterations`", &way.of, "it is not an integer"),
                 }
             }
-            None => draft.leave(way.place, "how it logs in", &way.of, "a manifest has users with passwords only"),
+            None => draft.leave(
+                way.place,
+                "the authentication",
+                &way.of,
+                "a manifest supports only users with passwords (SCRAM)",
+            ),
         }
-        way.leave("password", "a manifest names the variable that has it", draft);
+        way.leave("password", "a manifest refers to a password by its environment variable", draft);
         way.end(UNKNOWN, draft);
     }
     spec.end(UNKNOWN, draft);
@@ -291,7 +296,7 @@ fn quota(resource: Resource, draft: &mut Draft) {
         "USERS_DEFAULT" => vec![(Trait::User, None)],
         "CLIENTS_DEFAULT" => vec![(Trait::ClientId, None)],
         _ => {
-            let why = format!("its type `{kind}` does not fit whom it names");
+            let why = format!("its type `{kind}` does not match its entity");
             return draft.unresolved(spec.place, &spec.of, "", &why);
         }
     };
@@ -319,7 +324,7 @@ fn subject(resource: Resource, draft: &mut Draft) {
         let mut reference = Section::of(spec.of.clone(), node, draft);
         let (name, subject) = (reference.text("name", draft), reference.text("subject", draft));
         references.extend(name.zip(subject));
-        reference.leave("version", "a manifest refers to the latest", draft);
+        reference.leave("version", "a manifest always references the latest version", draft);
         reference.end(UNKNOWN, draft);
     }
     let level = spec.text("compatibilityLevel", draft).map(|level| ("compatibility", level));

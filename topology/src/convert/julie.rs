@@ -24,7 +24,7 @@ use crate::access::Resource;
 use crate::ir::Trait;
 
 const UNKNOWN: &str = "JulieOps has no such key";
-const NO_PLACE: &str = "the manifest has no place for it";
+const NO_PLACE: &str = "the manifest has no equivalent";
 const RBAC: &str = "it is for Confluent's role bindings, which are not ACLs";
 
 pub(super) fn is_ours(document: &Node) -> bool {
@@ -168,7 +168,7 @@ impl Shared {
                 Some(templates) => roles::custom(holders, templates, draft),
                 None if holders.iter().any(|holder| holder.get("principal").is_some()) => {
                     let what = format!("the custom role `{}`", key.text);
-                    draft.mark(Slot::Acl, key.place, (&what, &of), "name the roles file that defines it too");
+                    draft.mark(Slot::Acl, key.place, (&what, &of), "also pass the roles file that defines it");
                 }
                 None => draft.leave(key.place, &format!("`{}`", key.text), &of, UNKNOWN),
             }

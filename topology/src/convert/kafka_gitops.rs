@@ -115,7 +115,7 @@ fn settings(mut settings: Section, draft: &mut Draft) {
     topics.leave("blacklist", "a manifest leaves alone what it does not declare", draft);
     topics.end(UNKNOWN, draft);
     drop((settings.take("files"), settings.take("services")));
-    settings.end("it is for kafka-gitops itself", draft);
+    settings.end("it configures kafka-gitops itself", draft);
 }
 
 fn service(name: &str, service: &mut Section, holder: (&Grantee, Options), draft: &mut Draft) {

@@ -7,7 +7,7 @@ use super::quotas;
 use crate::access;
 use crate::ir::{ScramMechanism, Trait};
 
-const OF_KUBERNETES: &str = "it is for Kubernetes";
+const OF_KUBERNETES: &str = "it applies only to Kubernetes";
 const UNKNOWN: &str = "Strimzi has no such key";
 /// How often it hashes a password.
 const ITERATIONS: u32 = 4096;
@@ -39,7 +39,7 @@ pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
         let of = if kind.is_empty() { "a document".to_owned() } else { format!("{kind} `{name}`") };
         let managed = document.at(&["metadata", "annotations", "strimzi.io/managed"]).and_then(Node::as_text);
         match kind.as_str() {
-            _ if !is_ours(&document) => draft.leave(place, &of, "", "it is no resource of Strimzi's"),
+            _ if !is_ours(&document) => draft.leave(place, &of, "", "it is not a Strimzi resource"),
             _ if document.at(&["metadata", "deletionTimestamp"]).is_some_and(|time| time.as_text().is_some()) => {
                 draft.leave(place, &of, "", "it is being deleted");
             }
@@ -48,7 +48,7 @@ pub(super) fn read(documents: Vec<Node>, draft: &mut Draft) {
             }
             "KafkaTopic" => topic(Resource::of(of, name, document, draft), draft),
             "KafkaUser" => user(Resource::of(of, name, document, draft), draft),
-            _ => draft.leave(place, &of, "", "only topics and users are read; clusters belong into `environments`"),
+            _ => draft.leave(place, &of, "", "only topics and users are imported; clusters belong in `environments`"),
         }
     }
 }
@@ -111,7 +111,12 @@ fn user(Resource { name, mut spec }: Resource, draft: &mut Draft) {
     if way == Some("scram-sha-512") {
         draft.found.access.users.insert(user, [(ScramMechanism::Sha512, ITERATIONS)].into());
     } else if let Some(login) = login {
-        draft.leave(login.place, "how it logs in", &spec.of, "a manifest has users with passwords only");
+        draft.leave(
+            login.place,
+            "the authentication",
+            &spec.of,
+            "a manifest supports only users with passwords (SCRAM)",
+        );
     }
     let mut limits = spec.inner("quotas", draft);
     quotas::take(&[(Trait::User, Some(name))], &mut limits, draft);

@@ -32,7 +32,7 @@ pub(super) fn settle(draft: &mut Draft, sources: &Sources, read: ReadFile<'_>) -
     for DeclaredSubject { place, name, format, text, references, settings } in std::mem::take(&mut draft.schemas) {
         let what = format!("subject `{name}`");
         if places.contains_key(&name) {
-            draft.leave(place, &what, "", "it is declared before");
+            draft.leave(place, &what, "", "it is already declared");
             continue;
         }
         let text = match text {
@@ -45,7 +45,12 @@ pub(super) fn settle(draft: &mut Draft, sources: &Sources, read: ReadFile<'_>) -
         };
         let (settings, others): (Vec<_>, Vec<_>) = settings.into_iter().partition(is_known);
         for (key, word) in others {
-            draft.unresolved(place, &format!("the {key}"), &what, &format!("`{word}` is not one of a registry"));
+            draft.unresolved(
+                place,
+                &format!("the {key}"),
+                &what,
+                &format!("`{word}` is not a value that a schema registry accepts"),
+            );
         }
         match format.and_then(|format| Ok((format, text?))) {
             Ok((format, schema)) => {

@@ -96,7 +96,7 @@ pub(super) fn read(
         Instance::root(&configuration, directory, module, inputs).expand(draft);
     }
     for (name, place) in configuration.defaults_used.take() {
-        let why = "no variable file sets it, so its default was used; name the `.tfvars` file if you use one";
+        let why = "no variable file sets it, so its default was used; pass the `.tfvars` file if you use one";
         draft.leave(place, "any other value", &format!("variable `{name}`"), why);
     }
     Ok(())
@@ -125,9 +125,9 @@ fn parse(file: FileId, name: &str, text: &str) -> Result<Input, Box<Diagnostic>>
     let body = hcl_edit::parser::parse_body(text).map_err(|error| {
         let start = error.location().offset().min(text.len());
         let width = text.get(start..).and_then(|rest| rest.chars().next()).map_or(0, char::len_utf8);
-        Diagnostic::error("import::syntax", format!("the HCL breaks off: {}", error.message()))
+        Diagnostic::error("import::syntax", format!("HCL syntax error: {}", error.message()))
             .label(Location { file, span: Span::from(start..start + width) }, "here")
-            .help("correct the file until `terraform validate` takes it")
+            .help("correct the file until `terraform validate` accepts it")
     })?;
     if paths::ends_with(name, ".tfvars") {
         Ok(Input::Variables(body))
@@ -140,7 +140,7 @@ fn parse(file: FileId, name: &str, text: &str) -> Result<Input, Box<Diagnostic>>
 
 fn parse_json(name: &str, text: &str) -> Result<Input, Box<Diagnostic>> {
     // These findings have no label: a state is one line that holds passwords, which must not be printed.
-    let help = "import what `terraform show -json` prints for the state or for a saved plan";
+    let help = "import the output of `terraform show -json` for the state or for a saved plan";
     let document: serde_json::Value = serde_json::from_str(text).map_err(|error| {
         Diagnostic::error("import::syntax", format!("`{name}` is not valid JSON: {error}")).help(help)
     })?;

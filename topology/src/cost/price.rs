@@ -117,9 +117,9 @@ impl Prices {
         let bytes = text.into();
         if bytes.len() > limit::FILE_BYTES {
             let file = sources.add(name, "");
-            let finding = Diagnostic::error("file::too-large", "the price file is larger than any list of prices")
-                .label(Location { file, span: Span::new(0, 0) }, "nothing of it has been read")
-                .help("name the file that has the prices");
+            let finding = Diagnostic::error("file::too-large", "the price file is too large")
+                .label(Location { file, span: Span::new(0, 0) }, "the file was not read")
+                .help("check that this is the price file");
             return Err(Misread { sources, diagnostics: vec![finding] });
         }
         let (text, fault) = encoding::decode(bytes);

@@ -131,7 +131,7 @@ fn brokers(
 /// Brokers that AWS runs.
 fn managed(brokers: Brokers, mut remarks: Vec<&'static str>) -> Shape {
     if !brokers.is_within_quota() {
-        remarks.push("more than 60 brokers, for which AWS has to be asked");
+        remarks.push("more than 60 brokers, which needs a quota increase from AWS");
     }
     shape(brokers, remarks)
 }
@@ -142,7 +142,7 @@ fn shape(brokers: Brokers, remarks: Vec<&'static str>) -> Shape {
 
 /// What goes from one zone to another on its way to and from brokers; each is in one of three zones, and so are clients.
 fn between_zones(load: &Load, item: &'static str, bill: &mut Bill<'_>) {
-    let other_zones = ((ZONES - 1.0) / ZONES, "of it to other zones");
+    let other_zones = ((ZONES - 1.0) / ZONES, "cross-zone share");
     let written = (gib(load.written(), HOURS.0), "GiB written");
     bill.add(Part::Network, "written to other zones", item, Share::Written, &[written, other_zones]);
     if load.reads_across_zones {
@@ -157,12 +157,12 @@ fn copies_between_zones(load: &Load, item: &'static str, bill: &mut Bill<'_>) {
 }
 
 fn disks(load: &Load, item: &'static str, bill: &mut Bill<'_>) {
-    let of = [(load.replicated(), "GiB in all replicas"), (FREE_DISK, "for free space")];
+    let of = [(load.replicated(), "GiB in all replicas"), (FREE_DISK, "headroom")];
     bill.add(Part::Storage, "disks", item, Share::Replicated, &of);
 }
 
 fn one_copy(load: &Load, item: &'static str, bill: &mut Bill<'_>) {
-    bill.add(Part::Storage, "records", item, Share::Stored, &[(load.stored(), "GiB in one copy")]);
+    bill.add(Part::Storage, "records", item, Share::Stored, &[(load.stored(), "GiB in one replica")]);
 }
 
 fn written(load: &Load, item: &'static str, bill: &mut Bill<'_>) {
@@ -185,7 +185,7 @@ fn express(load: &Load, bill: &mut Bill<'_>) -> Shape {
     one_copy(load, "aws.msk-express.storage", bill);
     written(load, "aws.msk-express.written", bill);
     between_zones(load, "aws.zones", bill);
-    managed(brokers, vec!["always three replicas, paid as one copy"])
+    managed(brokers, vec!["always three replicas, billed as one"])
 }
 
 fn serverless(load: &Load, bill: &mut Bill<'_>) -> Shape {
@@ -195,7 +195,7 @@ fn serverless(load: &Load, bill: &mut Bill<'_>) -> Shape {
     one_copy(load, "aws.msk-serverless.storage", bill);
     written(load, "aws.msk-serverless.written", bill);
     read(load, "aws.msk-serverless.read", bill);
-    let remarks = vec!["takes logins with AWS IAM only, which generated services do not have"];
+    let remarks = vec!["supports only AWS IAM authentication, which generated services do not support"];
     Shape { runs_on: "serverless".to_owned(), brokers: None, remarks }
 }
 
@@ -204,7 +204,7 @@ fn self_managed(load: &Load, bill: &mut Bill<'_>) -> Shape {
     disks(load, "aws.ebs.gp3", bill);
     between_zones(load, "aws.zones", bill);
     copies_between_zones(load, "aws.zones", bill);
-    shape(brokers, vec!["without the work of running it"])
+    shape(brokers, vec!["excludes the labour of operating the cluster"])
 }
 
 /// A cluster type of Confluent Cloud: the capacity of one eCKU, and the items that it is billed by.
@@ -288,7 +288,7 @@ fn aiven(load: &Load, bill: &mut Bill<'_>) -> Shape {
     let fits = |(_, _, disk): &&(&str, &str, f64)| load.replicated() <= *disk;
     let (plan, item, _) = AIVEN.iter().find(fits).unwrap_or(&AIVEN[2]);
     bill.add(Part::Compute, "plan with disks and network", item, Share::Moved, &[(1.0, "month")]);
-    let remarks = vec!["the plan is chosen by its disks; only where its prices begin is published"];
+    let remarks = vec!["the plan is chosen by disk size; only its starting price is published"];
     Shape { runs_on: (*plan).to_owned(), brokers: None, remarks }
 }
 
@@ -308,16 +308,16 @@ fn google(load: &Load, bill: &mut Bill<'_>) -> Shape {
     one_copy(load, "google.kafka.storage", bill);
     between_zones(load, "google.kafka.zones", bill);
     copies_between_zones(load, "google.kafka.zones", bill);
-    let remarks = vec!["Google's prices for disks, storage and traffic between zones are not among the published ones"];
+    let remarks = vec!["the published prices do not cover Google's disks, storage and cross-zone traffic"];
     Shape { runs_on: format!("{cpus} vCPUs"), brokers: None, remarks }
 }
 
 fn warpstream(load: &Load, bill: &mut Bill<'_>) -> Shape {
-    let quarters = [(4.0, "quarters of an hour"), HOURS];
+    let quarters = [(4.0, "15-minute intervals"), HOURS];
     bill.add(Part::Compute, "cluster, Fundamentals", "warpstream.cluster", Share::Moved, &quarters);
     bill.add(Part::Compute, "agents", "warpstream.agent", Share::Moved, &[(ZONES, "machines"), HOURS]);
     one_copy(load, "warpstream.storage", bill);
     let remarks =
-        vec!["agents and objects run in an account of one's own, whose prices are not among the published ones"];
+        vec!["agents and object storage run in your own cloud account, which the published prices do not cover"];
     Shape { runs_on: "Fundamentals".to_owned(), brokers: None, remarks }
 }

@@ -23,10 +23,16 @@ pub(super) fn charge(load: &Load, provider: Provider, bill: &mut Bill<'_>) {
     bill.add(Part::Compute, "services", item, Share::Services, &[(machines, "machines for 4 processes each"), HOURS]);
     if load.answers {
         let item = if is_google { "google.load-balancer" } else { "aws.load-balancer" };
-        bill.add(Part::LoadBalancer, "questions to services", item, Share::Services, &[HOURS]);
+        bill.add(Part::LoadBalancer, "interactive queries", item, Share::Services, &[HOURS]);
         if !is_google {
             let capacity = [(1.0, "capacity unit")];
-            bill.add(Part::LoadBalancer, "its requests", "aws.load-balancer.capacity", Share::Services, &capacity);
+            bill.add(
+                Part::LoadBalancer,
+                "load balancer capacity",
+                "aws.load-balancer.capacity",
+                Share::Services,
+                &capacity,
+            );
         }
     }
     if is_google {

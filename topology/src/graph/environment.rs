@@ -33,7 +33,7 @@ fn local(cluster: &KafkaCluster) -> (String, Vec<Node>) {
     let is_kraft = cluster.coordination.value == Coordination::Kraft;
     let role = if is_kraft { "broker and controller" } else { "broker" };
     let mut nodes = brokers(cluster.brokers.value.get(), |_| role.to_owned());
-    let (name, about) = if is_kraft { ("KRaft", "quorum of the brokers") } else { ("ZooKeeper", "ensemble of 3") };
+    let (name, about) = if is_kraft { ("KRaft", "quorum on the brokers") } else { ("ZooKeeper", "ensemble of 3") };
     nodes.push(node("coordination".to_owned(), NodeKind::Coordination, name, about.to_owned()));
     (format!("Apache Kafka {}", cluster.version), nodes)
 }

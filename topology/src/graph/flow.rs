@@ -17,7 +17,7 @@ pub fn flow(topology: &Topology, service: &Service, about: impl Fn(&FlowTopic) -
     let mut groups = vec![
         boxed("topics", "topics", shared.collect()),
         boxed("stages", service.name.to_string(), stages.collect()),
-        boxed("own", format!("topics that {} has for itself", service.name), kept.collect()),
+        boxed("own", format!("internal topics of {}", service.name), kept.collect()),
     ];
     groups.retain(|group| !group.nodes.is_empty());
     let mut edges = between(topology, processor);

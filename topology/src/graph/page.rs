@@ -34,8 +34,8 @@ pub(super) fn fragment(graph: &Graph) -> String {
     format!(
         "<form class=\"find\" hidden><label>Find <input type=\"search\" autocomplete=\"off\"></label> \
          <output role=\"status\"></output></form>\n\
-         <div class=\"wide picture\" tabindex=\"0\" role=\"region\" aria-label=\"Picture\">\n{}</div>\n\
-         <h2>The same as a table</h2>\n<div class=\"wide\" tabindex=\"0\" role=\"region\" aria-label=\"Table\">\n{}</div>\n",
+         <div class=\"wide picture\" tabindex=\"0\" role=\"region\" aria-label=\"Diagram\">\n{}</div>\n\
+         <h2>Table view</h2>\n<div class=\"wide\" tabindex=\"0\" role=\"region\" aria-label=\"Table\">\n{}</div>\n",
         svg::write(graph, Place::Page),
         table(graph)
     )
@@ -46,7 +46,7 @@ fn table(graph: &Graph) -> String {
     let nodes = graph.groups.iter().flat_map(|group| group.nodes.iter().map(move |node| (group, node)));
     let rows: String = nodes.map(|(group, node)| row(&ends, group, node)).collect();
     format!(
-        "<table>\n<thead><tr><th>Name</th><th>What it is</th><th>Comes from</th><th>Goes to</th></tr></thead>\n\
+        "<table>\n<thead><tr><th>Name</th><th>Description</th><th>Upstream</th><th>Downstream</th></tr></thead>\n\
          <tbody>\n{rows}</tbody>\n</table>\n"
     )
 }

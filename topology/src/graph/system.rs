@@ -31,7 +31,7 @@ pub fn system(topology: &Topology, environment: &Environment) -> Graph {
     groups.retain(|group| !group.nodes.is_empty());
     let mut edges = control(environment);
     edges.extend(records(topology));
-    Graph { title: format!("{} on {}: what runs", topology.name, environment.name), groups, edges }
+    Graph { title: format!("{} on {}: deployment", topology.name, environment.name), groups, edges }
 }
 
 fn has_zookeeper(environment: &Environment) -> bool {
@@ -40,16 +40,16 @@ fn has_zookeeper(environment: &Environment) -> bool {
 
 fn monitoring() -> Group {
     let node = |id: &str, name: &str, about: &str| node(id.to_owned(), NodeKind::Monitoring, name, about.to_owned());
-    let console = node("console", "topology console", "lag, records, and what differs from the manifest");
+    let console = node("console", "topology console", "lag, records, and differences from the manifest");
     let metrics = node("metrics", "/metrics", "of each service and the registry, for Prometheus");
     boxed("monitoring", "monitoring", vec![console, metrics])
 }
 
 fn control(environment: &Environment) -> Vec<Edge> {
     let edge = |from: &str, label: &str| edge(from, "cluster", label, EdgeKind::Control);
-    let zookeeper = has_zookeeper(environment).then(|| edge("coordination", "which brokers live, and lead"));
+    let zookeeper = has_zookeeper(environment).then(|| edge("coordination", "broker membership and leaders"));
     let registry = matches!(environment.registry, Registry::Local).then(|| edge("contracts", "_schemas"));
-    zookeeper.into_iter().chain(registry).chain([edge("monitoring", "positions and settings")]).collect()
+    zookeeper.into_iter().chain(registry).chain([edge("monitoring", "offsets and configuration")]).collect()
 }
 
 /// What each kind of service reads and writes.

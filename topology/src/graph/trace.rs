@@ -52,7 +52,7 @@ pub fn lineage(topology: &Topology, topic: TopicId) -> Graph {
     let id = topic_id(topic);
     let before = follow(&graph.edges, |edge| edge.to == id, Way::Back);
     let after = follow(&graph.edges, |edge| edge.from == id, Way::Forth);
-    graph.title = format!("{} of {}: where it comes from, and what comes from it", topology[topic].name, topology.name);
+    graph.title = format!("{} of {}: lineage", topology[topic].name, topology.name);
     graph.keep(&id, &before.union(&after).copied().collect());
     graph
 }
@@ -74,7 +74,7 @@ pub fn impact(topology: &Topology, entry: Entry) -> Graph {
     for node in graph.groups.iter_mut().flat_map(|group| &mut group.nodes) {
         node.mark = directly.contains(&node.id).then_some(Mark::Touched);
     }
-    graph.title = format!("{} of {}: what a change touches", entry.name(topology), topology.name);
+    graph.title = format!("{} of {}: impact of a change", entry.name(topology), topology.name);
     graph.keep(&id, &touched);
     graph
 }
@@ -151,7 +151,7 @@ fn add_schema(graph: &mut Graph, topology: &Topology, changed: SchemaId) -> Vec<
     for schema in [changed].into_iter().chain(referring) {
         let id = schema_id(schema);
         if schema != changed {
-            graph.edges.push(edge(schema_id(changed), &id, "is referred to", EdgeKind::Control));
+            graph.edges.push(edge(schema_id(changed), &id, "is referenced by", EdgeKind::Control));
         }
         for (topic, part) in carriers(topology, schema) {
             graph.edges.push(edge(&id, topic_id(topic), part, EdgeKind::Control));

@@ -42,13 +42,13 @@ pub(super) fn section(
         if name.parse::<UserName>().is_ok() && !credentials.is_empty() {
             users.push((name.clone(), user(variable(name, &mut variables), credentials)));
         } else {
-            left_out.push((format!("user {name}"), "a manifest cannot have a user of this name".to_owned()));
+            left_out.push((format!("user {name}"), "a manifest does not allow this user name".to_owned()));
         }
     }
     let quotas = found.quotas.iter().filter_map(|found| {
         let written = quota(found);
         if written.is_none() {
-            left_out.push((format!("quota of {}", found.clients), "a manifest cannot say it".to_owned()));
+            left_out.push((format!("quota of {}", found.clients), "a manifest cannot express it".to_owned()));
         }
         written
     });

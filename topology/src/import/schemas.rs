@@ -69,7 +69,7 @@ impl<'a> Schemas<'a> {
         };
         if subject.format == Format::Avro && !is_record(&subject.schema) {
             self.names.insert(name, String::new());
-            return Err("its schema is no record".to_owned());
+            return Err("its schema is not a record".to_owned());
         }
         let entry = self.entry(name);
         if entry.is_err() {
@@ -83,7 +83,7 @@ impl<'a> Schemas<'a> {
             return Ok(name.clone());
         }
         let found =
-            self.subjects.get(subject).ok_or_else(|| format!("it refers to `{subject}`, which is not there"))?;
+            self.subjects.get(subject).ok_or_else(|| format!("it references `{subject}`, which does not exist"))?;
         let twins = self.written.get(found.schema.as_str()).into_iter().flatten();
         let twins = twins.filter(|other| self.subjects[**other] == *found);
         if let Some(name) = twins.map(|other| &self.names[other]).find(|name| !name.is_empty()).cloned() {
@@ -95,7 +95,7 @@ impl<'a> Schemas<'a> {
         for (name, other) in &found.references {
             if name != other {
                 return Err(format!(
-                    "it refers to `{name}` in subject `{other}`; a manifest registers that as `{name}`"
+                    "it references `{name}` in subject `{other}`; a manifest would register that schema as `{name}`"
                 ));
             }
             if found.format == Format::Avro {
@@ -133,7 +133,7 @@ impl<'a> Schemas<'a> {
     fn imported(&mut self, name: &'a str) -> Result<(), String> {
         let is_path = !name.contains([':', '\\']) && name.split('/').all(|part| !matches!(part, "" | "." | ".."));
         let found = self.subjects.get(name).filter(|_| is_path);
-        let found = found.ok_or_else(|| format!("it refers to `{name}`, which cannot be a file"))?;
+        let found = found.ok_or_else(|| format!("it references `{name}`, which cannot be used as a file path"))?;
         self.files.insert(format!("schemas/{name}"), found.schema.clone());
         found.references.iter().try_for_each(|(_, other)| self.imported(other))
     }

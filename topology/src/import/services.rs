@@ -43,8 +43,8 @@ pub(super) fn allowances(found: &Found) -> Vec<(&'static str, &'static str)> {
     let uses: Vec<(bool, bool)> = uses.collect();
     let codes = [
         ((false, false), "topic::unused", "the services are not in this manifest yet"),
-        ((true, false), "topic::no-producer", "who writes it is not in this manifest yet"),
-        ((false, true), "topic::no-consumer", "who reads it is not in this manifest yet"),
+        ((true, false), "topic::no-producer", "the producers are not in this manifest yet"),
+        ((false, true), "topic::no-consumer", "the consumers are not in this manifest yet"),
     ];
     codes.into_iter().filter(|(use_, ..)| uses.contains(use_)).map(|(_, code, why)| (code, why)).collect()
 }

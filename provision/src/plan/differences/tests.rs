@@ -56,7 +56,7 @@ fn another_layout_is_no_difference() {
     assert_eq!(told(Format::Avro, order, &order.replace(',', ",\n  ")), [""; 0]);
     let two = r#"{"type":"record","name":"Order","fields":[{"name":"a","type":"int"},{"name":"b","type":"int"}]}"#;
     let turned = two.replace(r#""a""#, r#""x""#).replace(r#""b""#, r#""a""#).replace(r#""x""#, r#""b""#);
-    assert_eq!(told(Format::Avro, two, &turned), ["~ the order of its parts"]);
+    assert_eq!(told(Format::Avro, two, &turned), ["~ the order of its elements"]);
 }
 
 #[test]

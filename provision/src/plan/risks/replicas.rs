@@ -9,7 +9,7 @@ use crate::plan::{CancelReassignment, MIN_IN_SYNC, Reassign, ReassignedPartition
 const LARGE_COPY_BYTES: u64 = 1_000_000_000;
 
 pub(in crate::plan) const UNTHROTTLED: &str =
-    "Copying takes all of the network and the disks that it can get: `--throttle 50MB` leaves the rest to others.";
+    "Without a throttle, replication can saturate the network and the disks: limit it with `--throttle 50MB`.";
 
 impl Assessor<'_> {
     pub(super) fn reassignment(&self, change: &Reassign) -> Vec<Risk> {
@@ -48,16 +48,20 @@ impl Assessor<'_> {
         let cause = || format!("`{MIN_IN_SYNC}` is {in_sync} with {after} replicas");
         let mut risks = Vec::new();
         if after < change.before && after == 1 {
-            risks.push(Risk::disruption("Partitions are away whenever their only broker is, and lost with its disk."));
+            risks.push(Risk::disruption(
+                "A partition is offline whenever its only broker is down, and is lost if that broker's disk fails.",
+            ));
         } else if after < change.before && in_sync >= after {
             let text = format!(
-                "Producers with `acks=all` fail while any of the {after} replicas is away, as `{MIN_IN_SYNC}` is {in_sync}."
+                "Producers with `acks=all` fail while any of the {after} replicas is offline, because \
+                 `{MIN_IN_SYNC}` is {in_sync}."
             );
             risks.push(Risk::lockout(cause(), text));
         }
         if in_sync > after {
             let text = format!(
-                "`{MIN_IN_SYNC}` is {in_sync}, more than the topic will have: older brokers refuse every write with `acks=all`."
+                "`{MIN_IN_SYNC}` is {in_sync}, more than the new replication factor: older brokers reject every \
+                 write with `acks=all`."
             );
             risks.push(Risk::lockout(cause(), text));
         }

@@ -26,36 +26,39 @@ fn risk(key: &str, values: &Values<'_>) -> Option<Risk> {
     Some(match key {
         "retention.ms" | "retention.bytes" if values.will("delete") && values.shrinks(key) => deletes(
             values.scope(key),
-            &format!("Records beyond the new `{key}` are deleted soon after, and cannot be brought back."),
+            &format!("Records beyond the new `{key}` are deleted soon afterwards and cannot be recovered."),
         ),
         "cleanup.policy" => return policy(values),
         "min.insync.replicas" => refuses(&in_sync(values)?),
-        "max.message.bytes" if values.shrinks(key) => refuses("Producers of larger batches are refused from then on."),
+        "max.message.bytes" if values.shrinks(key) => refuses("Larger batches are rejected from then on."),
         "message.timestamp.before.max.ms"
         | "message.timestamp.after.max.ms"
         | "message.timestamp.difference.max.ms"
             if values.shrinks(key) =>
         {
-            refuses("Producers of records whose time is further away than this are refused from then on.")
+            refuses(
+                "Records whose timestamp differs from the broker's clock by more than this are rejected from then on.",
+            )
         }
         "delete.retention.ms" if values.will("compact") && values.shrinks(key) => {
-            deletes(Scope::Any, "Readers that are further behind than this may miss that a key was deleted.")
+            deletes(Scope::Any, "Consumers that lag by more than this may miss tombstones.")
         }
         "min.compaction.lag.ms" | "max.compaction.lag.ms" if values.will("compact") && values.shrinks(key) => {
-            deletes(Scope::Any, "Older records of a key may be deleted sooner, before slow readers have seen them.")
+            deletes(Scope::Any, "Older records of a key may be compacted sooner, before slow consumers have read them.")
         }
         "message.timestamp.type" if values.becomes(key, "LogAppendTime") => Risk::disruption(
-            "Records get the time at which they arrive from then on: windows and replays by time no longer see when they were made.",
+            "Records get the broker's append time from then on: windows and replays by time no longer see their \
+             event time.",
         ),
         "message.timestamp.type" if values.becomes(key, "CreateTime") && values.will("delete") => deletes(
             Scope::Unmeasured,
-            "Records keep the time of their producer from then on: those with an old one are deleted at once.",
+            "Records keep the producer's timestamp from then on: those with an old timestamp are deleted immediately.",
         ),
-        "unclean.leader.election.enable" if values.becomes(key, "true") => Risk::disruption(
-            "Records that were acknowledged are lost when a replica that lacks them becomes the leader.",
-        ),
+        "unclean.leader.election.enable" if values.becomes(key, "true") => {
+            Risk::disruption("Acknowledged records are lost when an out-of-sync replica becomes the leader.")
+        }
         "remote.storage.enable" if values.becomes(key, "false") => {
-            deletes(Scope::Any, "Records that are in remote storage only are deleted, and cannot be brought back.")
+            deletes(Scope::Any, "Records that exist only in remote storage are deleted and cannot be recovered.")
         }
         _ => return None,
     })
@@ -67,14 +70,16 @@ fn policy(values: &Values<'_>) -> Option<Risk> {
         |word| values.will(word) && !values.before("cleanup.policy").is_some_and(|old| words(old).contains(word));
     let mut texts = Vec::new();
     if is_new("compact") {
-        texts
-            .push("Older records of a key are deleted from then on, and records without a key are refused.".to_owned());
+        texts.push(
+            "Older records of a key are deleted by compaction from then on, and records without a key are rejected."
+                .to_owned(),
+        );
     }
     let is_limited = |key: &&str| values.after(key).and_then(|value| limit(key, value)) != Some(Limit::None);
     let limits: Vec<&str> = ["retention.ms", "retention.bytes"].into_iter().filter(is_limited).collect();
     if is_new("delete") && !limits.is_empty() {
         texts.push(format!(
-            "Records beyond `{}` are deleted from then on, even the newest of a key.",
+            "Records beyond `{}` are deleted from then on, even the latest record of a key.",
             limits.join("` or `")
         ));
     }

@@ -30,7 +30,7 @@ impl<'a> Assessor<'a> {
 
     pub(super) fn deletion(&self, topic: &str) -> Vec<Risk> {
         let seen = self.uses.get(topic).cloned().unwrap_or_default();
-        let text = seen.loss().map(|loss| format!("What is in it goes for good: {loss}.")).unwrap_or_default();
+        let text = seen.loss().map(|loss| format!("The topic is deleted permanently: {loss}.")).unwrap_or_default();
         let mut risks = vec![Risk::data_loss(TOPIC_DELETED.into(), Scope::Topic, text)];
         let groups = seen.readers.iter().map(|reader| format!("group `{}` has read it", reader.group));
         risks.extend(groups.map(|cause| Risk::data_loss(cause, Scope::Topic, "")));

@@ -108,8 +108,8 @@ fn a_topic_is_spread_over_the_brokers_that_somebody_names() {
     assert!(change.partitions.iter().all(|partition| !partition.after.contains(&1) && !partition.after.contains(&2)));
     assert_eq!(reassigned(&on(&[])).bytes(), Some(40), "half of it moves to the two that have nothing");
     let problems = |plan: Plan| plan.problems.into_iter().map(|problem| problem.what).collect::<Vec<_>>();
-    assert_eq!(problems(on(&[4])), ["topic `orders` has 2 replicas, which is more than the brokers that are named: 1"]);
-    assert_eq!(problems(on(&[3, 4, 9])), ["the cluster has no broker 9 that answers"]);
+    assert_eq!(problems(on(&[4])), ["topic `orders` has 2 replicas, more than the number of selected brokers: 1"]);
+    assert_eq!(problems(on(&[3, 4, 9])), ["the cluster has no live broker 9"]);
 }
 
 #[test]

@@ -60,10 +60,10 @@ pub(super) fn since(back: Reassign, observed: &Observed) -> Since {
 fn in_the_way(moved: &ReassignedPartition, now: &PlacedPartition, observed: &Observed) -> Option<String> {
     let set = |brokers: &[i32]| brokers.iter().copied().collect::<BTreeSet<i32>>();
     if set(&now.replicas) != set(&moved.before) {
-        return Some(format!("partition {} has been given other brokers since", moved.partition));
+        return Some(format!("partition {} has been reassigned since", moved.partition));
     }
     let away = moved.after.iter().find(|broker| !observed.placement.brokers.contains_key(broker))?;
-    Some(format!("broker {away}, which had replicas of it, is away"))
+    Some(format!("broker {away}, which had replicas of it, is offline"))
 }
 
 /// Lets topics that get replicas back ask for no more of them in sync than they have until then.

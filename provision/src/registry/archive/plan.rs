@@ -30,7 +30,7 @@ impl Archive {
                 continue;
             };
             match contradiction((version, &essence), (there, &Essence::of(there, target, self))) {
-                Some(how) => plan.conflicts.push(format!("version {number} of subject `{name}` is there {how}")),
+                Some(how) => plan.conflicts.push(format!("version {number} of subject `{name}` already exists {how}")),
                 None => plan.present += 1,
             }
         }
@@ -170,14 +170,15 @@ fn contradiction(
         return Some("with another schema".to_owned());
     }
     // Registries have no way back.
-    (there.deleted && !version.deleted).then(|| "and softly deleted, which cannot be undone".to_owned())
+    (there.deleted && !version.deleted).then(|| "but is soft-deleted, which cannot be undone".to_owned())
 }
 
 /// The subject that would get what is written to this one.
 fn elsewhere(name: &str, target: &Archive) -> Option<String> {
     let alias = target.subjects.get(name)?.settings.config.get("alias")?.as_str().filter(|alias| !alias.is_empty())?;
-    (qualified(name, alias) != name)
-        .then(|| format!("subject `{name}` is an alias of `{alias}` in the registry, which would get its versions"))
+    (qualified(name, alias) != name).then(|| {
+        format!("subject `{name}` is an alias of `{alias}` in the registry, so its versions would be imported there")
+    })
 }
 
 /// Puts versions into steps, each after what it needs.

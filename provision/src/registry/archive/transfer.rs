@@ -160,7 +160,7 @@ fn left_in_import(left: &[(&str, Refusal)]) -> String {
         left.iter().take(SHOWN).map(|(name, refusal)| format!("`{name}` ({})", refusal.reason)).collect();
     let more = left.len().saturating_sub(SHOWN);
     let more = if more > 0 { format!(" and {more} more") } else { String::new() };
-    format!("; the mode IMPORT could not be taken back from {}{more}", shown.join(", "))
+    format!("; could not revert mode IMPORT on {}{more}", shown.join(", "))
 }
 
 impl Refusal {

@@ -96,7 +96,8 @@ impl Application<'_> {
                 Payload::Schema(Format::Json, self.whole(value).to_string(), title)
             }
             _ => Payload::Unknown(
-                "no registry is named, and a manifest has schemas for records that carry the id of one",
+                "the document specifies no registry, and a manifest declares schemas only for records that carry a \
+                 schema id",
             ),
         }
     }

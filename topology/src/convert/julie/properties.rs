@@ -67,7 +67,7 @@ impl Properties {
                 || LISTS.iter().any(|list| key.text.starts_with(list));
             let what = format!("`{}`", key.text);
             match node.part() {
-                _ if !is_used => draft.leave(key.place, &what, "", "it is for JulieOps itself"),
+                _ if !is_used => draft.leave(key.place, &what, "", "it configures JulieOps itself"),
                 Ok(value) => drop(self.0.insert(key.text, value)),
                 Err(why) => draft.unresolved(key.place, &what, "", &why),
             }

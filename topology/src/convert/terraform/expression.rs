@@ -188,7 +188,7 @@ impl<'s> Scope<'s> {
         let name = call.name.name.as_str();
         let mut outcomes = call.args.iter().map(|argument| self.evaluate(argument));
         match name {
-            _ if call.name.is_namespaced() => Err(Fault::unknown(format!("`{name}` is a function of a provider"))),
+            _ if call.name.is_namespaced() => Err(Fault::unknown(format!("`{name}` is a provider function"))),
             "try" | "can" => {
                 let first = outcomes.find(|outcome| !matches!(outcome, Err(Fault::Error(_))));
                 // An unknown part may hide an error, which would select another argument.

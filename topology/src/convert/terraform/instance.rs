@@ -190,7 +190,7 @@ impl<'c> Instance<'c> {
             call.local_source().ok_or_else(|| Fault::unknown(format!("its source is not a local path; {USE_SHOW}")))?;
         let path = paths::join(&self.path, source);
         let directory = paths::join(self.root, &path);
-        let missing = || Fault::unknown(format!("name the `.tf` files of `{directory}` too, or {USE_SHOW}"));
+        let missing = || Fault::unknown(format!("also pass the `.tf` files of `{directory}`, or {USE_SHOW}"));
         let module = self.configuration.modules.get(&directory).ok_or_else(missing)?;
         if self.calls.len() == MAX_MODULE_DEPTH {
             return Err(too_large());
@@ -249,7 +249,7 @@ impl<'c> Instance<'c> {
                 }
                 (None, None) => {
                     return Err(Fault::unknown(format!(
-                        "`var.{name}` has no value; name a `.tfvars` file, or {USE_SHOW}"
+                        "`var.{name}` has no value; pass a `.tfvars` file, or {USE_SHOW}"
                     )));
                 }
             };

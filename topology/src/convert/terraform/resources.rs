@@ -8,8 +8,8 @@ use crate::convert::{quotas, subjects};
 use crate::ir::{ScramMechanism, Trait};
 
 pub(super) const NOT_READ: &str = "only topics, ACLs, users, quotas and schemas of the two Kafka providers are read";
-const TERRAFORMS_OWN: &str = "it is for Terraform itself";
-const NO_PLACE: &str = "the manifest has no place for it";
+const TERRAFORMS_OWN: &str = "it configures Terraform itself";
+const NO_PLACE: &str = "the manifest has no equivalent";
 
 type Reader = fn(&mut Section, &mut Draft) -> Result<(), String>;
 
@@ -48,7 +48,7 @@ pub(super) fn read(kind: &str, address: &str, arguments: Node, draft: &mut Draft
         resource.leave(key, TERRAFORMS_OWN, draft);
     }
     for key in ["schema_registry_cluster", "rest_endpoint", "credentials"] {
-        resource.leave(key, "where a cluster is belongs into `environments`", draft);
+        resource.leave(key, "cluster addresses belong in `environments`", draft);
     }
     let of = resource.of.clone();
     for (key, _) in resource.into_entries().into_iter().filter(|(_, value)| !matches!(value.kind, Kind::Null)) {
@@ -124,15 +124,15 @@ fn user(user: &mut Section, draft: &mut Draft) -> Result<(), String> {
     let mechanism = known.into_iter().find(|mechanism| mechanism.as_str().eq_ignore_ascii_case(&word));
     let mechanism = mechanism.ok_or_else(|| format!("`{word}` is not a SCRAM mechanism"))?;
     let iterations = whole(&user.or("scram_iterations", "4096")?).and_then(|count| count.try_into().ok());
-    let iterations = iterations.ok_or("`scram_iterations` is not a whole number")?;
+    let iterations = iterations.ok_or("`scram_iterations` is not an integer")?;
     let credentials = draft.found.access.users.entry(name).or_default();
     credentials.insert(mechanism, iterations);
     if credentials.values().any(|other| *other != iterations) {
-        let why = "a manifest has one count for both mechanisms of a user, and takes the higher one";
+        let why = "a manifest has one iteration count for both mechanisms of a user; the higher one is used";
         draft.leave(user.place, "the lower `scram_iterations`", &user.of, why);
     }
     for key in ["password", "password_wo"] {
-        user.leave(key, "a manifest names the variable that has it", draft);
+        user.leave(key, "a manifest refers to a password by its environment variable", draft);
     }
     Ok(())
 }
@@ -145,7 +145,7 @@ fn schema(subject: &mut Section, draft: &mut Draft) -> Result<(), String> {
     for node in subject.items("schema_reference") {
         let mut reference = Section::of(subject.of.clone(), node, draft);
         references.push((reference.required("name")?, reference.required("subject_name")?));
-        reference.leave("version", "a manifest refers to the latest", draft);
+        reference.leave("version", "a manifest always references the latest version", draft);
         reference.end(NO_PLACE, draft);
     }
     draft.schemas.push(DeclaredSubject { place, name, format, text, references, settings: Vec::new() });

@@ -100,7 +100,7 @@ impl Value {
     }
 
     pub(super) fn as_integer(&self) -> Result<i64, Fault> {
-        whole(&self.as_text()?).ok_or_else(|| self.mismatch("a whole number"))
+        whole(&self.as_text()?).ok_or_else(|| self.mismatch("an integer"))
     }
 
     pub(super) fn as_float(&self) -> Result<f64, Fault> {

@@ -65,10 +65,10 @@ fn what_is_stricter_than_what_holds_is_a_risk() {
         ("retention.bytes", None, Some("1000"), &[], "Records beyond the new `retention.bytes` are deleted"),
         ("cleanup.policy", None, Some("compact"), &[], "Older records of a key are deleted"),
         ("cleanup.policy", Some("compact"), None, &[], "Records beyond `retention.ms` are deleted from then on"),
-        ("max.message.bytes", Some("8000000"), None, &[], "Producers of larger batches are refused"),
+        ("max.message.bytes", Some("8000000"), None, &[], "Larger batches are rejected"),
         ("min.insync.replicas", Some("1"), None, &[], "fail while fewer than 2 of the 3 replicas"),
-        ("message.timestamp.type", None, Some("LogAppendTime"), &[], "Records get the time at which they arrive"),
-        ("unclean.leader.election.enable", None, Some("true"), &[], "are lost when a replica that lacks them"),
+        ("message.timestamp.type", None, Some("LogAppendTime"), &[], "Records get the broker's append time"),
+        ("unclean.leader.election.enable", None, Some("true"), &[], "are lost when an out-of-sync replica"),
     ] {
         let told = told(key, before, after, others);
         assert!(told.contains(expected), "{key}: {before:?} -> {after:?}: {told:?}");

@@ -66,7 +66,7 @@ fn what_contradicts_is_said_before_anything_is_written() {
     assert_eq!(
         source.missing_in(&target).conflicts,
         [
-            "version 1 of subject `a` is there with id 7 instead of 1",
+            "version 1 of subject `a` already exists with id 7 instead of 1",
             "id 2 of version 1 of subject `b` is taken by another schema, of subject `z`",
         ]
     );
@@ -98,7 +98,7 @@ fn deletions_that_are_left_are_made_up_for() {
     let target = archive(&[version("a", 1, 1, &[]), deleted(version("c", 1, 3, &[]))]);
     let plan = source.missing_in(&target);
     assert_eq!(plan.deletions, [("b".to_owned(), 1), ("a".to_owned(), 1)]);
-    assert_eq!(plan.conflicts, ["version 1 of subject `c` is there and softly deleted, which cannot be undone"]);
+    assert_eq!(plan.conflicts, ["version 1 of subject `c` already exists but is soft-deleted, which cannot be undone"]);
 }
 
 #[test]
@@ -147,7 +147,7 @@ fn metadata_and_rules_are_part_of_what_is_compared() {
     assert_eq!(
         plan.conflicts,
         [
-            "version 1 of subject `a` is there with other metadata or rules",
+            "version 1 of subject `a` already exists with other metadata or rules",
             "id 2 of version 1 of subject `b` is taken by the same schema with other metadata or rules, of subject `z`",
         ]
     );
@@ -172,7 +172,7 @@ fn what_an_alias_would_take_is_said_before_anything_is_written() {
     let mut target = Archive::default();
     target.subjects.insert("a".to_owned(), with_settings(&json!({ "alias": "b" }), None));
     let conflicts = archive(&[version("a", 1, 1, &[])]).missing_in(&target).conflicts;
-    assert_eq!(conflicts, ["subject `a` is an alias of `b` in the registry, which would get its versions"]);
+    assert_eq!(conflicts, ["subject `a` is an alias of `b` in the registry, so its versions would be imported there"]);
 }
 
 #[test]
