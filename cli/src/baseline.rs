@@ -11,7 +11,7 @@ use crate::failure::Failure;
 use crate::git::{self, Revision};
 use crate::project::Project;
 
-/// Adds what is found between a revision and now. A project that has errors is not compared: they come first.
+/// Adds the compatibility findings between a revision and the working tree, unless the project has errors.
 pub(crate) fn add_findings(project: &mut Project, revision: &str, promise: Promise) -> Result<(), Failure> {
     let old = load(project, revision)?;
     if project.has_errors() {
@@ -45,7 +45,7 @@ pub(crate) fn load(project: &Project, revision: &str) -> Result<Loaded, Failure>
     Ok(topology::load(&manifest, text, &read))
 }
 
-/// What was wrong at the revision: schemas that could not be read then are not compared.
+/// A warning that the revision has errors, so that some of its schemas are not compared.
 fn not_compared(old: &Loaded, revision: &str) -> Option<Diagnostic> {
     const SHOWN: usize = 3;
     let errors = old.diagnostics.iter().filter(|found| found.severity == Severity::Error);
@@ -61,7 +61,7 @@ fn not_compared(old: &Loaded, revision: &str) -> Option<Diagnostic> {
         return None;
     }
     let message = format!("the project has errors at revision `{revision}`, so not every schema is compared");
-    let note = format!("Among them: {}.", shown.join("; "));
+    let note = format!("The errors include: {}.", shown.join("; "));
     let help = "compare with a revision that `topology lint` accepts";
     Some(Diagnostic::warning(NOT_COMPARED, message).note(note).help(help))
 }

@@ -71,7 +71,7 @@ pub(crate) async fn build(
     }
     terminal.step("Building", "the services");
     if target::prepare(&services, profile.folder(), || cargo(&project.root, run)).await? {
-        terminal.step("Building", "them anew: another checkout's were built in the same target directory");
+        terminal.step("Building", "from scratch: another checkout used the same target directory");
     }
     let progress = RefCell::new(Progress::new(terminal, log(project)));
     let building = command(&project.root, profile, run, terminal).run(|stream, line| match stream {
@@ -167,10 +167,10 @@ impl Messages {
         }
         if located.diagnostics.is_empty() {
             Failure::findings(format!("the services could not be built: cargo {ended}"))
-                .help("mend the code that the messages above point at, then run the same command again")
+                .help("fix the errors above, then run the same command again")
         } else {
-            Failure::findings("rustc rejects expressions of the manifest")
-                .help("mend the expressions at the places above, then run the same command again")
+            Failure::findings("expressions in the manifest do not compile")
+                .help("fix the expressions shown above, then run the same command again")
         }
     }
 }

@@ -31,7 +31,7 @@ pub(crate) fn write(root: &Path, files: &[File], mut written: Written) -> Result
         match (&old, file.ownership) {
             (Some(_), Ownership::Scaffold) => written.unchanged += 1,
             (Some(old), Ownership::Generated) if *old == file.text => written.unchanged += 1,
-            // Whoever has arranged their code in another way wants no stub beside it.
+            // A package whose sources are laid out differently gets no stub.
             (None, Ownership::Scaffold) if has_code(&path) => written.unchanged += 1,
             _ => {
                 replace(&path, &file.text).map_err(|error| cannot_write(&path, &error))?;
@@ -152,9 +152,9 @@ fn remove_empty_parents(stays: &Path, mut folder: PathBuf) {
 fn cannot_write(path: &Path, error: &io::Error) -> Failure {
     Failure::world(format!("`{}` could not be written", path.display()))
         .because(error)
-        .help("check that the folder exists, that it is writable, and that the disk has space")
+        .help("check that the directory exists, that it is writable, and that the disk has space")
 }
 
 fn cannot_list(folder: &Path, error: &io::Error) -> Failure {
-    Failure::world(format!("the folder `{}` could not be listed", folder.display())).because(error)
+    Failure::world(format!("directory `{}` could not be listed", folder.display())).because(error)
 }

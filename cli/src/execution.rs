@@ -16,24 +16,24 @@ use crate::planning;
 use crate::target::Target;
 use crate::terminal::Terminal;
 
-/// A plan, where it is carried out, and on whose behalf.
+/// A plan, the cluster to apply it to, and its author.
 #[derive(Debug)]
 pub(crate) struct Work<'a> {
     pub(crate) plan: &'a Plan,
     pub(crate) connection: &'a Connection,
-    /// Absent where the cluster is not to remember it.
+    /// `None` if the run is not recorded on the cluster.
     pub(crate) errand: Option<Errand>,
 }
 
-/// Whether somebody has agreed to a plan.
+/// Whether the user has already confirmed a plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Consent {
     Given,
-    /// The question, and the command that asks it.
+    /// The prompt, and the command to suggest with `--yes` if stdin is not a terminal.
     Asked(&'static str, &'static str),
 }
 
-/// Shows a plan, and does it if that is meant.
+/// Shows a plan, asks for confirmation if needed, and applies it.
 pub(crate) fn carry_out(
     work: &Work<'_>,
     target: &Target,
@@ -45,7 +45,7 @@ pub(crate) fn carry_out(
     if execution.format == Format::Human {
         planning::show(plan, Format::Human, terminal);
     } else {
-        // stdout is for the report, but the target and the risks are never left unsaid.
+        // stdout is reserved for the JSON report, but the target and the risks are always shown.
         terminal.report(&format!("Target: {}", target.describe(&plan.cluster_id)));
         for step in &plan.steps {
             step.risks.iter().for_each(|risk| terminal.report(&format!("risk: {}: {risk}", step.id)));
@@ -68,7 +68,7 @@ pub(crate) fn carry_out(
     }
     let parallelism = Parallelism::new(usize::from(execution.parallelism));
     let report = interrupt::block_on(execute(work, parallelism, terminal));
-    let report = report.map_err(|failure| copying::goes_on(plan, failure))?;
+    let report = report.map_err(|failure| copying::with_reassignment_hint(plan, failure))?;
     if execution.format == Format::Json {
         let document = serde_json::to_string_pretty(&report)
             .map_err(|error| Failure::world("the report could not be written").because(&error))?;
@@ -85,19 +85,22 @@ pub(crate) fn carry_out(
     Ok(status)
 }
 
-/// Applies a plan and says what happens.
+/// Applies a plan and prints its progress.
 pub(crate) async fn execute(work: &Work<'_>, parallelism: Parallelism, terminal: Terminal) -> Result<Report, Failure> {
     let copying = Copying::new(terminal);
     let progress = |event: Event<'_>| match event {
-        Event::Copying { step, copied, bytes } => copying.tell(step, copied, bytes),
-        Event::CopyingRecords { step, copied, records } => copying.tell_records(step, copied, records),
+        Event::Copying { step, copied, bytes } => copying.bytes(step, copied, bytes),
+        Event::CopyingRecords { step, copied, records } => copying.records(step, copied, records),
         Event::Finished { step, outcome: Outcome::Done { note }, .. } => {
             let note = note.as_ref().map(|note| format!(" ({note})")).unwrap_or_default();
             terminal.step("Applied", &format!("{step}{note}"));
         }
         Event::Waiting { topics } => terminal.step("Waiting for", &format!("the leaders of {topics} new topics")),
         Event::Queued { run, errand } => {
-            terminal.step("Waiting for", &format!("run {run}, {errand}: it is changing this cluster, or has died"));
+            terminal.step(
+                "Waiting for",
+                &format!("run {run}, {errand}: it is still changing this cluster, or has crashed"),
+            );
         }
         _ => {}
     };
@@ -111,9 +114,9 @@ pub(crate) async fn execute(work: &Work<'_>, parallelism: Parallelism, terminal:
     patience::work(connection, terminal, applied).await.map_err(|error| connect::failed(&error))
 }
 
-/// Says what was done and what was not.
+/// Reports the steps that failed or were not attempted.
 pub(crate) fn outcome(report: &Report, terminal: Terminal) -> Result<ExitStatus, Failure> {
-    // Where a cluster goes away, hundreds of steps have the same to say.
+    // If the cluster becomes unreachable, hundreds of steps fail with the same error.
     for alike in report.steps.chunk_by(|one, other| one.outcome == other.outcome) {
         let steps = match alike {
             [first, second, third, rest @ ..] if !rest.is_empty() => {
@@ -128,20 +131,21 @@ pub(crate) fn outcome(report: &Report, terminal: Terminal) -> Result<ExitStatus,
         }
     }
     if let Some(why) = &report.not_claimed {
-        terminal.report(&format!("the cluster does not remember that this manifest has made these: {why}"));
+        terminal.report(&format!("cannot record this manifest as the owner of these resources: {why}"));
     }
     if let Some(why) = &report.not_recorded {
         terminal.report(&format!(
-            "the cluster does not remember this run, which cannot be undone, and nothing has kept others from changing it \
-             meanwhile: {why}\n    help: ask for the rights to create, read and write topic {CLAIMS_TOPIC}"
+            "cannot record this run, so it cannot be undone and was not protected against concurrent applies: \
+             {why}\n    \
+             help: ask for the Create, Read and Write ACLs on topic {CLAIMS_TOPIC}"
         ));
     }
     if report.is_complete() {
         terminal.say(&format!("{} of {} steps done", report.done(), report.steps.len()));
         return Ok(ExitStatus::Clean);
     }
-    Err(Failure::world(format!("{} of {} steps are done, the others are not", report.done(), report.steps.len()))
-        .help("mend what the lines above say and run `topology apply` again: it does what is left"))
+    Err(Failure::world(format!("only {} of {} steps completed", report.done(), report.steps.len()))
+        .help("fix the errors above and run `topology apply` again to complete the remaining steps"))
 }
 
 fn again(errand: &Errand) -> String {

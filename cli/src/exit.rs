@@ -13,7 +13,7 @@ pub(crate) enum ExitStatus {
     Usage,
     /// 2 with `plan --detailed-exitcode`: there is something to do (Terraform's number for it).
     Changes,
-    /// 3: the world failed: network, disk, a missing program, a process that died.
+    /// 3: an environment error: network, disk, a missing program, a process that died.
     World,
 }
 

@@ -16,7 +16,7 @@ pub(crate) fn write(project: &Project, topology: &Topology) -> Result<Written, F
     disk::write(&project.root, &files(topology), settled)
 }
 
-/// Says which files changed.
+/// Prints the files that changed.
 pub(crate) fn report(written: &Written, terminal: Terminal) {
     for (from, to) in &written.moved {
         terminal.say(&format!("       moved {from} to {to}"));

@@ -17,7 +17,7 @@ pub(crate) fn file(folder: &Path, revision: &str, path: &Path) -> Result<Vec<u8>
     // Where the revision itself is the matter, that is what to say.
     check_revision(folder, revision)?;
     Err(Failure::usage(format!("git has no file `{}` at revision `{revision}`", path.display()))
-        .help(format!("git says: {}", said.trim().trim_start_matches("fatal: "))))
+        .help(format!("git reported: {}", said.trim().trim_start_matches("fatal: "))))
 }
 
 /// Whether a file is there at a revision.
@@ -36,9 +36,9 @@ pub(crate) fn check_revision(folder: &Path, revision: &str) -> Result<(), Failur
     let inside = run(folder, &["rev-parse", "--is-inside-work-tree"])?;
     if !inside.status.success() {
         return Err(Failure::usage(format!("`{}` is not in a git repository", folder.display()))
-            .help("compare with a revision only where git knows the project"));
+            .help("comparing with a revision requires the project to be in a git repository"));
     }
-    Err(Failure::usage(format!("git knows no revision `{revision}`"))
+    Err(Failure::usage(format!("unknown git revision `{revision}`"))
         .help("name a branch, a tag or a commit; a shallow clone in CI may have to fetch it first"))
 }
 
@@ -82,7 +82,7 @@ impl Revision {
         let started = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn();
         let mut child = started.map_err(|error| Failure::world("`git` could not be started").because(&error))?;
         let (Some(requests), Some(answers)) = (child.stdin.take(), child.stdout.take()) else {
-            return Err(Failure::world("`git` could not be talked to"));
+            return Err(Failure::world("the pipes to `git` could not be opened"));
         };
         Ok(Self { name: revision.to_owned(), objects, child, requests, answers: BufReader::new(answers) })
     }

@@ -1,4 +1,4 @@
-//! The passwords that users get: read from variables and files when a plan needs them, and not before.
+//! Reads the passwords of users from variables and files, only when a plan needs them.
 
 use provision::{Passwords, Plan};
 use topology::ir::PasswordSource;
@@ -7,7 +7,7 @@ use crate::connect;
 use crate::failure::Failure;
 use crate::project::{self, Project};
 
-/// What a plan gives to users. One that cannot run needs nothing.
+/// The passwords that a plan sets. A blocked plan needs none.
 pub(crate) fn read(project: &Project, plan: &Plan) -> Result<Passwords, Failure> {
     if plan.is_blocked() {
         return Ok(Passwords::default());
@@ -15,11 +15,11 @@ pub(crate) fn read(project: &Project, plan: &Plan) -> Result<Passwords, Failure>
     let read = |source: &PasswordSource| match source {
         PasswordSource::Variable(name) => std::env::var(name).map_err(|error| match error {
             std::env::VarError::NotPresent => "it is not set".to_owned(),
-            std::env::VarError::NotUnicode(_) => "it is no text".to_owned(),
+            std::env::VarError::NotUnicode(_) => "it is not valid UTF-8".to_owned(),
         }),
         PasswordSource::File(path) => {
             let bytes = project::read_file(&project.root.join(path)).map_err(|error| error.to_string())?;
-            String::from_utf8(project::without_byte_order_mark(bytes)).map_err(|_| "it is no text".to_owned())
+            String::from_utf8(project::without_byte_order_mark(bytes)).map_err(|_| "it is not valid UTF-8".to_owned())
         }
     };
     Passwords::of(plan, read).map_err(|error| connect::failed(&error))

@@ -1,7 +1,7 @@
-//! Says what a command waits for, where that takes long.
+//! Names the unresponsive brokers while a command is slow.
 //!
-//! A broker that is frozen, rather than down, keeps its connections and answers nobody. Each request to it costs a time limit, and
-//! some have to go to that very broker.
+//! A frozen broker keeps its connections open but never responds. Each request to it has to time out, and some requests
+//! cannot go to another broker.
 
 use std::collections::BTreeSet;
 use std::future::Future;
@@ -13,11 +13,11 @@ use crate::failure::Failure;
 use crate::interrupt;
 use crate::terminal::Terminal;
 
-/// How long nobody asks, and how often then.
-const PAUSE: Duration = Duration::from_secs(8);
+/// The time between checks for unresponsive brokers.
+const CHECK_INTERVAL: Duration = Duration::from_secs(8);
 
-/// Work that fails after this long may have waited for somebody: a request has had all of its time.
-const LONG: Duration = Duration::from_secs(4);
+/// An operation that fails after this long may have hit a request timeout.
+const SLOW_FAILURE: Duration = Duration::from_secs(4);
 
 /// As [`interrupt::block_on`], for work on a cluster.
 pub(crate) fn block_on<T>(
@@ -37,7 +37,7 @@ pub(crate) async fn work<T, E>(
     let (began, mut told) = (Instant::now(), BTreeSet::new());
     let watching = async {
         loop {
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(CHECK_INTERVAL).await;
             tell(connection, terminal, &mut told).await;
         }
     };
@@ -45,7 +45,7 @@ pub(crate) async fn work<T, E>(
         done = work => done,
         () = watching => unreachable!("it watches for ever"),
     };
-    if done.is_err() && began.elapsed() > LONG {
+    if done.is_err() && began.elapsed() > SLOW_FAILURE {
         tell(connection, terminal, &mut told).await;
     }
     done
@@ -54,8 +54,8 @@ pub(crate) async fn work<T, E>(
 async fn tell(connection: &Connection, terminal: Terminal, told: &mut BTreeSet<String>) {
     for broker in provision::silent(connection).await {
         if told.insert(broker.server.clone()) {
-            terminal.step("Silent", &broker.to_string());
-            terminal.say("             restart it, or try again once others have taken over from it");
+            terminal.step("No response", &broker.to_string());
+            terminal.say("             restart it, or try again after its partitions have failed over");
         }
     }
 }

@@ -26,12 +26,12 @@ use crate::project::Project;
 use crate::target::Target;
 use crate::terminal::Terminal;
 
-/// What a manifest asks of an environment, with its rights.
+/// The desired state of an environment, including ACLs.
 pub(crate) fn desired(project: &Project, topology: &Topology, environment: &Environment) -> Desired {
     Desired::for_environment(topology, environment).with_access(topology, &project.sources)
 }
 
-/// What there is to be when a plan is done, on behalf of its manifest.
+/// The desired state after a plan, with the manifest as its owner.
 pub(crate) fn goal(
     project: &Project,
     topology: &Topology,
@@ -55,7 +55,7 @@ fn origin(project: &Project) -> Origin {
     Origin::at(&format!("{}:{}", rustix::system::uname().nodename().to_string_lossy(), project.root.display()))
 }
 
-/// What was compared, for showing where a contract breaks.
+/// The two states behind a plan, for showing schema incompatibilities.
 pub(crate) struct Compared {
     desired: Desired,
     pub(crate) observed: Observed,
@@ -81,7 +81,7 @@ pub(crate) async fn compare(
     Ok((plan, Compared { desired, observed }))
 }
 
-/// Adds what a plan needs before it is shown: its target, and the throttles of others that it replaces.
+/// Completes a plan before it is shown: adds its target and the existing throttles that it would replace.
 pub(crate) fn finish(
     mut plan: Plan,
     connection: &Connection,
@@ -96,7 +96,7 @@ pub(crate) fn finish(
     Ok(target.label(plan))
 }
 
-/// Shows which lines of the user's files break a contract with registered versions.
+/// Shows the lines of schema files that are incompatible with registered versions.
 pub(crate) fn show_broken(project: &Project, compared: &Compared, terminal: Terminal) {
     let (Some(topology), Some(registry)) = (&project.topology, &compared.observed.registry) else { return };
     let mut sources = project.sources.clone();
@@ -123,10 +123,10 @@ pub(crate) fn incomplete(what: &str) -> Failure {
 /// The failure of a plan that cannot be applied.
 pub(crate) fn blocked(plan: &Plan) -> Failure {
     Failure::findings(format!("{} of the differences cannot be applied", plan.problems.len()))
-        .help("solve what the plan lists as problems, then plan again")
+        .help("resolve the problems that the plan lists, then plan again")
 }
 
-/// The run whose name begins like this.
+/// The run whose id starts with `name`.
 pub(crate) fn find_run<'r>(runs: &'r Runs, name: &str) -> Result<&'r Run, Failure> {
     runs.find(name).map_err(|error| Failure::usage(error.to_string()).help(error.help()))
 }

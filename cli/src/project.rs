@@ -81,7 +81,7 @@ fn folder_of(manifest: &Path) -> Result<PathBuf, Failure> {
         Some(parent) if parent != Path::new("") => parent,
         _ => Path::new("."),
     };
-    root.canonicalize().map_err(|error| Failure::world("the project's folder is gone").because(&error))
+    root.canonicalize().map_err(|error| Failure::world("the project directory is not accessible").because(&error))
 }
 
 /// The environment that `--env` names, or the first.
@@ -123,11 +123,14 @@ pub(crate) fn without_byte_order_mark(bytes: Vec<u8>) -> Vec<u8> {
 }
 
 fn find_upwards() -> Result<PathBuf, Failure> {
-    let start = std::env::current_dir().map_err(|error| Failure::world("this folder is gone").because(&error))?;
+    let start = std::env::current_dir()
+        .map_err(|error| Failure::world("the current directory is not accessible").because(&error))?;
     let found = start.ancestors().map(|folder| folder.join(MANIFEST)).find(|path| path.is_file());
     let Some(found) = found else {
-        return Err(Failure::usage(format!("no {MANIFEST} in this folder or above it"))
-            .help("go to the project, name it with `--manifest FILE`, or make one with `topology new NAME`"));
+        return Err(Failure::usage(format!("no {MANIFEST} in the current directory or its parents")).help(
+            "change to the project directory, pass `--manifest FILE`, or create a project with `topology new \
+                 NAME`",
+        ));
     };
     // A path as short as the user would write it: findings show it.
     Ok(if found.parent() == Some(&start) { PathBuf::from(MANIFEST) } else { found })

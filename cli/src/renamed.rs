@@ -1,7 +1,7 @@
 //! The code of services that have left the manifest, or have another name there.
 //!
-//! The code is a person's: it goes along with its service, or the person is asked before anything is written. Only what
-//! nobody has touched is removed. A stub beside the old code would commit records that it has not handled.
+//! The code belongs to the user: it moves with its service, or generation stops before anything is written. Only
+//! unmodified stubs are removed. A stub beside the old code would commit records that it has not handled.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -92,24 +92,27 @@ fn left(root: &Path, crates: &[ServiceCrates]) -> Result<BTreeMap<String, Left>,
 /// Asks whether a service goes on as the one whose code it has, unless the manifest says it.
 fn is_told(service: &Service, here: &Left) -> Result<(), Failure> {
     let earlier = here.names.service();
-    let begins_anew = service.reading().is_some_and(|reading| reading.group_named.is_none()) && service.was.is_none();
-    if !begins_anew {
+    let has_new_group = service.reading().is_some_and(|reading| reading.group_named.is_none()) && service.was.is_none();
+    if !has_new_group {
         return Ok(());
     }
     let (name, group) = (&service.name, service.group().map(ToString::to_string).unwrap_or_default());
-    Err(Failure::findings(format!("`{name}` has the code of `{earlier}`, and nothing says whether it goes on where that was"))
-        .help(format!(
-            "write `was: {earlier}` for `{name}` to keep the progress of its group, or `group: {group}` to begin with every \
-             stored record; nothing was written"
-        )))
+    Err(Failure::findings(format!(
+        "`{name}` has the code of `{earlier}`, but the manifest does not say whether it resumes from that service's \
+         offsets"
+    ))
+    .help(format!(
+        "set `was: {earlier}` on `{name}` to keep the committed offsets, or `group: {group}` to start from the \
+             earliest record; nothing was written"
+    )))
 }
 
 fn two_folders(old: &str, new: &str) -> Failure {
-    Failure::findings(format!("the code of one service is in two folders: {old} and {new}"))
+    Failure::findings(format!("the code of one service is in two directories: {old} and {new}"))
         .help(format!("delete {new} if it is only a stub, or delete {old}; nothing was written"))
 }
 
-/// The files of a package that is as it was generated; none if somebody has worked on it.
+/// The files of an unmodified stub; `None` if the package was edited.
 fn stub(root: &Path, folder: &str, scaffolds: &BTreeMap<String, String>) -> Result<Option<Vec<String>>, Failure> {
     let files = disk::files(root, folder)?;
     for path in &files {
@@ -127,8 +130,10 @@ fn unclaimed(root: &Path, crates: &[ServiceCrates], folder: &str) -> Failure {
     let is_new = |crates: &&ServiceCrates| !root.join(&crates.binary_folder).exists();
     let new: Vec<String> = crates.iter().filter(is_new).map(|crates| format!("`{}`", crates.service)).collect();
     let heir = match new.as_slice() {
-        [only] => format!("If it is {only} now, write `was: {name}` there: its code and its progress stay."),
-        _ => format!("If it has another name now, write `was: {name}` there: its code and its progress stay."),
+        [only] => {
+            format!("If it was renamed to {only}, set `was: {name}` there to keep its code and committed offsets.")
+        }
+        _ => format!("If it was renamed, set `was: {name}` on the new service to keep its code and committed offsets."),
     };
     Failure::findings(format!("`{name}` is not in the manifest any more, but its code is in {folder}; nothing was written")).help(format!(
         "{heir} Otherwise delete {folder}, or keep it out of the build with `exclude = [\"{folder}\"]` under [workspace] in \

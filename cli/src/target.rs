@@ -133,7 +133,7 @@ impl Conflict {
     fn phrase(&self) -> String {
         let Self { source, value, environment, declared } = self;
         let declared =
-            declared.as_ref().map_or_else(|| "is local and does not run".to_owned(), |at| format!("is at {at}"));
+            declared.as_ref().map_or_else(|| "is local and is not running".to_owned(), |at| format!("is at {at}"));
         format!("{} is {value}, but environment `{environment}` {declared}", source.variable)
     }
 

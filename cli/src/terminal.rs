@@ -19,10 +19,10 @@ static PROGRESS: LazyLock<MultiProgress> = LazyLock::new(MultiProgress::new);
 /// Whether a result could not be written.
 static LOST: AtomicBool = AtomicBool::new(false);
 
-/// Whether whoever read stdout has gone.
+/// Whether stdout was closed by its reader.
 static UNREAD: AtomicBool = AtomicBool::new(false);
 
-/// Whether nobody reads results any more (`| head`), so that a command that goes on for ever has to end.
+/// Whether stdout is closed (`| head`), in which case a command that streams must exit.
 pub(crate) fn is_unread() -> bool {
     UNREAD.load(Ordering::Relaxed)
 }
@@ -94,7 +94,7 @@ impl Terminal {
         }
     }
 
-    /// Writes a line to stderr, quiet or not. Where stderr is closed there is nobody left to tell.
+    /// Writes a line to stderr, even with `--quiet`. A write error is ignored, because it cannot be reported.
     #[expect(clippy::unused_self, reason = "whatever the user reads goes through this value")]
     pub(crate) fn report(self, text: &str) {
         PROGRESS.suspend(|| drop(writeln!(io::stderr().lock(), "{}", text.trim_end_matches('\n'))));
@@ -119,15 +119,18 @@ impl Terminal {
         bar
     }
 
-    /// Asks a question that only `yes` answers. `otherwise` is what to do where nobody can be asked.
+    /// Prompts for confirmation, which only `yes` gives. `otherwise` is the hint if stdin is not a terminal.
     #[expect(clippy::unused_self, reason = "whatever the user reads goes through this value")]
     pub(crate) fn confirm(self, question: &str, otherwise: &str) -> Result<bool, Failure> {
         if !io::stdin().is_terminal() {
-            return Err(Failure::usage("nobody can be asked: stdin is no terminal").help(otherwise));
+            return Err(Failure::usage("cannot ask for confirmation: stdin is not a terminal").help(otherwise));
         }
         let mut answer = String::new();
-        drop(write!(io::stderr(), "{question} Only `yes` does: "));
-        io::stdin().lock().read_line(&mut answer).map_err(|error| Failure::world("no answer came").because(&error))?;
+        drop(write!(io::stderr(), "{question} Type `yes` to confirm: "));
+        io::stdin()
+            .lock()
+            .read_line(&mut answer)
+            .map_err(|error| Failure::world("the answer could not be read").because(&error))?;
         Ok(answer.trim() == "yes")
     }
 

@@ -46,9 +46,9 @@ pub(super) async fn prepare(
 fn no_place(target: &Path) -> Failure {
     let place = target.display();
     Failure::findings(format!(
-        "the services cannot be built in `{place}`: librdkafka does not compile below a folder with a space in its name"
+        "the services cannot be built in `{place}`: librdkafka does not compile in a path that contains a space"
     ))
-    .help("move the project, or set CARGO_TARGET_DIR to a folder without one")
+    .help("move the project, or set CARGO_TARGET_DIR to a path without spaces")
 }
 
 /// What cargo says of a project.

@@ -1,4 +1,4 @@
-//! `access`: who may do what, by the manifest and on the cluster.
+//! `access`: the ACLs of a topic or a principal, in the manifest and on the cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -34,10 +34,10 @@ pub(crate) fn run(command: &AccessCommand, scope: &Scope) -> Result<ExitStatus, 
     Ok(ExitStatus::Clean)
 }
 
-/// What is asked, and a row for each principal or right.
+/// The query, and a row for each principal or ACL.
 struct Answer {
     question: Value,
-    /// What the rows are called: in the table, and in the document.
+    /// The column title in the table, and the field name in JSON.
     titles: [&'static str; 2],
     rows: Vec<Row>,
 }
@@ -47,9 +47,9 @@ struct Row {
     document: Value,
     /// Further fields of the row in the document.
     details: Map<String, Value>,
-    /// What the manifest needs it for, each with its line.
+    /// Why the manifest needs the ACL, each reason with its line.
     reasons: Vec<(String, usize)>,
-    /// What the cluster says, if it was asked.
+    /// The decision of the cluster's ACLs, if they could be read.
     decision: Option<Decision>,
 }
 
@@ -91,7 +91,7 @@ fn who_can(args: &WhoCanArgs, project: &Project, topology: &Topology, scope: &Sc
         decision: rights.as_ref().map(|rights| decision(rights, principal, &right)),
     });
     let question = json!({ "operation": right.operation, "topic": args.topic });
-    Ok(Answer { question, titles: ["WHO", "principal"], rows: rows.collect() })
+    Ok(Answer { question, titles: ["PRINCIPAL", "principal"], rows: rows.collect() })
 }
 
 fn why(args: &WhyArgs, project: &Project, topology: &Topology, scope: &Scope) -> Result<Answer, Failure> {
@@ -125,10 +125,10 @@ fn why(args: &WhyArgs, project: &Project, topology: &Topology, scope: &Scope) ->
             }),
         }
     });
-    Ok(Answer { rows: rows.collect(), question: json!({ "principal": principal }), titles: ["MAY", "right"] })
+    Ok(Answer { rows: rows.collect(), question: json!({ "principal": principal }), titles: ["ACL", "right"] })
 }
 
-/// What the cluster says, where one can be reached.
+/// The ACLs of the cluster, if it is reachable.
 fn rights(endpoints: &Endpoints, project: &Project, topology: &Topology, scope: &Scope) -> Option<Vec<ObservedRight>> {
     let asked = || {
         let environment = project::environment(topology, &scope.global)?;
@@ -145,7 +145,7 @@ fn rights(endpoints: &Endpoints, project: &Project, topology: &Topology, scope: 
         Ok(None) => return None,
         Err(failure) => failure.sentence(),
     };
-    scope.terminal.say(&format!("by the manifest alone: {why}"));
+    scope.terminal.say(&format!("showing only the manifest's ACLs: {why}"));
     None
 }
 
@@ -166,16 +166,16 @@ fn reasons(acls: &[&DeclaredAcl], project: &Project) -> Vec<(String, usize)> {
 impl Answer {
     fn text(&self) -> String {
         if self.rows.is_empty() {
-            return "nobody and nothing: no service needs it, and nobody is granted it\n".to_owned();
+            return "no matching ACLs: no service needs one, and the manifest grants none\n".to_owned();
         }
         let has_cluster = self.rows.iter().any(|row| row.decision.is_some());
         let [title, _] = self.titles;
         let cluster = has_cluster.then_some("CLUSTER");
-        let header: Vec<&str> = [title].into_iter().chain(cluster).chain(["WHY"]).collect();
+        let header: Vec<&str> = [title].into_iter().chain(cluster).chain(["REASON"]).collect();
         let mut table = Table::new(&header);
         for Row { what, reasons, decision, .. } in &self.rows {
             let reasons: Vec<String> = reasons.iter().map(|(reason, line)| format!("{reason} (line {line})")).collect();
-            let why = if reasons.is_empty() { "not by the manifest".to_owned() } else { reasons.join(", ") };
+            let why = if reasons.is_empty() { "not in the manifest".to_owned() } else { reasons.join(", ") };
             let decision = decision.map(|decision| match decision {
                 Decision::Allowed => "allowed",
                 Decision::NotAllowed => "missing",

@@ -1,4 +1,4 @@
-//! `apply`: does exactly what a plan says.
+//! `apply`: computes or loads a plan, and applies it.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -30,7 +30,7 @@ pub(crate) fn run(args: &ApplyArgs, scope: &Scope) -> Result<ExitStatus, Failure
     let scope = &Scope { global: Global { env, ..scope.global.clone() }, ..*scope };
     let environment = project::environment(topology, &scope.global)?;
     let (connection, target) = connect::target(&project, environment, &args.execution.endpoints, scope)?;
-    // A saved plan has been made with the same words, or nothing in it goes.
+    // Deletions in a saved plan are recomputed with the options that it was saved with.
     let deletion = match &saved {
         Some(saved) => saved.deletion(),
         None => args
@@ -50,7 +50,7 @@ pub(crate) fn run(args: &ApplyArgs, scope: &Scope) -> Result<ExitStatus, Failure
     let throttle = args.pace.rate().or_else(|| saved.as_ref()?.throttle());
     let plan = planning::finish(plan.throttled(throttle), &connection, &target, terminal)?;
     let connection = connection.with_passwords(passwords::read(&project, &plan)?);
-    // A saved plan has been reviewed: naming it is the consent.
+    // A saved plan has been reviewed, so it needs no confirmation.
     let consent =
         if args.plan.is_some() { Consent::Given } else { Consent::Asked("Apply this plan?", "topology apply") };
     let purpose = if plan.destroys { Purpose::Destroy } else { Purpose::Apply };
@@ -58,15 +58,15 @@ pub(crate) fn run(args: &ApplyArgs, scope: &Scope) -> Result<ExitStatus, Failure
     carry_out(&work, &target, consent, &args.execution, terminal)
 }
 
-/// What is left to do of a saved plan. A step that it does not have means that the manifest or the cluster has changed
-/// since it was reviewed, and then nothing is done.
+/// The remaining steps of a saved plan. Fails if the fresh plan has a step that was not reviewed, because the manifest
+/// or the cluster has changed.
 fn still_true(saved: &Plan, fresh: Plan) -> Result<Plan, Failure> {
     if saved.cluster_id != fresh.cluster_id {
         let (planned, actual) = (&saved.cluster_id, &fresh.cluster_id);
         return Err(Failure::usage(format!(
-            "the plan was made for cluster `{planned}`, but this is cluster `{actual}`"
+            "the plan was saved for cluster `{planned}`, but this is cluster `{actual}`"
         ))
-        .help("name the cluster that was planned for, or plan again"));
+        .help("select the cluster of the plan, or plan again"));
     }
     let reviewed: BTreeMap<&str, &Step> = saved.steps.iter().map(|step| (step.id.as_str(), step)).collect();
     let is_reviewed =
@@ -78,7 +78,7 @@ fn still_true(saved: &Plan, fresh: Plan) -> Result<Plan, Failure> {
     if let Some(step) = fresh.steps.iter().find(|step| !is_reviewed(step)) {
         return Err(stale(format!("`{}` is not what was reviewed", step.id)));
     }
-    let more = |new: Unreviewed| stale(format!("`{}` puts more at stake than was reviewed: {}", new.step, new.why));
+    let more = |new: Unreviewed| stale(format!("`{}` has a risk that was not reviewed: {}", new.step, new.why));
     fresh.limited_to(saved).map_err(more)
 }
 

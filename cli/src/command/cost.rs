@@ -43,7 +43,7 @@ pub(crate) fn run(args: &CostArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     Ok(ExitStatus::Clean)
 }
 
-/// What came out.
+/// The estimates.
 #[derive(Debug)]
 struct Answer {
     /// One for each provider that has prices in the region; never empty.
@@ -51,14 +51,14 @@ struct Answer {
     earlier: Option<Earlier>,
 }
 
-/// What the same providers would ask for the manifest of another revision.
+/// The estimates of the same providers for another revision.
 #[derive(Debug)]
 struct Earlier {
     revision: String,
     estimates: Vec<Estimate>,
 }
 
-/// Adds what the manifest of a revision comes to, with the same prices.
+/// Adds the estimates for a revision, with the same prices.
 fn compare(answer: &mut Answer, question: &Question, revision: &str, project: &Project) -> Result<(), Failure> {
     let old = baseline::load(project, revision)?;
     let Some(topology) = old.topology.as_ref().filter(|_| old.is_whole()) else {
@@ -68,14 +68,14 @@ fn compare(answer: &mut Answer, question: &Question, revision: &str, project: &P
     let load = Load { internet: question.load.internet, ..Load::of(topology) };
     if load.is_idle() {
         return Err(Failure::usage(format!("no topic has `traffic` at revision `{revision}`"))
-            .help("compare with a revision that says how much topics carry"));
+            .help("compare with a revision that declares `traffic`"));
     }
     let old = answer.estimates.iter().filter_map(|now| question.of(now.provider, &load));
     answer.earlier = Some(Earlier { revision: revision.to_owned(), estimates: old.collect() });
     Ok(())
 }
 
-/// What is estimated, and with which prices.
+/// The load and the prices to estimate with.
 #[derive(Debug)]
 struct Question {
     load: Load,
@@ -91,8 +91,8 @@ impl Question {
             && !self.prices.regions().any(|known| known == region)
         {
             let regions: Vec<&str> = self.prices.regions().collect();
-            return Err(Failure::usage(format!("there are no prices of a region `{region}`")).help(format!(
-                "choose one of {}, or give its prices with `--prices FILE`; docs/cost.md shows how",
+            return Err(Failure::usage(format!("there are no prices for region `{region}`")).help(format!(
+                "choose one of {}, or supply its prices with `--prices FILE`; `--list-prices` shows the items",
                 regions.join(", ")
             )));
         }
@@ -100,7 +100,7 @@ impl Question {
         if estimates.is_empty() {
             let region = self.region.as_deref().unwrap_or_default();
             return Err(Failure::usage(format!("`{}` has no prices in `{region}`", providers[0].as_str()))
-                .help("leave `--region` out, or give prices with `--prices FILE`"));
+                .help("omit `--region`, or supply prices with `--prices FILE`"));
         }
         Ok(Answer { estimates, earlier: None })
     }
@@ -130,8 +130,9 @@ fn without_traffic(project: &Project, topology: &Topology) -> Failure {
     };
     let line = project.sources.line_column(topic.declared).line;
     let manifest = project.manifest.display();
-    Failure::findings("no topic says how much it has to carry, and that is what a system costs").help(format!(
-        "add it to topics, such as to `{}` in line {line} of {manifest}:\ntraffic: {{ rate: 100/s, size: 300B }}",
+    Failure::findings("no topic declares `traffic`, so the cost cannot be estimated").help(format!(
+        "add it to your topics, for example to `{}` on line {line} of {manifest}:\n\
+         traffic: {{ rate: 100/s, size: 300B }}",
         topic.name
     ))
 }

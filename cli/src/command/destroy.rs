@@ -1,4 +1,4 @@
-//! `destroy`: deletes what the manifest has made, as a plan like any other.
+//! `destroy`: plans and applies the deletion of all resources that the manifest owns.
 
 use provision::Purpose;
 use provision::claims::Deletion;
@@ -23,7 +23,7 @@ pub(crate) fn run(args: &DestroyArgs, scope: &Scope) -> Result<ExitStatus, Failu
     let desired = planning::goal(&project, topology, environment, Some(deletion));
     let (plan, _) = patience::block_on(&connection, scope.terminal, planning::compare(topology, desired, &connection))?;
     let plan = target.label(plan);
-    let consent = Consent::Asked("Delete all this?", "topology destroy");
+    let consent = Consent::Asked("Delete these resources?", "topology destroy");
     let work = Work { plan: &plan, connection: &connection, errand: Some(errand(topology, Purpose::Destroy)) };
     execution::carry_out(&work, &target, consent, &args.execution, scope.terminal)
 }

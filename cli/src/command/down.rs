@@ -31,8 +31,8 @@ pub(super) fn is_meant(project: &Project, scope: &Scope) -> Result<(), Failure> 
     running::check_environment(project, &scope.global)
 }
 
-/// Whose data goes: that of the environment that `--env` names, else of the one that runs or was killed, else of the
-/// first of the manifest.
+/// The environment to purge: that of `--env`, else the one that is running or was killed, else the first in the
+/// manifest.
 fn environment(project: &Project, scope: &Scope) -> Result<String, Failure> {
     if let (None, Some(state)) = (&scope.global.env, running::last(project)?) {
         return Ok(state.environment);
@@ -55,15 +55,15 @@ async fn stop(project: &Project, terminal: Terminal) -> Result<(), Failure> {
             _ => {}
         };
         client.stop(Urgency::Graceful, on_event).await.map_err(cannot)?;
-        terminal.step("Stopped", "everything; the data stays");
+        terminal.step("Stopped", "everything; the data is preserved");
         return Ok(());
     }
     let progress = |line: &str| terminal.say(line);
     let orphans = recover(&folder, &progress).await.map_err(cannot)?;
     if orphans.is_empty() {
-        terminal.say("nothing runs");
+        terminal.say("nothing is running");
     } else {
-        terminal.step("Stopped", &format!("{} processes that a killed `up` had left", orphans.len()));
+        terminal.step("Stopped", &format!("{} processes left behind by a killed `up`", orphans.len()));
     }
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! `explain CODE`: what a finding means, why it matters, an example, the fix.
+//! `explain CODE`: the meaning of a lint code, with an example and its fix.
 
 use schema::near::nearest;
 use topology::explain::{Rule, explain, rules};
@@ -23,7 +23,7 @@ pub(crate) fn run(args: &ExplainArgs, terminal: Terminal) -> Result<ExitStatus, 
     }
     let rule = explain(code).ok_or_else(|| {
         let near = nearest(code, rules().map(|rule| rule.code)).map(|near| format!("did you mean `{near}`? "));
-        Failure::usage(format!("no finding has the code `{code}`"))
+        Failure::usage(format!("unknown lint code `{code}`"))
             .help(near.unwrap_or_default() + "`topology explain` without a code lists all of them")
     })?;
     terminal.result(&page(rule));
@@ -32,12 +32,8 @@ pub(crate) fn run(args: &ExplainArgs, terminal: Terminal) -> Result<ExitStatus, 
 
 fn page(rule: &Rule) -> String {
     let mut page = format!("{} ({})\n\n", rule.code, severity_word(rule.severity));
-    let sections = [
-        ("What it finds", rule.summary),
-        ("Why it matters", rule.why),
-        ("Example", rule.example),
-        ("Mended", rule.fix),
-    ];
+    let sections =
+        [("What it finds", rule.summary), ("Why it matters", rule.why), ("Example", rule.example), ("Fixed", rule.fix)];
     for (title, text) in sections.into_iter().filter(|(_, text)| !text.is_empty()) {
         let indented: String = text.trim_end().lines().map(|line| format!("    {line}\n")).collect();
         page += &format!("{title}\n{indented}\n");

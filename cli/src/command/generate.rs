@@ -1,4 +1,4 @@
-//! `generate`: the crates that follow from the manifest, written or compared.
+//! `generate`: writes the generated crates, or checks that they are up to date.
 
 use topology::Topology;
 
@@ -40,6 +40,6 @@ fn check(project: &Project, topology: &Topology, terminal: Terminal) -> Result<E
         terminal.say(&format!("{} generated files are up to date", listed.len()));
         return Ok(ExitStatus::Clean);
     }
-    Err(Failure::findings(format!("{} generated files are not what the manifest says", differences.len()))
-        .help("run `topology generate` and commit what it writes"))
+    Err(Failure::findings(format!("{} generated files do not match the manifest", differences.len()))
+        .help("run `topology generate` and commit the result"))
 }

@@ -1,4 +1,4 @@
-//! `graph`: pictures of the system.
+//! `graph`: diagrams of the system.
 
 use schema::near::nearest;
 use topology::Topology;
@@ -32,8 +32,8 @@ fn draw(topology: &Topology, args: &GraphArgs, scope: &Scope) -> Result<Graph, F
         (Some(GraphView::Lineage), Some(name)) => graph::lineage(topology, topic(topology, name)?),
         (Some(GraphView::Impact), Some(name)) => graph::impact(topology, entry(topology, name)?),
         (_, Some(name)) => {
-            return Err(Failure::usage(format!("this picture is not about `{name}` alone"))
-                .help("ask for `--view lineage` or `--view impact`"));
+            return Err(Failure::usage(format!("this view takes no name, but `{name}` was given"))
+                .help("use `--view lineage` or `--view impact`"));
         }
         (Some(GraphView::System), None) => graph::system(topology, environment()?),
         (Some(GraphView::DataFlow), None) => graph::data_flow(topology),
@@ -48,7 +48,7 @@ fn topic(topology: &Topology, name: &str) -> Result<TopicId, Failure> {
     found.map(|(id, _)| id).ok_or_else(|| unknown("topic", name, names))
 }
 
-/// The topic, schema or service of a name, such as `orders`, or `topic:orders` where others are called so, too.
+/// The topic, schema or service with a name such as `orders`, or `topic:orders` if the name is ambiguous.
 fn entry(topology: &Topology, name: &str) -> Result<Entry, Failure> {
     let (noun, plain) = name.split_once(':').map_or((None, name), |(noun, plain)| (Some(noun), plain));
     let is_meant = |entry: &Entry| entry.name(topology) == plain && noun.is_none_or(|noun| noun == entry.noun());
@@ -63,7 +63,7 @@ fn entry(topology: &Topology, name: &str) -> Result<Entry, Failure> {
             let nouns: Vec<&str> = found.iter().map(|entry| entry.noun()).collect();
             let names: Vec<String> = nouns.iter().map(|noun| format!("`{noun}:{name}`")).collect();
             Err(Failure::usage(format!("`{name}` is the name of a {}", nouns.join(" and of a ")))
-                .help(format!("say which one: {}", names.join(" or "))))
+                .help(format!("specify which one: {}", names.join(" or "))))
         }
     }
 }

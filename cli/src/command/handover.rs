@@ -1,4 +1,4 @@
-//! `adopt` and `release`: whose things are, without a change of the things.
+//! `adopt` and `release`: change the ownership of resources without changing the resources.
 
 use provision::plan::Adoption;
 use provision::{Claims, Desired, Observed, Plan, Purpose};
@@ -17,7 +17,7 @@ use crate::project::{self, Project};
 pub(crate) fn adopt(args: AdoptArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let AdoptArgs { names, from, execution } = args;
     let adoption = Adoption { names: names.into_iter().collect(), from };
-    let consent = Consent::Asked("Adopt this?", "topology adopt");
+    let consent = Consent::Asked("Adopt these resources?", "topology adopt");
     hand_over(&execution, (Purpose::Adopt, consent), scope, |desired, observed, claims| {
         provision::plan::adopt(desired, observed, claims, &adoption)
     })
@@ -25,7 +25,7 @@ pub(crate) fn adopt(args: AdoptArgs, scope: &Scope) -> Result<ExitStatus, Failur
 
 pub(crate) fn release(args: ReleaseArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let names = args.names.into_iter().collect();
-    let consent = Consent::Asked("Give this up?", "topology release");
+    let consent = Consent::Asked("Release these resources?", "topology release");
     hand_over(&args.execution, (Purpose::Release, consent), scope, |desired, observed, claims| {
         provision::plan::release(desired, observed, claims, &names)
     })

@@ -1,6 +1,6 @@
-//! `import`: a project for what a cluster and its registry have, or files of another tool declare.
+//! `import`: creates a project from a cluster and its registry, or from the files of another tool.
 //!
-//! * `files`: the latter; `siblings`: the files that Terraform reads beside them.
+//! * `files`: the files of other tools; `siblings`: the files that Terraform reads implicitly.
 
 mod files;
 mod siblings;
@@ -29,15 +29,16 @@ use crate::planning;
 use crate::project::{self, Project};
 use crate::scaffold;
 
-/// How topics end that stream processors have for themselves.
-const OWN_TOPICS: [&str; 2] = ["-changelog", "-repartition"];
+/// The suffixes of the internal topics of stream processors.
+const INTERNAL_SUFFIXES: [&str; 2] = ["-changelog", "-repartition"];
 
 pub(crate) fn run(args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     if let Some(tool) = args.from {
         return files::run(tool.into(), args, scope);
     }
     let [folder] = &args.paths[..] else {
-        return Err(Failure::usage("one folder can be made at a time").help("say with `--from` whose files these are"));
+        return Err(Failure::usage("`import` creates only one directory")
+            .help("to import files, name their tool with `--from`"));
     };
     let terminal = scope.terminal;
     let name = scaffold::name_for(folder)?;
@@ -48,7 +49,7 @@ pub(crate) fn run(args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus,
     let archive = match &connection.registry {
         Some(endpoint) => {
             let client = Client::of(endpoint, &connection).map_err(|error| connect::failed(&error))?;
-            client.archive("").map_err(|refusal| connect::failed(&client.error("tell what it holds", refusal)))?
+            client.archive("").map_err(|refusal| connect::failed(&client.error("list its contents", refusal)))?
         }
         None => Archive::default(),
     };
@@ -66,13 +67,13 @@ pub(crate) fn run(args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus,
     let files: Vec<File> = imported.files.into_iter().map(|(path, text)| File::scaffold(path, text)).collect();
     scaffold::write(folder, &files, terminal)?;
     if !own.is_empty() {
-        terminal.say(&format!("left out, as stream processors have them for themselves: {}", own.join(", ")));
+        terminal.say(&format!("skipped the internal topics of stream processors: {}", own.join(", ")));
     }
     for (subject, why) in &imported.left_out {
-        terminal.say(&format!("left out: subject `{subject}`, because {why}"));
+        terminal.say(&format!("skipped: subject `{subject}`, because {why}"));
     }
     for (who, why) in &imported.unnamed {
-        terminal.say(&format!("left out: {who}, because {why}"));
+        terminal.say(&format!("skipped: {who}, because {why}"));
     }
     if !details.unreadable.is_empty() {
         terminal.report(&format!(
@@ -85,7 +86,7 @@ pub(crate) fn run(args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus,
     compare(folder, environment, &connection, scope)
 }
 
-/// The cluster that is named, or that of a manifest with the text of its environments.
+/// The cluster of `--bootstrap-servers`, or that of a manifest along with the text of its environments.
 fn connection(endpoints: &Endpoints, scope: &Scope) -> Result<(Connection, Option<String>), Failure> {
     if let Some(servers) = endpoints.bootstrap_servers.as_ref().filter(|_| scope.global.manifest.is_none()) {
         return Ok((connect::named(servers, endpoints), None));
@@ -95,7 +96,7 @@ fn connection(endpoints: &Endpoints, scope: &Scope) -> Result<(Connection, Optio
     let environment = project::environment(topology, &scope.global)?;
     let connection = connect::connection(&project, environment, endpoints)?;
     if !matches!(environment.cluster, Cluster::External(_)) {
-        // A cluster of this machine is started by whoever has its manifest: to any other it is one that is there.
+        // A local cluster is started by its own project; to the new project it is external.
         return Ok((connection, None));
     }
     let text = project::read_file(&project.root.join(&project.manifest));
@@ -112,15 +113,15 @@ fn environments(manifest: &str) -> Option<String> {
     Some([first].into_iter().chain(rest).collect::<Vec<_>>().join("\n").trim_end().to_owned() + "\n")
 }
 
-/// The topics whose settings the cluster does not tell.
+/// The topics whose configs cannot be described.
 fn withheld(observed: &Observed) -> impl Iterator<Item = String> {
     let withheld = observed.topics.iter().filter(|(name, topic)| topic.withheld && !is_internal(name));
     withheld.map(|(name, _)| name.clone())
 }
 
-/// The topics, and the names of those that stream processors have for themselves.
+/// The topics to import, and the names of the internal topics of stream processors.
 fn topics(observed: Observed) -> (BTreeMap<String, FoundTopic>, Vec<String>) {
-    let is_own = |name: &str| OWN_TOPICS.iter().any(|end| name.ends_with(end));
+    let is_own = |name: &str| INTERNAL_SUFFIXES.iter().any(|end| name.ends_with(end));
     let all = observed.topics.into_iter().filter(|(name, topic)| !topic.internal && !is_internal(name));
     let (own, others): (BTreeMap<_, _>, _) = all.partition(|(name, _)| is_own(name));
     let found = |(name, topic): (String, ObservedTopic)| {
@@ -157,7 +158,7 @@ fn place(connection: &Connection, observed: &Observed) -> Place {
     Place::At { bootstrap_servers: connection.bootstrap_servers.clone(), brokers: observed.brokers, registry }
 }
 
-/// Says what the plan of the new project would change: nothing, where the manifest can say all that is there.
+/// Shows the plan of the new project, which is empty if the manifest can express everything on the cluster.
 fn compare(
     folder: &Path,
     environment: Option<String>,
@@ -184,6 +185,6 @@ fn compare(
     planning::show(&found, Format::Human, scope.terminal);
     scope
         .terminal
-        .step("Imported", &format!("{counts}; the plan above is what the manifest does not say as the cluster has it"));
+        .step("Imported", &format!("{counts}; the plan above shows where the manifest differs from the cluster"));
     Ok(ExitStatus::Changes)
 }

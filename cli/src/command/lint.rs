@@ -1,4 +1,4 @@
-//! `lint`: every finding about the manifest, its schemas and its tests, and with `--against` about what became of them.
+//! `lint`: checks the manifest, its schemas and its tests; with `--against`, also compatibility with a git revision.
 
 use topology::compatibility::Promise;
 
@@ -23,7 +23,7 @@ pub(crate) fn run(args: &LintArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     let (sources, diagnostics) = (&project.sources, project.diagnostics.as_slice());
     let terminal = scope.terminal;
     if let Some(topology) = &project.topology {
-        // Every environment is checked; one that is not there is a mistake of the command line all the same.
+        // All environments are checked, but an unknown `--env` is still a usage error.
         project::environment(topology, &scope.global)?;
     }
     match args.format {

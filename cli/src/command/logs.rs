@@ -90,11 +90,11 @@ impl Logs {
         let files: Vec<&str> = files.iter().map(String::as_str).collect();
         let known = match (self.is_running, files.is_empty()) {
             (true, _) => names::known(&self.processes),
-            (false, true) => "nothing yet".to_owned(),
+            (false, true) => "none yet".to_owned(),
             (false, false) => files.join(", "),
         };
         Failure::usage(format!("no process `{name}` has a log in environment `{}`", self.folder.name()))
-            .help(format!("there is: {known}"))
+            .help(format!("available: {known}"))
     }
 
     /// Every log that may be or become one of those that are asked for: a service can get more instances.

@@ -1,4 +1,4 @@
-//! `man`: the manual pages, made of what `--help` says.
+//! `man`: generates man pages from the help texts.
 
 use std::fs;
 use std::path::Path;
@@ -10,7 +10,7 @@ use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::terminal::Terminal;
 
-/// Prints the page of the whole, or writes a page for each command into a folder.
+/// Prints the top-level page, or writes a page for each command into a directory.
 pub(crate) fn run(folder: Option<&Path>, terminal: Terminal) -> Result<ExitStatus, Failure> {
     let command = Cli::command();
     match folder {

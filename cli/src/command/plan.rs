@@ -39,7 +39,7 @@ pub(crate) fn run(args: &PlanArgs, scope: &Scope) -> Result<ExitStatus, Failure>
         disk::replace(path, &plan.to_json()).map_err(|error| {
             Failure::world(format!("the plan could not be written to `{}`", path.display())).because(&error)
         })?;
-        scope.terminal.say(&format!("saved: `topology apply {}` does exactly this", path.display()));
+        scope.terminal.say(&format!("saved: run `topology apply {}` to apply exactly this plan", path.display()));
     }
     if plan.is_blocked() {
         return Err(planning::blocked(&plan));

@@ -33,7 +33,7 @@ fn serve(args: ServeArgs) -> Result<ExitStatus, Failure> {
     config.http = http(args.http);
     config.advertise = args.advertise;
     config.authorities = args.tls_ca;
-    // What others forward to a leader is for it to write.
+    // A leader must be able to write what other instances forward.
     config.leader_eligible = !args.follow && !config.http.read_only;
     if let Some(file) = args.command_config {
         let name = file.display();
@@ -50,7 +50,7 @@ fn serve(args: ServeArgs) -> Result<ExitStatus, Failure> {
         };
         registry::serve(config, shutdown)
             .await
-            .map_err(|error| Failure::world("the schema registry could not go on").because(&error))
+            .map_err(|error| Failure::world("the schema registry stopped with an error").because(&error))
     })?;
     Ok(ExitStatus::Clean)
 }

@@ -1,4 +1,4 @@
-//! `runs`: what has been applied to a cluster, as it remembers it.
+//! `runs`: lists the applies that are recorded on a cluster.
 
 use provision::claims::CLAIMS_TOPIC;
 use provision::runs::{Run, RunState, Runs};
@@ -23,7 +23,7 @@ pub(crate) fn run(args: &RunsArgs, scope: &Scope) -> Result<ExitStatus, Failure>
 }
 
 fn list(listing: &RunsListing, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let runs = remembered(listing, scope)?;
+    let runs = recorded(listing, scope)?;
     if listing.format == Format::Json {
         let documents: Vec<Value> = runs.runs.iter().map(document).collect();
         let document = json!({ "format_version": 1, "runs": documents, "unreadable": runs.unreadable });
@@ -31,10 +31,10 @@ fn list(listing: &RunsListing, scope: &Scope) -> Result<ExitStatus, Failure> {
         return Ok(ExitStatus::Clean);
     }
     if runs.runs.is_empty() && runs.unreadable.is_empty() {
-        let reason = format!("nothing has been applied to it, or you may not read topic {CLAIMS_TOPIC}");
-        scope.terminal.say(&format!("the cluster remembers no runs: {reason}"));
+        let reason = format!("nothing has been applied to it, or this principal cannot read topic {CLAIMS_TOPIC}");
+        scope.terminal.say(&format!("no runs are recorded on the cluster: {reason}"));
     } else if !runs.runs.is_empty() {
-        let mut table = Table::new(&["RUN", "BEGAN", "MANIFEST", "WHAT", "WHO", "DONE", "STATE"]);
+        let mut table = Table::new(&["RUN", "STARTED", "MANIFEST", "COMMAND", "USER", "DONE", "STATE"]);
         runs.runs.iter().for_each(|run| table.row(row(run)));
         scope.terminal.result(&table.to_string());
     }
@@ -46,20 +46,20 @@ fn list(listing: &RunsListing, scope: &Scope) -> Result<ExitStatus, Failure> {
 }
 
 fn show(name: &str, listing: &RunsListing, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let runs = remembered(listing, scope)?;
+    let runs = recorded(listing, scope)?;
     let run = planning::find_run(&runs, name)?;
     scope.terminal.result(&match listing.format {
         Format::Json => format!("{:#}\n", document(run)),
         Format::Human => {
             let (id, errand, began, state) = (&run.id, &run.errand, moment::text(run.began), state(run));
             let steps = run.to_text(scope.terminal.color_stdout);
-            format!("Run {id}, {errand}, began {began}: {state}\n\n{steps}")
+            format!("Run {id}, {errand}, started {began}: {state}\n\n{steps}")
         }
     });
     Ok(ExitStatus::Clean)
 }
 
-fn remembered(listing: &RunsListing, scope: &Scope) -> Result<Runs, Failure> {
+fn recorded(listing: &RunsListing, scope: &Scope) -> Result<Runs, Failure> {
     let project = Project::load(&scope.global)?;
     let topology = project.checked(scope.terminal)?;
     let environment = project::environment(topology, &scope.global)?;
@@ -76,15 +76,15 @@ fn row(run: &Run) -> Vec<String> {
 
 fn state(run: &Run) -> String {
     match (run.state, &run.followed_by) {
-        (RunState::UnderWay, _) => "under way".to_owned(),
+        (RunState::UnderWay, _) => "in progress".to_owned(),
         (RunState::Interrupted, None) => "interrupted".to_owned(),
         (RunState::Interrupted, Some(next)) => format!("interrupted, then {next}"),
-        (RunState::Ended, _) if run.done() < run.steps.len() => "ended, not all of it done".to_owned(),
+        (RunState::Ended, _) if run.done() < run.steps.len() => "incomplete".to_owned(),
         (RunState::Ended, _) => "done".to_owned(),
     }
 }
 
-/// A run with its times as texts.
+/// A run as JSON, with RFC 3339 timestamps.
 fn document(run: &Run) -> Value {
     let mut document = json!(run);
     document["began"] = moment::text(run.began).into();

@@ -1,6 +1,6 @@
-//! `scale`: more or fewer instances of services that run.
+//! `scale`: changes the number of instances of running services.
 //!
-//! New instances are like those that run, so that nothing is built. Those with the lowest numbers stay.
+//! New instances copy a running one, so nothing is built. Scaling down stops the highest-numbered instances.
 
 use std::time::Duration;
 
@@ -28,7 +28,7 @@ const LIMIT: Duration = Duration::from_mins(1);
 pub(crate) fn run(args: &ScaleArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let project = Project::load(&scope.global)?;
     running::check_environment(&project, &scope.global)?;
-    let nothing = || Failure::world("nothing runs").help("`topology up` starts the environment");
+    let nothing = || Failure::world("nothing is running").help("`topology up` starts the environment");
     let cannot = |error: launch::Error| failed("not every instance is ready", &error);
     let state = running::state(&project)?.ok_or_else(nothing)?;
     let changes = interrupt::block_on(async {
@@ -43,7 +43,7 @@ pub(crate) fn run(args: &ScaleArgs, scope: &Scope) -> Result<ExitStatus, Failure
     })?;
     progress::report_changes(&changes, scope.terminal);
     if changes.started.is_empty() && changes.stopped.is_empty() {
-        scope.terminal.step("Unchanged", "so many run already");
+        scope.terminal.step("Unchanged", "that many instances are already running");
     }
     Ok(ExitStatus::Clean)
 }
@@ -52,7 +52,7 @@ async fn reconcile(client: &Client, wanted: Vec<ProcessSpec>, terminal: Terminal
     client.reconcile(wanted, Others::StopSiblings, LIMIT, progress::notices(terminal)).await
 }
 
-/// The instances that a service shall have: those that it has, the first of them, or more like them.
+/// The `count` instances of a service: existing ones first, then copies.
 fn instances(
     project: &Project,
     state: &State,
@@ -68,8 +68,8 @@ fn instances(
         .collect();
     instances.sort_by_key(|(number, _)| *number);
     let Some((_, first)) = instances.first().cloned() else {
-        return Err(Failure::usage(format!("no service `{name}` is part of what runs"))
-            .help(format!("there is: {}", names::known(&names::running(state)))));
+        return Err(Failure::usage(format!("the running environment has no service `{name}`"))
+            .help(format!("available: {}", names::known(&names::running(state)))));
     };
     instances.truncate(count as usize);
     let has = |wanted: u32| instances.iter().any(|(number, _)| *number == wanted);
@@ -81,21 +81,21 @@ fn instances(
     let requests: Vec<PortRequest> = requests.collect();
     let folder = running::folder(project).environment(&state.environment);
     let ports = launch::ports::plan(&folder, &requests, Mode::from_environment(), &[]);
-    let ports = ports.map_err(|error| failed("the new instances have no ports", &error))?;
+    let ports = ports.map_err(|error| failed("ports could not be assigned to the new instances", &error))?;
     let new = new.iter().map(|number| sibling(&first, process(number), *number, ports.get(&process(number))));
     let new: Vec<ProcessSpec> = new.collect::<Result<_, _>>()?;
     Ok(instances.into_iter().map(|(_, spec)| spec).chain(new).collect())
 }
 
-/// Each partition is read by one instance of a service: more of them than partitions have nothing to do.
+/// Warns if there are more instances than partitions.
 fn warn_of_idle(topology: Option<&Topology>, name: &str, count: u32, terminal: Terminal) {
     let Some(topology) = topology else { return };
     let service = topology.services.iter().find(|service| service.name.as_str() == name);
     let partitions = service.map_or(0, |service| topology.most_instances(service));
     if partitions > 0 && count > partitions {
         terminal.report(&format!(
-            "attention: {} of {count} instances will have nothing to do: `{name}` reads {partitions} partitions, each by one \
-             instance",
+            "attention: {} of {count} instances will be idle: `{name}` consumes {partitions} partitions, and each is \
+             assigned to one instance",
             count - partitions,
         ));
     }

@@ -1,4 +1,4 @@
-//! `start`, `stop` and `restart`: single services of the environment that runs.
+//! `start`, `stop` and `restart`: control single services of the running environment.
 
 use std::time::Duration;
 
@@ -21,15 +21,15 @@ const LIMIT: Duration = Duration::from_mins(1);
 pub(crate) fn run(action: Action, args: &ServicesArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let project = Project::load(&scope.global)?;
     running::check_environment(&project, &scope.global)?;
-    let nothing = || Failure::world("nothing runs").help("`topology up` starts the environment");
+    let nothing = || Failure::world("nothing is running").help("`topology up` starts the environment");
     let state = running::state(&project)?.ok_or_else(nothing)?;
     let processes = names::running(&state);
     let mut wanted = Vec::new();
     for name in &args.names {
         let mut meant = names::meant(&processes, name);
         if meant.is_empty() {
-            return Err(Failure::usage(format!("no service `{name}` is part of what runs")).help(format!(
-                "there is: {}; `topology up` starts what is new in the manifest",
+            return Err(Failure::usage(format!("the running environment has no service `{name}`")).help(format!(
+                "available: {}; `topology up` starts services that were added to the manifest",
                 names::known(&processes)
             )));
         }
@@ -47,15 +47,15 @@ pub(crate) fn run(action: Action, args: &ServicesArgs, scope: &Scope) -> Result<
 
 fn what_failed(action: Action) -> &'static str {
     match action {
-        Action::Start | Action::Restart => "not everything that was asked for is ready",
-        Action::Stop => "not everything that was asked for could be stopped",
+        Action::Start | Action::Restart => "not all of the services became ready",
+        Action::Stop => "not all of the services could be stopped",
     }
 }
 
 fn report(action: Action, changes: &Changes, terminal: Terminal) {
     report_changes(changes, terminal);
     if !changes.unchanged.is_empty() {
-        let already = if action == Action::Stop { "does not run" } else { "runs already" };
+        let already = if action == Action::Stop { "is not running" } else { "is already running" };
         terminal.step("Unchanged", &format!("{}, which {already}", changes.unchanged.join(", ")));
     }
     if !changes.stopped.is_empty() {

@@ -1,4 +1,4 @@
-//! `status`: every process, and the lag and the verdict of every consumer group.
+//! `status`: the state of each process, and the lag and status of each consumer group.
 
 mod verdicts;
 
@@ -27,13 +27,13 @@ pub(crate) fn run(args: &StatusArgs, scope: &Scope) -> Result<ExitStatus, Failur
         let orphans = running::orphans(&project)?;
         if !orphans.is_empty() && args.format == Format::Human {
             let names = orphans.join(", ");
-            scope.terminal.result(&format!("a killed `up` has left {names}; `topology down` ends them\n"));
+            scope.terminal.result(&format!("a killed `up` left {names} running; `topology down` stops them\n"));
             return Ok(ExitStatus::Clean);
         }
         if args.format == Format::Json {
             scope.terminal.result("{\n  \"format_version\": 1,\n  \"running\": false\n}\n");
         } else {
-            scope.terminal.result("nothing runs; `topology up` starts the environment\n");
+            scope.terminal.result("nothing is running; `topology up` starts the environment\n");
         }
         return Ok(ExitStatus::Clean);
     };
@@ -46,10 +46,10 @@ pub(crate) fn run(args: &StatusArgs, scope: &Scope) -> Result<ExitStatus, Failur
     Ok(ExitStatus::Clean)
 }
 
-/// What is known of consumer groups: their lag, or why it is not known.
+/// The lag of the consumer groups, or why it is unavailable.
 type Groups = Result<Vec<GroupStatus>, String>;
 
-/// A manifest with errors may lack groups; whoever is mending it still sees what runs.
+/// The processes are shown even if the manifest has errors, although groups may then be missing.
 async fn observe(topology: Option<&Topology>, state: State) -> Result<(Status, Groups), Failure> {
     let Some(topology) = topology else {
         return Ok((Status::observe(state).await, Err("the manifest cannot be read".to_owned())));
@@ -65,7 +65,7 @@ async fn observe(topology: Option<&Topology>, state: State) -> Result<(Status, G
     };
     let lag = async {
         let Some(connection) = connection else {
-            return Err("the cluster does not run yet".to_owned());
+            return Err("the cluster is not running yet".to_owned());
         };
         provision::group_lag(&connection, &groups).await.map_err(|error| error.to_string())
     };
@@ -90,7 +90,7 @@ fn text(status: &Status, groups: &Groups, verdicts: &Verdicts) -> String {
     text += &format!("\n{processes}\n");
     match groups {
         Ok(groups) => text += &lag_table(groups, verdicts).to_string(),
-        Err(reason) => text += &format!("lag is not known: {reason}\n"),
+        Err(reason) => text += &format!("lag is unavailable: {reason}\n"),
     }
     text
 }
@@ -113,7 +113,7 @@ fn row(process: &ProcessStatus) -> Vec<String> {
 }
 
 fn lag_table(groups: &[GroupStatus], verdicts: &Verdicts) -> Table {
-    let last = if verdicts.is_empty() { "" } else { "VERDICT" };
+    let last = if verdicts.is_empty() { "" } else { "STATUS" };
     let mut table = Table::new(&["GROUP", "STATE", "MEMBERS", "TOPIC", "COMMITTED", "LAG", last]);
     for group in groups {
         let head = |topic: String, committed: String, lag: Option<u64>| {

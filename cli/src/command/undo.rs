@@ -1,4 +1,4 @@
-//! `undo`: returns what a run has changed, as a plan like any other.
+//! `undo`: plans and applies the reverse of an earlier run.
 
 use provision::{Desired, Errand, Purpose};
 
@@ -25,11 +25,8 @@ pub(crate) fn run(args: &UndoArgs, scope: &Scope) -> Result<ExitStatus, Failure>
         let run = planning::find_run(&remembered, &args.run)?;
         let manifest = &run.errand.manifest;
         if *manifest != topology.name.value.to_string() {
-            return Err(Failure::usage(format!(
-                "run {} is one of the manifest `{manifest}`, and not of this one",
-                run.id
-            ))
-            .help("undo it where that manifest is"));
+            return Err(Failure::usage(format!("run {} belongs to manifest `{manifest}`, not to this one", run.id))
+                .help("run `topology undo` in the project of that manifest"));
         }
         let seen = provision::observe_run(&connection, run).await;
         let (observed, claims) = seen.map_err(|error| connect::failed(&error))?;
@@ -40,5 +37,11 @@ pub(crate) fn run(args: &UndoArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     let plan = planning::finish(plan.throttled(args.pace.rate()), &connection, &target, scope.terminal)?;
     let errand = Errand { undoes: plan.undoes.clone(), ..errand(topology, Purpose::Undo) };
     let work = Work { plan: &plan, connection: &connection, errand: Some(errand) };
-    execution::carry_out(&work, &target, Consent::Asked("Undo this?", "topology undo"), &args.execution, scope.terminal)
+    execution::carry_out(
+        &work,
+        &target,
+        Consent::Asked("Undo this run?", "topology undo"),
+        &args.execution,
+        scope.terminal,
+    )
 }

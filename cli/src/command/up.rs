@@ -1,7 +1,7 @@
 //! `up`: check, generate, start the cluster and build, apply, and run every service.
 //!
-//! The first `up` of a project hosts it: it owns the processes and shows what they write until it is asked to stop. A
-//! second one hands its result to the first and ends: only what changed is restarted.
+//! The first `up` of a project owns the processes and shows their logs until it is stopped. A second `up` hands its
+//! build to the first, which restarts only the processes that changed.
 
 mod host;
 mod join;
@@ -34,7 +34,7 @@ use crate::planning;
 use crate::project::{self, Project};
 use crate::terminal::Terminal;
 
-/// What every phase of `up` reads.
+/// The inputs of every phase of `up`.
 #[derive(Clone, Copy, Debug)]
 struct Job<'a> {
     project: &'a Project,
@@ -50,7 +50,7 @@ struct Job<'a> {
     terminal: Terminal,
 }
 
-/// What is to be done on a cluster once the services are built.
+/// The plan to apply once the services are built.
 struct Planned {
     connection: Connection,
     plan: Plan,
@@ -80,12 +80,12 @@ pub(crate) fn run(args: &UpArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
 }
 
 async fn bring_up(job: Job<'_>) -> Result<ExitStatus, Failure> {
-    // Before the first thing is done: whoever interrupts it at any moment gets an orderly end.
+    // Signal handlers come first, so that an interrupt at any point shuts down cleanly.
     let signals = Signals::listen()?;
     let folder = running::folder(job.project);
     let client = control::connect(&folder)
         .await
-        .map_err(|error| failed("it is not known whether the environment runs", &error))?;
+        .map_err(|error| failed("cannot determine whether the environment is running", &error))?;
     generation::report(&generation::write(job.project, job.topology)?, job.terminal);
     match client {
         Some(client) => Box::pin(join::run(job, client, signals)).await,
@@ -102,7 +102,7 @@ impl Job<'_> {
         launch::ports::plan(&folder, &requests, self.mode, ours)
     }
 
-    /// The console's process, unless it is left out.
+    /// The console's process, unless it is disabled.
     fn console(&self, infrastructure: &Infrastructure, ports: &PortPlan) -> Result<Option<ProcessSpec>, Failure> {
         let port = ports.get(console::PROCESS).filter(|_| self.has_console);
         let wanted = port.map(|port| console::Wanted { port, allows_writes: self.console_writes });
@@ -111,18 +111,17 @@ impl Job<'_> {
             .transpose()
     }
 
-    /// What topics and schemas lack. Changes nothing, and fails where they cannot become what the manifest says: whoever
-    /// learns it before the build has not waited in vain.
+    /// Plans topics and schemas without changing them, so that a blocked plan fails before the build finishes.
     async fn plan(&self, endpoints: &Endpoints) -> Result<Planned, Failure> {
         let external = connect::external(self.environment, endpoints)?;
         let connection = external.unwrap_or_else(|| connect::local(endpoints));
         let desired = planning::goal(self.project, self.topology, self.environment, None);
-        let is_theirs = matches!(self.environment.cluster, Cluster::External(_));
+        let is_external = matches!(self.environment.cluster, Cluster::External(_));
         let (mut plan, _) = planning::compare(self.topology, desired.clone(), &connection).await?;
         let passwords = match passwords::read(self.project, &plan) {
-            // Whoever begins to work on a system has no passwords yet, and needs none on a cluster of their own.
-            Err(missing) if !is_theirs => {
-                self.terminal.say(&format!("     attention: no users are made: {}", missing.sentence()));
+            // A local cluster does not need users, and a new developer has no passwords yet.
+            Err(missing) if !is_external => {
+                self.terminal.say(&format!("     attention: no users are created: {}", missing.sentence()));
                 (plan, _) = planning::compare(self.topology, desired.without_users(), &connection).await?;
                 Passwords::default()
             }
@@ -146,25 +145,27 @@ impl Job<'_> {
             )
         };
         // `up` stops its own instances and checks again, but cannot stop those on another's cluster.
-        let is_in_use = |notice: &&Notice| is_theirs && matches!(notice, Notice::AbandonedTopicInUse { .. });
+        let is_in_use = |notice: &&Notice| is_external && matches!(notice, Notice::AbandonedTopicInUse { .. });
         for notice in plan.notices.iter().filter(|notice| is_urgent(notice) || is_in_use(notice)) {
             self.terminal.say(&format!("     attention: {notice}"));
         }
-        // A cluster that somebody else runs is never changed without being asked: there, `apply` comes first.
-        if !plan.steps.is_empty() && is_theirs {
+        // `up` never changes an external cluster; that requires an explicit `apply`.
+        if !plan.steps.is_empty() && is_external {
             self.terminal.report(&plan.to_text(self.terminal.color));
-            return Err(Failure::findings("the cluster is not what the manifest says, and somebody else runs it")
-                .help("review the plan above and run `topology apply` first"));
+            return Err(Failure::findings(
+                "the external cluster does not match the manifest, and `up` does not change external clusters",
+            )
+            .help("review the plan above and run `topology apply` first"));
         }
         Ok(Planned { connection: connection.with_passwords(passwords), plan })
     }
 
-    /// Brings topics and schemas to what the manifest says. Only after the build: a registered schema binds every later
-    /// version, and whoever cannot compile with it may still change their mind.
+    /// Applies the plan. This follows the build, because a registered schema constrains all later versions, and one
+    /// that does not compile may still be changed.
     async fn apply(&self, planned: &Planned) -> Result<(), Failure> {
         let Planned { connection, plan } = planned;
         if plan.steps.is_empty() {
-            self.terminal.step("Applied", "nothing: topics and schemas are what the manifest says");
+            self.terminal.step("Applied", "nothing: topics and schemas already match the manifest");
             return Ok(());
         }
         let work = execution::Work { plan, connection, errand: Some(errand(self.topology, Purpose::Apply)) };

@@ -1,4 +1,4 @@
-//! How far replicas and records are that are being copied, for people who wait.
+//! Prints the progress of partition reassignments and topic copies.
 
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
@@ -10,49 +10,53 @@ use provision::render::size;
 use crate::failure::Failure;
 use crate::terminal::Terminal;
 
-/// How often a line comes.
+/// The minimum time between progress lines.
 const INTERVAL: Duration = Duration::from_secs(10);
 
-/// Copies that are under way.
+/// A rate-limited progress printer.
 #[derive(Debug)]
 pub(super) struct Copying {
     terminal: Terminal,
-    told: Mutex<Option<Instant>>,
+    printed: Mutex<Option<Instant>>,
 }
 
 impl Copying {
     pub(super) fn new(terminal: Terminal) -> Self {
-        Self { terminal, told: Mutex::new(None) }
+        Self { terminal, printed: Mutex::new(None) }
     }
 
-    /// Says how far a step is, at most every now and then.
-    pub(super) fn tell(&self, step: &str, copied: u64, bytes: u64) {
-        self.now_and_then(&format!("{step}: {} of {}; Ctrl-C stops waiting, not copying", size(copied), size(bytes)));
+    /// Prints the bytes copied by a reassignment.
+    pub(super) fn bytes(&self, step: &str, copied: u64, bytes: u64) {
+        self.print_rate_limited(&format!(
+            "{step}: {} of {}; Ctrl-C stops waiting, but the reassignment continues",
+            size(copied),
+            size(bytes)
+        ));
     }
 
-    /// The same of records that go to the new name of a topic.
-    pub(super) fn tell_records(&self, step: &str, copied: u64, records: u64) {
-        self.now_and_then(&format!("{step}: about {copied} of {records}; after Ctrl-C the next `apply` goes on"));
+    /// Prints the records copied to a renamed topic.
+    pub(super) fn records(&self, step: &str, copied: u64, records: u64) {
+        self.print_rate_limited(&format!("{step}: about {copied} of {records}; after Ctrl-C the next `apply` resumes"));
     }
 
-    fn now_and_then(&self, text: &str) {
-        let mut told = self.told.lock().expect("nobody panics while telling");
-        if told.is_none_or(|told| told.elapsed() >= INTERVAL) {
+    fn print_rate_limited(&self, text: &str) {
+        let mut printed = self.printed.lock().expect("printing does not panic");
+        if printed.is_none_or(|printed| printed.elapsed() >= INTERVAL) {
             self.terminal.step("Copying", text);
-            *told = Some(Instant::now());
+            *printed = Some(Instant::now());
         }
     }
 }
 
-/// What goes on when a plan is cut off.
-pub(super) fn goes_on(plan: &Plan, failure: Failure) -> Failure {
+/// Adds a hint that reassignments continue after an interrupt.
+pub(super) fn with_reassignment_hint(plan: &Plan, failure: Failure) -> Failure {
     let is_reassigned =
         plan.steps.iter().any(|step| matches!(step.change, Change::Replicas(ReplicaChange::Reassign(_))));
     if !failure.is_interrupt() || !is_reassigned {
         return failure;
     }
     failure.help(
-        "replicas that are being copied go on to be: `topology apply` follows them, and `topology topic reassignments \
-         --cancel` gives them up",
+        "partition reassignments continue in the background: `topology apply` waits for them, and `topology topic \
+         reassignments --cancel` cancels them",
     )
 }

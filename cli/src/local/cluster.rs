@@ -37,7 +37,7 @@ pub(crate) fn spec(environment: &Environment) -> Result<Option<ClusterSpec>, lau
     Ok(Some(ClusterSpec { version, brokers, coordination, config: BTreeMap::new() }))
 }
 
-/// What lets brokers keep rights. Whoever connects here does so without a name, and may do everything.
+/// The authorizer config. Local clients are anonymous, and are super users.
 fn authorizer(coordination: kafka::Coordination) -> BTreeMap<String, String> {
     let class = match coordination {
         kafka::Coordination::Kraft => "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -115,7 +115,7 @@ pub(crate) async fn agrees(endpoints: &Endpoints) -> Result<(), Failure> {
             Ok(()) => return Ok(()),
             Err(reason) if tokio::time::Instant::now() >= deadline => {
                 return Err(Failure::world(format!("the brokers do not form one cluster: {reason}"))
-                    .help("`topology logs` shows what each of them wrote"));
+                    .help("`topology logs` shows the broker logs"));
             }
             Err(_) => tokio::time::sleep(AGREEMENT_PAUSE).await,
         }
@@ -140,7 +140,8 @@ fn registry_url(environment: &Environment, ports: &PortPlan) -> Option<String> {
 
 /// The path of this program, which serves the registry and the embedded cluster too.
 pub(crate) fn this_program() -> Result<std::path::PathBuf, Failure> {
-    std::env::current_exe().map_err(|error| Failure::world("the path of this program is not known").because(&error))
+    std::env::current_exe()
+        .map_err(|error| Failure::world("the path of this executable could not be determined").because(&error))
 }
 
 fn registry_process(servers: &[String], port: u16, depends_on: Vec<String>) -> Result<ProcessSpec, Failure> {

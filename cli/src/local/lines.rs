@@ -67,18 +67,18 @@ impl Lines {
         let detail = detail.map(|detail| format!(": {detail}")).unwrap_or_default();
         match new {
             Phase::CrashLooping => {
-                self.terminal.report(&format!("{name} is crash-looping and is not started again{detail}"));
+                self.terminal.report(&format!("{name} is crash-looping and will not be restarted{detail}"));
                 for line in lines {
                     self.line(name, line);
                 }
             }
             Phase::Ready if old != Phase::Ready => self.terminal.step("Ready", name),
             Phase::Waiting if old != Phase::Waiting => {
-                self.terminal.say(&format!("{name} will be started again{detail}"));
+                self.terminal.say(&format!("{name} will be restarted{detail}"));
             }
-            Phase::Unready => self.terminal.say(&format!("{name} is not ready any more{detail}")),
+            Phase::Unready => self.terminal.say(&format!("{name} is no longer ready{detail}")),
             Phase::Exited | Phase::Stopped if old != Phase::Stopping => {
-                self.terminal.say(&format!("{name} ended{detail}"));
+                self.terminal.say(&format!("{name} exited{detail}"));
             }
             _ => {}
         }

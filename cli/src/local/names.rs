@@ -27,7 +27,7 @@ pub(crate) fn declared(instances: &[Instance]) -> Vec<Process> {
     instances.iter().map(process).collect()
 }
 
-/// The processes that somebody means by a name; none where nothing is called so.
+/// The processes that a name selects; empty if it is unknown.
 pub(crate) fn meant(processes: &[Process], name: &str) -> Vec<String> {
     let names = |is_meant: &dyn Fn(&Process) -> bool| -> Vec<String> {
         processes.iter().filter(|process| is_meant(process)).map(|process| process.name.clone()).collect()
@@ -36,7 +36,7 @@ pub(crate) fn meant(processes: &[Process], name: &str) -> Vec<String> {
     if instances.is_empty() { names(&|process| process.name == name) } else { instances }
 }
 
-/// Everything that can be named, for whoever named something else.
+/// All valid names, for an error message.
 pub(crate) fn known(processes: &[Process]) -> String {
     let mut names: Vec<&str> =
         processes.iter().map(|process| process.service.as_deref().unwrap_or(&process.name)).collect();

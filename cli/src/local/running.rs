@@ -43,8 +43,8 @@ pub(crate) fn check_environment(project: &Project, global: &Global) -> Result<()
     project::environment(topology, global)?;
     match state(project)? {
         Some(state) if state.environment != *wanted => {
-            Err(Failure::usage(format!("environment `{}` runs, not `{wanted}`", state.environment))
-                .help("leave `--env` out to mean what runs"))
+            Err(Failure::usage(format!("environment `{}` is running, not `{wanted}`", state.environment))
+                .help("omit `--env` to use the running environment"))
         }
         _ => Ok(()),
     }

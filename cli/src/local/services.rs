@@ -92,7 +92,7 @@ pub(crate) fn settings(environment: &Environment) -> Result<BTreeMap<String, BTr
         return Ok(settings);
     }
     let unset = unset.join(", ");
-    Err(Failure::usage(format!("environment variables are not set that settings of services need: {unset}"))
+    Err(Failure::usage(format!("service settings need environment variables that are not set: {unset}"))
         .help("set them, and run this again"))
 }
 
@@ -159,7 +159,9 @@ pub(crate) fn number_of(process: &str, service: &str) -> Option<u32> {
 /// Changes when the executable was linked again or the environment differs. A hash, because the environment may hold
 /// passwords and fingerprints are written to disk.
 fn fingerprint(program: &PathBuf, spec: &ProcessSpec) -> Result<String, Failure> {
-    let lost = |error: std::io::Error| Failure::world(format!("`{}` is gone", program.display())).because(&error);
+    let lost = |error: std::io::Error| {
+        Failure::world(format!("executable `{}` could not be read", program.display())).because(&error)
+    };
     let metadata = std::fs::metadata(program).map_err(lost)?;
     let modified = metadata.modified().map_err(lost)?.duration_since(UNIX_EPOCH).unwrap_or_default();
     let mut hasher = DefaultHasher::new();
@@ -170,5 +172,5 @@ fn fingerprint(program: &PathBuf, spec: &ProcessSpec) -> Result<String, Failure>
 fn no_executable(instance: &Instance) -> Failure {
     let (service, executable) = (&instance.service, &instance.executable);
     Failure::findings(format!("the workspace builds no executable `{executable}`"))
-        .help(format!("keep the package in services/{service}, or delete that folder and run `topology generate`"))
+        .help(format!("keep the package in services/{service}, or delete that directory and run `topology generate`"))
 }

@@ -1,4 +1,4 @@
-//! The last records of topics, for what only records can tell.
+//! Samples the most recent records of topics, for checks that metadata cannot answer.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -11,8 +11,8 @@ use records::{Cluster, Partitions, Reader, Record};
 
 use crate::site;
 
-/// How long they are waited for.
-const PATIENCE: Duration = Duration::from_secs(5);
+/// The time limit for the whole sample.
+const READ_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How many offsets of a partition are read, and how many partitions of a topic.
 /// In a changelog, a checkpoint and a transaction marker follow every commit, even one without state changes.
@@ -25,7 +25,7 @@ const CHECKPOINT: &[u8] = b"\xff\xfftopology-";
 /// Records by topic and partition, in their order.
 pub(super) type Latest = BTreeMap<String, BTreeMap<i32, Vec<Record>>>;
 
-/// Some of the last records of each topic that is there. A plan does not require Read on them; without it, there is a notice.
+/// Recent records of each existing topic. A plan does not require the Read ACL; without it, there is a notice.
 pub(super) async fn records<'t>(
     topics: impl Iterator<Item = &'t str>,
     observed: &Observed,
@@ -38,7 +38,7 @@ pub(super) async fn records<'t>(
     if partitions.is_empty() {
         return (latest, None);
     }
-    let result = tokio::time::timeout(PATIENCE, read(&site::cluster(connection), &partitions, &mut latest)).await;
+    let result = tokio::time::timeout(READ_TIMEOUT, read(&site::cluster(connection), &partitions, &mut latest)).await;
     let is_denied = matches!(result, Ok(Err(error)) if error.is_unauthorized());
     let topics: BTreeSet<String> = partitions.into_iter().map(|(topic, _)| topic).collect();
     (latest, is_denied.then(|| Notice::RecordsNotChecked { topics: Vec::from_iter(topics) }))

@@ -1,4 +1,4 @@
-//! Whether topics that are read together have their keys in the same partitions: no setting tells by which rule producers choose.
+//! Checks that join inputs are co-partitioned. No config reveals which partitioner their producers use.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use topology::ir::{Input, Part, Service};
 
 use super::latest::{self, Latest};
 
-/// A notice for each topic whose last records are elsewhere than their keys say, while those of another input are not.
+/// A notice for each input whose recent records do not follow the default partitioner while another input does.
 pub(super) async fn misplaced(topology: &Topology, observed: &Observed, connection: &Connection) -> Vec<Notice> {
     let parts = topology.processors().flat_map(|(service, processor)| {
         let together = processor.parts().into_iter().filter(|part| part.inputs.len() > 1 && part.has_state(processor));
@@ -22,7 +22,7 @@ pub(super) async fn misplaced(topology: &Topology, observed: &Observed, connecti
     let mut notices = Vec::from_iter(denied);
     for (service, part) in &parts {
         let follows = |topic: &str| follows_keys(topic, &latest, observed);
-        // Topics of the flow's own follow the rule. Where none is known to, all may have another one in common.
+        // Internal topics use the default partitioner. If no input is known to, all may share a custom one.
         let is_own = |input: &Input| matches!(input, Input::Own(_));
         if part.inputs.iter().any(is_own) || declared(topology, part).any(|topic| follows(topic) == Some(true)) {
             let others = declared(topology, part).filter(|topic| follows(topic) == Some(false));
@@ -41,7 +41,7 @@ fn declared<'t>(topology: &'t Topology, part: &'t Part) -> impl Iterator<Item = 
     })
 }
 
-/// Whether each record is where Java's client and ours put its key; none without a record that has a key.
+/// Whether every sampled record is in the partition that murmur2 assigns to its key; `None` without keyed records.
 fn follows_keys(topic: &str, latest: &Latest, observed: &Observed) -> Option<bool> {
     let count = i32::try_from(observed.topics.get(topic)?.partitions).ok()?;
     let records = latest.get(topic)?.values().flatten();

@@ -1,4 +1,4 @@
-//! Whether processors can read what is kept for them: no topic and no subject tells that a stage keeps something else now.
+//! Checks that stages can decode their changelogs. No topic config or subject reveals a change of state format.
 
 use codegen::services::Store;
 use provision::plan::Notice;
@@ -7,7 +7,7 @@ use topology::Topology;
 
 use super::latest;
 
-/// A notice for each stage whose state has to be made anew.
+/// A notice for each stage whose state must be rebuilt.
 pub(super) async fn outdated(topology: &Topology, observed: &Observed, connection: &Connection) -> Vec<Notice> {
     let stores = codegen::services::stores(topology);
     let (latest, denied) =

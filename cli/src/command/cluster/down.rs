@@ -19,18 +19,18 @@ pub(super) fn run(args: &ClusterDownArgs, scope: &Scope) -> Result<ExitStatus, F
     match place::record(&folder)? {
         Some(record) if record.supervised => {
             return Err(Failure::usage("this cluster belongs to the `topology up` of a project")
-                .help("stop it with `topology down` in the project, which ends what uses it first"));
+                .help("stop it with `topology down` in the project, which stops its services first"));
         }
         Some(record) => {
             interrupt::block_on(async {
                 record.stop(GRACE).await;
                 Ok(())
             })?;
-            let data = if record.ephemeral { "its data was in memory and is gone" } else { "the data stays" };
+            let data = if record.ephemeral { "its in-memory data is discarded" } else { "the data is preserved" };
             let data = if args.purge { "" } else { data };
             terminal.step("Stopped", format!("the cluster; {data}").trim_end_matches("; "));
         }
-        None => terminal.say("no cluster runs"),
+        None => terminal.say("no cluster is running"),
     }
     if args.purge {
         purge(&folder)?;

@@ -1,4 +1,4 @@
-//! `cluster fault`: makes the running cluster misbehave, and lets it off again.
+//! `cluster fault`: injects faults into the running cluster and clears them.
 
 use broker::remote::{Client, ClientError};
 use broker::{Action, Coordinator, Fault, FaultInForce, Mishap, RequestFault};
@@ -31,9 +31,9 @@ pub(super) fn run(args: &ClusterFaultArgs, scope: &Scope) -> Result<ExitStatus, 
 fn client(args: &ClusterFaultArgs, scope: &Scope) -> Result<Client, Failure> {
     let folder = place::of_running(&args.folder, scope)?;
     let Some(record) = place::record(&folder)? else {
-        return Err(Failure::world("no cluster runs").help(
-            "start one with `topology cluster up --detach`, or `topology up` on an environment with \
-             `provider: embedded`; `--data DIR` names one in another folder",
+        return Err(Failure::world("no cluster is running").help(
+            "start one with `topology cluster up --detach`, or `topology up` on an environment with `provider: \
+             embedded`; `--data DIR` selects a cluster in another directory",
         ));
     };
     Client::connect(&record.control).map_err(|error| cannot(&error))
@@ -81,18 +81,18 @@ impl Order {
         }
     }
 
-    /// Has it done, and says what was.
+    /// Executes the order and describes the result.
     fn give(self, client: &mut Client) -> Result<String, ClientError> {
         Ok(match self {
             Self::Inject(fault) => {
                 let text = in_words(&fault);
                 let id = client.inject(fault)?;
-                format!("{text}; `topology cluster fault clear {id}` lifts it")
+                format!("{text}; `topology cluster fault clear {id}` clears it")
             }
             Self::Lift(fault) => {
                 let text = in_words(&fault);
                 client.lift(fault)?;
-                format!("no longer: {text}")
+                format!("cleared: {text}")
             }
             Self::Perform(action) => {
                 let text = done_in_words(&action);
@@ -101,11 +101,11 @@ impl Order {
             }
             Self::Clear(Some(id)) => {
                 client.clear(id)?;
-                format!("fault {id} is lifted")
+                format!("fault {id} is cleared")
             }
             Self::Clear(None) => {
                 client.clear_all()?;
-                "every fault is lifted".to_owned()
+                "all faults are cleared".to_owned()
             }
         })
     }
@@ -125,27 +125,27 @@ fn coordinator(kind: CoordinatorKind) -> Coordinator {
 }
 
 fn cannot(error: &ClientError) -> Failure {
-    let failure = Failure::world("the cluster did not do it").because(error);
+    let failure = Failure::world("the fault command failed").because(error);
     match error {
         ClientError::Refused(reason) => match reason {
             broker::FaultError::UnknownBroker { .. } => failure.help("`topology cluster status` shows the brokers"),
             broker::FaultError::UnknownApi { .. } => {
-                failure.help("write it as Kafka's protocol does: Produce, Fetch, Metadata, FindCoordinator, ...")
+                failure.help("use the name from Kafka's protocol: Produce, Fetch, Metadata, FindCoordinator, ...")
             }
             broker::FaultError::UnknownErrorCode { .. } => failure.help(
-                "write it as Kafka's protocol does: NOT_LEADER_OR_FOLLOWER, REQUEST_TIMED_OUT, ..., or its number",
+                "use the name from Kafka's protocol: NOT_LEADER_OR_FOLLOWER, REQUEST_TIMED_OUT, ..., or its number",
             ),
             broker::FaultError::InForce { .. } | broker::FaultError::NotInForce => {
-                failure.help("`topology cluster fault list` shows what is in force")
+                failure.help("`topology cluster fault list` shows the active faults")
             }
             _ => failure,
         },
-        ClientError::OtherVersion { .. } => failure.help("start the cluster again with this program"),
+        ClientError::OtherVersion { .. } => failure.help("restart the cluster with this version of topology"),
         _ => failure,
     }
 }
 
-/// What is wrong while a fault is in force.
+/// Describes an active fault.
 pub(super) fn in_words(fault: &Fault) -> String {
     match fault {
         Fault::BrokerStopped { broker } => format!("broker {broker} is stopped"),
@@ -174,8 +174,8 @@ fn requests_in_words(requests: &RequestFault) -> String {
     text + &match &requests.mishap {
         Mishap::Delay { millis } => format!(" are delayed by {millis} ms"),
         Mishap::Fail { error } => format!(" fail with {error}"),
-        Mishap::Disconnect => " are cut off".to_owned(),
-        Mishap::LoseAnswer => " are handled, and nobody is told".to_owned(),
+        Mishap::Disconnect => " are disconnected".to_owned(),
+        Mishap::LoseAnswer => " are processed, but their responses are dropped".to_owned(),
         other => format!(": {other:?}"),
     }
 }
@@ -184,7 +184,7 @@ fn done_in_words(action: &Action) -> String {
     match action {
         Action::MoveLeader { topic, partition, to: Some(to) } => format!("broker {to} leads {topic}-{partition}"),
         Action::MoveLeader { topic, partition, to: None } => format!("another broker leads {topic}-{partition}"),
-        Action::ForgetCoordinator { key, .. } => format!("the coordinator of `{key}` has read its state back"),
+        Action::ForgetCoordinator { key, .. } => format!("the coordinator of `{key}` has reloaded its state"),
         Action::ShiftClock { millis } if *millis < 0 => format!("the cluster's clock went back by {} ms", -millis),
         Action::ShiftClock { millis } => format!("the cluster's clock went forward by {millis} ms"),
         Action::Clean => "retention and compaction have run".to_owned(),
@@ -194,7 +194,7 @@ fn done_in_words(action: &Action) -> String {
 
 fn text(faults: &[FaultInForce]) -> String {
     if faults.is_empty() {
-        return "no fault is in force\n".to_owned();
+        return "no active faults\n".to_owned();
     }
     let mut table = Table::new(&["ID", "HITS", "FAULT"]);
     for fault in faults {

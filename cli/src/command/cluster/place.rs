@@ -1,7 +1,7 @@
-//! Which folder a command means, and whether it is a cluster's.
+//! Finds and validates the data directory of a cluster.
 //!
-//! One cluster a user is the default: it is found from any folder, as its ports are. `--data` is another one. Inside of a
-//! project whose `up` runs on the embedded cluster, that one is meant by whatever only looks at or disturbs a cluster.
+//! By default each user has one cluster, found from any directory; `--data` selects another. In a project whose `up`
+//! runs an embedded cluster, the commands for a running cluster use that one.
 
 use std::path::{Path, PathBuf};
 
@@ -39,8 +39,8 @@ fn of_user() -> Result<PathBuf, Failure> {
     let state = std::env::var_os("XDG_STATE_HOME").map(PathBuf::from).filter(|path| path.is_absolute());
     let state = state.or_else(|| Some(std::env::home_dir()?.join(".local/state")));
     let state = state.ok_or_else(|| {
-        Failure::world("this user has no home folder, in which a cluster lives by default")
-            .help("name a folder with `--data DIR`")
+        Failure::world("this user has no home directory, where cluster data is stored by default")
+            .help("choose a directory with `--data DIR`")
     })?;
     Ok(state.join("topology/cluster"))
 }
@@ -51,31 +51,32 @@ fn absolute(path: &Path) -> PathBuf {
 
 /// The process that serves a folder.
 pub(super) fn record(folder: &Path) -> Result<Option<Record>, Failure> {
-    Record::running(folder).map_err(|error| failed("it is not known whether a cluster runs", &error))
+    Record::running(folder).map_err(|error| failed("cannot determine whether a cluster is running", &error))
 }
 
 /// How many brokers the data of a folder is spread over; none where there is no data.
 pub(super) fn brokers(folder: &Path) -> Result<Option<u16>, Failure> {
-    let last = Record::last(folder).map_err(|error| failed("it is not known what is in the folder", &error))?;
+    let last =
+        Record::last(folder).map_err(|error| failed("the cluster's data directory could not be read", &error))?;
     let count = |record: &Record| u16::try_from(record.addresses.len()).unwrap_or(u16::MAX);
     Ok(last.filter(|record| !record.ephemeral).map(|record| count(&record)))
 }
 
-/// The file with what a cluster behind the terminal wrote.
+/// The log file of a background cluster.
 pub(super) fn log(folder: &Path) -> PathBuf {
     folder.join("cluster.log")
 }
 
-/// Refuses a folder that somebody uses for something else: nothing of theirs is mixed with a cluster's data, or removed
-/// with it. A folder that is not there, or empty, is nobody's.
+/// Rejects a non-empty directory that is not a cluster's, so that unrelated files are never mixed with its data or
+/// purged.
 pub(super) fn is_for_clusters(folder: &Path) -> Result<(), Failure> {
     let mut entries = match std::fs::read_dir(folder) {
         Ok(entries) => entries.flatten().peekable(),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(()),
         Err(error) => {
-            return Err(Failure::world(format!("`{}` cannot hold a cluster", folder.display()))
+            return Err(Failure::world(format!("`{}` cannot be used as a data directory", folder.display()))
                 .because(&error)
-                .help("name another folder with `--data DIR`"));
+                .help("choose another directory with `--data DIR`"));
         }
     };
     let data = ["topology-cluster", "ports.json"].map(|name| folder.join(name));
@@ -83,6 +84,6 @@ pub(super) fn is_for_clusters(folder: &Path) -> Result<(), Failure> {
     if entries.peek().is_none() || marks.into_iter().any(|mark| mark.exists()) {
         return Ok(());
     }
-    Err(Failure::usage(format!("`{}` is not empty, and what is in it is not a cluster's", folder.display()))
-        .help("name another folder with `--data DIR`"))
+    Err(Failure::usage(format!("`{}` is not empty and is not a cluster's data directory", folder.display()))
+        .help("choose another directory with `--data DIR`"))
 }

@@ -25,7 +25,7 @@ pub(super) struct Service {
     pub(super) shape: ClusterShape,
 }
 
-/// The hidden verb: says what it does in its log.
+/// Runs the hidden `serve` command, which reports through its log.
 pub(super) fn run(args: ClusterServeArgs) -> Result<ExitStatus, Failure> {
     log_to_stderr("info");
     let service = Service { folder: args.data, ports: args.ports, shape: args.shape };
@@ -40,21 +40,21 @@ pub(super) fn run(args: ClusterServeArgs) -> Result<ExitStatus, Failure> {
     Ok(ExitStatus::Clean)
 }
 
-/// What opening the data had to mend, in sentences.
-fn mended(recovery: &Recovery) -> Vec<String> {
+/// Describes the repairs of log recovery.
+fn recovery_notes(recovery: &Recovery) -> Vec<String> {
     let mut notes = Vec::new();
     if recovery.unclean {
-        notes.push("the last run had not ended in order; all data was checked".to_owned());
+        notes.push("the last shutdown was unclean; all data was checked".to_owned());
     }
     if recovery.journal_cut > 0 {
         let bytes = recovery.journal_cut;
         notes.push(format!(
-            "{bytes} bytes at the end of the metadata were no whole change; they are in `metadata.cut` now"
+            "{bytes} bytes at the end of the metadata were an incomplete record and were moved to `metadata.cut`"
         ));
     }
     notes.extend(recovery.truncated.iter().map(|log| {
         let Truncated { topic, partition, offset, bytes, .. } = log;
-        format!("{topic}-{partition}: {bytes} bytes after offset {offset} were no whole batch and were cut off")
+        format!("{topic}-{partition}: {bytes} bytes after offset {offset} were an incomplete batch and were truncated")
     }));
     notes
 }
@@ -86,8 +86,10 @@ impl Service {
             return Ok(());
         }
         let lines: Vec<String> = taken.iter().map(ToString::to_string).collect();
-        Err(Failure::world(lines.join("\n"))
-            .help("end the owner, choose another first port with `--port NUMBER`, or free ones with `--port 0`"))
+        Err(Failure::world(lines.join("\n")).help(
+            "stop the process that uses the port, choose another first port with `--port NUMBER`, or pick free \
+                 ports with `--port 0`",
+        ))
     }
 
     /// Refuses fewer brokers than the data has: replicas would have none to be on.
@@ -122,13 +124,13 @@ impl Service {
         outcome.into_inner()
     }
 
-    /// Writes down who serves the folder. Without it nobody would find the cluster.
+    /// Records this process in the data directory, which is how other commands find the cluster.
     fn record(&self, found: &Started) -> Result<Record, Failure> {
         let cannot = |error: launch::Error| failed("the cluster's process could not be recorded", &error);
         let addresses = found.addresses.values().cloned().collect();
         let control = found.control.clone().unwrap_or_default();
         let mut record = Record::of_this_process(addresses, control, self.shape.ephemeral).map_err(cannot)?;
-        record.notes = mended(&found.recovery);
+        record.notes = recovery_notes(&found.recovery);
         record.write(&self.folder).map_err(cannot)?;
         Ok(record)
     }
@@ -139,7 +141,7 @@ impl Service {
             builder = builder.folder(&self.folder);
         }
         if !self.shape.config.iter().any(|(key, _)| key == "authorizer.class.name") {
-            // It keeps rights. Whoever connects here does so without a name, and may do everything.
+            // The authorizer stores ACLs. Local clients are anonymous, and are super users.
             let class = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
             builder = builder.config("authorizer.class.name", class).config("super.users", "User:ANONYMOUS");
         }
@@ -154,15 +156,15 @@ impl Service {
         let folder = self.folder.display();
         match error {
             broker::Error::Port { .. } => {
-                failure.help("choose other ports with `--port NUMBER`, or free ones with `--port 0`")
+                failure.help("choose other ports with `--port NUMBER`, or pick free ports with `--port 0`")
             }
             broker::Error::FolderInUse { .. } | broker::Error::FolderForeign { .. } => {
-                failure.help("name another folder with `--data DIR`")
+                failure.help("choose another directory with `--data DIR`")
             }
             broker::Error::Folder { .. } => {
-                failure.help(format!("make `{folder}` a folder that can be written, or name another with `--data DIR`"))
+                failure.help(format!("make `{folder}` a writable directory, or choose another with `--data DIR`"))
             }
-            broker::Error::Setting(_) => failure.help("mend or leave out this `--config`"),
+            broker::Error::Setting(_) => failure.help("fix or remove this `--config`"),
             _ => failure,
         }
     }

@@ -1,4 +1,4 @@
-//! `cluster status`: the cluster that runs, its brokers, and what was made to fail.
+//! `cluster status`: the running cluster, its brokers and its active faults.
 
 use std::path::Path;
 
@@ -19,16 +19,16 @@ pub(super) fn run(args: &ClusterStatusArgs, scope: &Scope) -> Result<ExitStatus,
     let folder = place::of_running(&args.folder, scope)?;
     let Some(record) = place::record(&folder)? else {
         match args.format {
-            Format::Human => scope.terminal.result("no cluster runs; `topology cluster up` starts one\n"),
+            Format::Human => scope.terminal.result("no cluster is running; `topology cluster up` starts one\n"),
             Format::Json => scope.terminal.result("{\n  \"format_version\": 1,\n  \"running\": false\n}\n"),
         }
         return Ok(ExitStatus::Clean);
     };
     let status = Client::connect(&record.control).and_then(|mut client| client.status());
     let status = status.map_err(|error| {
-        Failure::world(format!("the cluster of process {} does not say how it is", record.identity.pid))
+        Failure::world(format!("the cluster of process {} did not report its status", record.identity.pid))
             .because(&error)
-            .help("`topology cluster down` ends it")
+            .help("`topology cluster down` stops it")
     })?;
     match args.format {
         Format::Human => scope.terminal.result(&text(&record, &folder, &status)),
@@ -49,7 +49,7 @@ fn text(record: &Record, folder: &Path, status: &Status) -> String {
     );
     text += &format!("bootstrap servers {}\ndata {data}\n", record.addresses.join(","));
     if status.clock_shift_ms != 0 {
-        text += &format!("clock {} ms from the one on the wall\n", status.clock_shift_ms);
+        text += &format!("clock shifted by {} ms\n", status.clock_shift_ms);
     }
     text += &format!("\n{}\n{}", brokers(status), counts(status));
     for found in &status.faults {
@@ -59,7 +59,7 @@ fn text(record: &Record, folder: &Path, status: &Status) -> String {
 }
 
 fn brokers(status: &Status) -> Table {
-    let mut table = Table::new(&["BROKER", "STATE", "ADDRESS", "RACK", "LEADS", "REPLICAS"]);
+    let mut table = Table::new(&["BROKER", "STATE", "ADDRESS", "RACK", "LEADERS", "REPLICAS"]);
     for broker in &status.brokers {
         let addresses: Vec<String> =
             broker.addresses.iter().map(|(listener, address)| format!("{listener} {address}")).collect();
@@ -89,7 +89,7 @@ fn counts(status: &Status) -> String {
     for (count, what) in [
         (status.under_replicated, "under-replicated"),
         (status.leaderless, "leaderless"),
-        (status.reassigning, "moving"),
+        (status.reassigning, "reassigning"),
     ] {
         if count > 0 {
             parts.push(format!("{count} {what}"));

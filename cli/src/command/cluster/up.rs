@@ -1,4 +1,4 @@
-//! `cluster up`: a cluster in the foreground, or behind the terminal.
+//! `cluster up`: runs a cluster in the foreground or in the background.
 
 use std::path::Path;
 use std::process::Child;
@@ -39,7 +39,7 @@ fn ports(first: u16, brokers: u16) -> Result<Vec<u16>, Failure> {
         return Ok(vec![0; usize::from(brokers)]);
     }
     let last = first.checked_add(brokers - 1).ok_or_else(|| {
-        Failure::usage(format!("{brokers} brokers from port {first} on go past the last port, 65535"))
+        Failure::usage(format!("{brokers} brokers starting at port {first} would exceed the highest port, 65535"))
             .help("choose a smaller `--port`, or fewer `--brokers`")
     })?;
     Ok((first..=last).collect())
@@ -51,12 +51,12 @@ fn foreground(service: &Service, terminal: Terminal) -> Result<ExitStatus, Failu
         announce(record, &service.folder, found.took, terminal);
         terminal.say("             Ctrl-C stops it; `topology cluster status` in another terminal shows it\n");
     })?;
-    let data = if service.shape.ephemeral { "its data was in memory and is gone" } else { "the data stays" };
+    let data = if service.shape.ephemeral { "its in-memory data is discarded" } else { "the data is preserved" };
     terminal.step("Stopped", &format!("the cluster ({name}); {data}"));
     Ok(ExitStatus::Clean)
 }
 
-/// Where clients go is the result; all else is for people.
+/// The bootstrap servers go to stdout, everything else to stderr.
 fn announce(record: &Record, folder: &Path, took: Duration, terminal: Terminal) {
     let count = record.addresses.len();
     let brokers = if count == 1 { "1 broker".to_owned() } else { format!("{count} brokers") };
@@ -78,7 +78,7 @@ fn detached(service: &Service, terminal: Terminal) -> Result<ExitStatus, Failure
     let began = Instant::now();
     let log = place::log(&service.folder);
     let child = background::start(&this_program()?, &arguments(service), &log).map_err(|error| {
-        failed("the cluster could not be started", &error).help("name another folder with `--data DIR`")
+        failed("the cluster could not be started", &error).help("choose another directory with `--data DIR`")
     })?;
     let pid = child.id();
     match interrupt::block_on(ready(child, service)) {
@@ -88,7 +88,7 @@ fn detached(service: &Service, terminal: Terminal) -> Result<ExitStatus, Failure
             Ok(ExitStatus::Clean)
         }
         Err(failure) => {
-            // Whoever gave up waiting does not leave it running unasked.
+            // A cluster that did not become ready must not be left running.
             if let Some(record) = place::record(&service.folder)?.filter(|record| record.identity.pid == pid) {
                 interrupt::runtime()?.block_on(record.stop(Duration::from_secs(5)));
             }
@@ -113,10 +113,11 @@ fn arguments(service: &Service) -> Vec<String> {
 /// Waits until every broker answers.
 async fn ready(mut child: Child, service: &Service) -> Result<Record, Failure> {
     let deadline = Instant::now() + LIMIT;
-    let mut reason = "it does not listen yet".to_owned();
+    let mut reason = "it is not listening yet".to_owned();
     while Instant::now() < deadline {
-        let ended =
-            child.try_wait().map_err(|error| Failure::world("the cluster cannot be watched").because(&error))?;
+        let ended = child
+            .try_wait()
+            .map_err(|error| Failure::world("the cluster process could not be monitored").because(&error))?;
         if ended.is_some() {
             return Err(ended_early(&place::log(&service.folder)));
         }
@@ -133,11 +134,11 @@ async fn ready(mut child: Child, service: &Service) -> Result<Record, Failure> {
         .help(format!("its log is `{}`", place::log(&service.folder).display())))
 }
 
-/// What the process wrote before it ended is a failure of this very program, in its words.
+/// The error of a cluster that exited during startup, with the end of its log.
 fn ended_early(log: &Path) -> Failure {
     let text = std::fs::read_to_string(log).unwrap_or_default();
     let lines: Vec<&str> = text.lines().collect();
     let last = &lines[lines.len().saturating_sub(10)..];
-    let failure = Failure::world("the cluster ended before it was ready");
-    if last.is_empty() { failure } else { failure.help(format!("its last words:\n{}", last.join("\n"))) }
+    let failure = Failure::world("the cluster exited before it was ready");
+    if last.is_empty() { failure } else { failure.help(format!("the end of its log:\n{}", last.join("\n"))) }
 }

@@ -1,4 +1,4 @@
-//! What topics carry, from two looks at a running cluster.
+//! Measures the throughput of topics from two samples of a running cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -14,7 +14,7 @@ use crate::failure::Failure;
 use crate::interrupt;
 use crate::project::{self, Project};
 
-/// The load with what the environment's cluster carries in place of what the manifest expects.
+/// The load with the measured throughput instead of the declared one.
 pub(super) fn load(
     load: Load,
     pause: Duration,
@@ -35,15 +35,15 @@ pub(super) fn load(
         Ok(written(&first, &second, seconds))
     })?;
     if written.values().all(|bytes| *bytes <= 0.0) {
-        let message = "nothing was written to the topics of the manifest while they were looked at";
+        let message = "nothing was written to the topics of the manifest during the measurement";
         return Err(
-            Failure::findings(message).help("let producers run, and measure for longer, such as `--measured 5m`")
+            Failure::findings(message).help("start the producers, or measure for longer, such as `--measured 5m`")
         );
     }
     Ok(load.measured(&written))
 }
 
-/// The bytes a second that each topic got: those of which both looks tell.
+/// Bytes per second for each topic that is in both samples.
 fn written(
     first: &BTreeMap<String, TopicLog>,
     second: &BTreeMap<String, TopicLog>,
@@ -54,8 +54,8 @@ fn written(
     second.iter().filter_map(of_topic).collect()
 }
 
-/// The bytes of the new records of a topic: what it has grown by. Where old ones went meanwhile, each counts as large as those
-/// that it has are on average; that is too little where compaction has left gaps, so it is not the first choice.
+/// The size of the new records of a topic: the growth of its log. If records were deleted meanwhile, the average record
+/// size is used instead, which underestimates compacted topics.
 fn added(before: &TopicLog, now: &TopicLog) -> f64 {
     let records = now.written.saturating_sub(before.written);
     if now.kept == before.kept + records && now.bytes > before.bytes {

@@ -1,4 +1,4 @@
-//! Estimates as text for people.
+//! Formats estimates as text.
 
 use std::collections::BTreeMap;
 
@@ -33,14 +33,24 @@ fn heading(topology: &Topology, load: &Load) -> String {
         [load.written(), load.read(), load.stored(), load.partitions()].map(number);
     let plural = if partitions == "1" { "" } else { "s" };
     format!(
-        "{}: {written} MiB/s written and {read} read on average, {stored} GiB kept in one copy, {partitions} partition{plural}",
+        "{}: {written} MiB/s written and {read} read on average, {stored} GiB stored before replication, \
+         {partitions} partition{plural}",
         topology.name,
     )
 }
 
 fn overview(answer: &[Estimate]) -> String {
-    let header =
-        ["PROVIDER", "RUNS ON", "COMPUTE", "STORAGE", "LOAD BALANCER", "NETWORK", "A MONTH", "BECAUSE OF", "PRICES OF"];
+    let header = [
+        "PROVIDER",
+        "RUNS ON",
+        "COMPUTE",
+        "STORAGE",
+        "LOAD BALANCER",
+        "NETWORK",
+        "PER MONTH",
+        "SIZED BY",
+        "PRICES AS OF",
+    ];
     let mut table = Table::new(&header);
     for estimate in answer {
         let part = |part| dollars(estimate.part(part));
@@ -77,13 +87,14 @@ fn remarks(answer: &[Estimate], load: &Load) -> String {
     }
     for (assumption, names) in assumptions(load) {
         let what = match assumption {
-            Assumption::Idle => "counted as idle, for want of `traffic`",
-            Assumption::Year => "kept for ever: what comes in during a year is counted",
-            Assumption::Keys => "compacted: what comes in during a week is counted, for want of `keys` in `traffic`",
+            Assumption::Idle => "no `traffic`; assumed to be idle",
+            Assumption::Year => "unlimited retention; one year of data is assumed",
+            Assumption::Keys => "compacted, without `keys` in `traffic`; one week of data is assumed",
             Assumption::Unmeasured => {
-                "not measured, as the cluster lacks it or tells only a part: counted as the manifest expects"
+                "not measured, because it is missing or only partly visible on the cluster; the declared `traffic` \
+                 is used"
             }
-            Assumption::Size => "counted with records of 1000 B, for want of `size` in `traffic`",
+            Assumption::Size => "no `size` in `traffic`; records of 1000 B are assumed",
         };
         lines.push(format!("{}: {what}", names.join(", ")));
     }
@@ -114,14 +125,14 @@ fn formulas(estimate: &Estimate) -> String {
     for line in &estimate.lines {
         text += &format!("  {}: {}\n", line.what, formula(line));
     }
-    text + &format!("  together {}\n", dollars(estimate.total()))
+    text + &format!("  total {}\n", dollars(estimate.total()))
 }
 
 fn because(count: u32, bottleneck: &Bottleneck) -> String {
     let Bottleneck { limit, demand, capacity } = bottleneck;
     let (demand, capacity) = (number(*demand), number(*capacity));
     match limit {
-        Limit::Zones => format!("{count} brokers: one in each of three zones carries all of it"),
+        Limit::Zones => format!("{count} brokers: one in each of three zones is enough"),
         Limit::Written => format!("{count} brokers: {demand} MiB/s written at the peak, {capacity} for each broker"),
         Limit::Read => format!("{count} brokers: {demand} MiB/s read at the peak, {capacity} for each broker"),
         Limit::Partitions => format!("{count} brokers: {demand} partitions with replicas, {capacity} for each broker"),
@@ -152,10 +163,10 @@ fn reference(answer: &[Estimate]) -> &Estimate {
 
 fn topics(load: &Load, estimate: &Estimate) -> String {
     let costs = load.topics.iter().zip(estimate.by_topic(load));
-    // Topics for records that fail are many, and carry next to nothing.
+    // Retry and dead-letter topics are numerous and almost free.
     let mut costs: Vec<_> = costs.filter(|(topic, cost)| !topic.is_internal || *cost > 0.0).collect();
     costs.sort_by(|(_, one), (_, other)| other.total_cmp(one));
-    let title = format!("{} A MONTH", estimate.provider.as_str());
+    let title = format!("{} PER MONTH", estimate.provider.as_str());
     let mut table = Table::new(&["TOPIC", "OWNER", "MiB/s", "GROUPS", "GiB", &title]);
     for (topic, cost) in costs.iter().take(SHOWN) {
         table.row(vec![
@@ -179,14 +190,14 @@ fn topics(load: &Load, estimate: &Estimate) -> String {
             dollars(known(rest)),
         ]);
     }
-    let owner = |(owner, cost): (Option<&str>, f64)| format!("{} {}", owner.unwrap_or("nobody"), dollars(known(cost)));
+    let owner = |(owner, cost): (Option<&str>, f64)| format!("{} {}", owner.unwrap_or("unowned"), dollars(known(cost)));
     let owners: Vec<String> = estimate.by_owner(load).into_iter().map(owner).collect();
     format!("\n{table}by owner: {}\n", owners.join(", "))
 }
 
-/// What one thing more or less would change.
+/// The effect of single changes on the cost.
 fn changes(question: &Question, answer: &[Estimate]) -> String {
-    let header = ["WOULD CHANGE", "A DAY LONGER KEPT", "ONE MORE GROUP", "2 REPLICAS", "READS ACROSS ZONES"];
+    let header = ["WHAT IF", "+1 DAY RETENTION", "ONE MORE GROUP", "2 REPLICAS", "READS ACROSS ZONES"];
     let mut table = Table::new(&header);
     let loads = Change::ALL.map(|change| change.apply(&question.load));
     for now in answer {
@@ -257,7 +268,7 @@ fn exact(price: Amount) -> String {
     }
 }
 
-/// A number with as many places as one reads.
+/// A number with a readable precision.
 fn number(value: f64) -> String {
     match value {
         whole if whole.fract() == 0.0 || whole >= 100.0 => grouped(whole),

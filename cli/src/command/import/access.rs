@@ -1,4 +1,4 @@
-//! What a cluster says of ACLs, users and quotas, for a manifest.
+//! Collects the ACLs, users and quotas of a cluster for a manifest.
 
 use provision::observed::{ObservedAccess, ObservedClients, Reply};
 use topology::access::Acl;
@@ -6,7 +6,7 @@ use topology::import::FoundAccess;
 
 use crate::terminal::Terminal;
 
-/// Everything that the cluster tells. What it keeps to itself is no part of the manifest.
+/// Everything that could be described; the rest is reported as skipped.
 pub(super) fn found(
     access: Option<ObservedAccess>,
     clients: ObservedClients,
@@ -14,7 +14,7 @@ pub(super) fn found(
 ) -> (FoundAccess, Vec<Acl>) {
     let acls = match access {
         Some(ObservedAccess::Told(acls)) => acls,
-        Some(ObservedAccess::Withheld(why)) => withheld("rights", &why, terminal),
+        Some(ObservedAccess::Withheld(why)) => withheld("ACLs", &why, terminal),
         None => Vec::new(),
     };
     let (users, quotas) = (told(clients.users, "users", terminal), told(clients.quotas, "quotas", terminal));
@@ -30,6 +30,6 @@ fn told<T: Default>(reply: Reply<T>, things: &str, terminal: Terminal) -> T {
 }
 
 fn withheld<T: Default>(things: &str, why: &str, terminal: Terminal) -> T {
-    terminal.say(&format!("left out: all {things}, because {why}"));
+    terminal.say(&format!("skipped: all {things}, because {why}"));
     T::default()
 }

@@ -32,7 +32,7 @@ pub(super) fn run(tool: Tool, args: &ImportProjectArgs, scope: &Scope) -> Result
     let converted = convert(tool, &name, files, &|path| read_file(Path::new(path))).map_err(|unreadable| {
         let Unreadable { sources, diagnostics } = unreadable;
         terminal.findings(&sources, &diagnostics);
-        Failure::findings("the files cannot be read as they are; nothing was written")
+        Failure::findings("the files have errors; nothing was written")
     })?;
     let Converted { topics, acls, users, quotas, left_out, unresolved, .. } = &converted;
     let is_empty = topics + acls + users + quotas + unresolved.len() == 0;
@@ -53,7 +53,7 @@ pub(super) fn run(tool: Tool, args: &ImportProjectArgs, scope: &Scope) -> Result
     scaffold::write(&folder, &files, terminal)?;
     let has_errors = check(&converted, terminal);
     let counts =
-        format!("{topics} topics, {acls} ACLs, {users} users, {quotas} quotas; {} things left out", left_out.len());
+        format!("{topics} topics, {acls} ACLs, {users} users, {quotas} quotas; {} items skipped", left_out.len());
     let next = if has_errors {
         "fix the errors above before you apply the manifest"
     } else {
@@ -63,13 +63,15 @@ pub(super) fn run(tool: Tool, args: &ImportProjectArgs, scope: &Scope) -> Result
     Ok(if has_errors { ExitStatus::Findings } else { ExitStatus::Clean })
 }
 
-/// The name of this folder, as a topology can have it.
+/// A topology name derived from the current directory.
 fn name_of_this_folder() -> Result<TopologyName, Failure> {
-    let folder = std::env::current_dir().map_err(|error| Failure::world("this folder is gone").because(&error))?;
+    let folder = std::env::current_dir()
+        .map_err(|error| Failure::world("the current directory is not accessible").because(&error))?;
     let last = folder.file_name().map(|name| name.to_string_lossy().to_ascii_lowercase()).unwrap_or_default();
     let joined = last.replace(|letter: char| !letter.is_ascii_alphanumeric(), "-");
     joined.trim_matches('-').parse().map_err(|_| {
-        Failure::usage("the name of this folder cannot name a topology").help("name another with `--to FOLDER`")
+        Failure::usage("the name of the current directory is not a valid topology name")
+            .help("choose another directory with `--to DIR`")
     })
 }
 
@@ -84,13 +86,13 @@ fn read(path: &Path) -> Result<(String, Vec<u8>), Failure> {
     }
 }
 
-/// Fails if a file would take the place of another.
+/// Fails if an existing file would be overwritten.
 fn check_free(folder: &Path, converted: &Converted) -> Result<(), Failure> {
     for (path, text) in &converted.files {
         let Some(known) = disk::read(&folder.join(path))? else { continue };
         if path == MANIFEST || !is_same(&known, text) {
-            return Err(Failure::usage(format!("`{path}` is there already; nothing was written"))
-                .help("name a new folder with `--to FOLDER`"));
+            return Err(Failure::usage(format!("`{path}` already exists; nothing was written"))
+                .help("choose a new directory with `--to DIR`"));
         }
     }
     Ok(())
@@ -114,7 +116,7 @@ fn check(converted: &Converted, terminal: Terminal) -> bool {
     findings.iter().any(|finding| finding.severity == Severity::Error)
 }
 
-/// Says what could not be carried over. The same of many things is one line.
+/// Reports the skipped items. Identical ones in the same file share a line.
 fn tell(left_out: &[LeftOut], terminal: Terminal) {
     let mut told: Vec<(&LeftOut, Vec<usize>)> = Vec::new();
     for one in left_out {
@@ -133,18 +135,21 @@ fn tell(left_out: &[LeftOut], terminal: Terminal) {
         };
         lines.dedup();
         let lines: Vec<String> = lines.iter().map(usize::to_string).collect();
-        terminal.report(&format!("{file}:{}: left out: {what}{of}: {why}", lines.join(",")));
+        terminal.report(&format!("{file}:{}: skipped: {what}{of}: {why}", lines.join(",")));
     }
 }
 
 fn document(converted: &Converted, files: &[&String]) -> serde_json::Value {
     let entry = |LeftOut { file, line, what, of, why }: &LeftOut| json!({ "file": file, "line": line, "what": what, "of": of, "why": why });
     let Converted { topics, acls, users, quotas, left_out, unresolved, .. } = converted;
+    let skipped: Vec<_> = left_out.iter().map(entry).collect();
     json!({
         "format_version": 1,
         "files": files,
         "imported": { "topics": topics, "acls": acls, "users": users, "quotas": quotas },
-        "left_out": left_out.iter().map(entry).collect::<Vec<_>>(),
+        "skipped": skipped,
+        // The released name of `skipped`.
+        "left_out": skipped,
         "unresolved": unresolved.iter().map(entry).collect::<Vec<_>>(),
     })
 }

@@ -1,4 +1,4 @@
-//! What the steps of a plan do to the monthly estimate.
+//! Estimates how a plan changes the monthly cost.
 
 use provision::Observed;
 use topology::Topology;
@@ -7,8 +7,8 @@ use topology::source::Spanned;
 
 use crate::humanize::grouped;
 
-/// A line for people; none where no topic says how much it has to carry. The provider is that of the manifest's budget, or the
-/// cheapest whose prices are all known.
+/// The cost line of a plan; `None` if no topic declares `traffic`. The provider is that of the manifest's budget, or
+/// the cheapest whose prices are all known.
 pub(super) fn line(topology: &Topology, observed: &Observed) -> Option<String> {
     let wanted = Load::of(topology);
     if wanted.is_idle() {
@@ -29,14 +29,14 @@ pub(super) fn line(topology: &Topology, observed: &Observed) -> Option<String> {
         None => String::new(),
         Some(more) if more >= 0.5 => format!(", ${} more than now", grouped(more)),
         Some(less) if less <= -0.5 => format!(", ${} less than now", grouped(-less)),
-        Some(_) => ", as much as now".to_owned(),
+        Some(_) => ", the same as now".to_owned(),
     };
     let (total, provider) = (total(after.total()), after.provider.as_str());
     let which = if topology.budget.is_some() { "" } else { ", the cheapest provider" };
-    Some(format!("Cost: {total} a month at {provider}{which}{change}. `topology cost` shows all.\n"))
+    Some(format!("Cost: {total} a month at {provider}{which}{change}. `topology cost` shows details.\n"))
 }
 
-/// A sum, which is not called more exact than its prices are.
+/// Formats a total without implying more precision than its prices have.
 fn total(amount: Amount) -> String {
     let least = grouped(amount.least);
     match amount.most.map(grouped) {
@@ -46,7 +46,7 @@ fn total(amount: Amount) -> String {
     }
 }
 
-/// The same traffic on the topics that the cluster has, as they are set there.
+/// The declared traffic with the topic configs that the cluster has now.
 fn as_it_is(topology: &Topology, observed: &Observed) -> Load {
     let mut topology = topology.clone();
     for topic in &mut topology.topics {

@@ -61,7 +61,7 @@ fn may_replace(folder: &Path) -> Result<(), Failure> {
         return Ok(());
     }
     Err(Failure::usage(format!("`{}` is not an earlier export, so it is not replaced", folder.display()))
-        .help("name a folder that does not exist yet"))
+        .help("choose a directory that does not exist yet"))
 }
 
 fn beside(folder: &Path, word: &str) -> PathBuf {
@@ -178,7 +178,7 @@ fn versions(folder: &Path, subject: &str) -> Result<BTreeMap<u32, SchemaVersion>
         let schema = String::from_utf8(bytes).map_err(|error| unreadable(&text).because(&error))?;
         if head.subject != subject || head.version != number {
             return Err(Failure::usage(format!(
-                "`{}` says that it is version {} of subject `{}`, which is not where it lies",
+                "`{}` contains version {} of subject `{}`, which does not match its path",
                 path.display(),
                 head.version,
                 head.subject
@@ -202,8 +202,8 @@ fn read_json<T: DeserializeOwned>(path: &Path) -> Result<T, Failure> {
 }
 
 fn unreadable(path: &Path) -> Failure {
-    Failure::usage(format!("`{}` could not be read as a part of an export", path.display()))
-        .help("`topology registry export` writes such folders")
+    Failure::usage(format!("`{}` could not be read as part of an export", path.display()))
+        .help("pass a directory written by `topology registry export`")
 }
 
 #[cfg(test)]
@@ -263,6 +263,6 @@ mod tests {
         let subject = folder.join("subjects/orders-value");
         fs::rename(subject.join("3.json"), subject.join("4.json")).unwrap();
         fs::rename(subject.join("3.avsc"), subject.join("4.avsc")).unwrap();
-        assert!(read(&folder).unwrap_err().render(false).contains("not where it lies"));
+        assert!(read(&folder).unwrap_err().render(false).contains("does not match its path"));
     }
 }

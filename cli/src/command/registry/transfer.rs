@@ -1,4 +1,4 @@
-//! `registry export` and `registry import`: a registry as files, and back with the same ids and versions.
+//! `registry export` and `registry import`: back up a registry to files, and restore it with the same ids and versions.
 
 use std::ops::ControlFlow;
 use std::sync::atomic::Ordering;
@@ -17,12 +17,12 @@ use crate::interrupt;
 use crate::terminal::Terminal;
 
 /// A listing of many schemas takes longer than a request of `plan`.
-const PATIENCE: Duration = Duration::from_mins(2);
+const CALL_TIMEOUT: Duration = Duration::from_mins(2);
 
 pub(super) fn export(args: &ExportArgs, terminal: Terminal) -> Result<ExitStatus, Failure> {
     let client = client(&args.registry)?;
     let archive =
-        client.archive(&args.subject_prefix).map_err(|refusal| refused(&client, "tell what it holds", refusal))?;
+        client.archive(&args.subject_prefix).map_err(|refusal| refused(&client, "list its contents", refusal))?;
     // Files are written whole or not at all, whatever comes meanwhile.
     interrupt::orderly(terminal, |_| folder::write(&args.folder, &archive))?.0?;
     terminal.step("Exported", &format!("{} to {}", counted(&archive), args.folder.display()));
@@ -32,15 +32,16 @@ pub(super) fn export(args: &ExportArgs, terminal: Terminal) -> Result<ExitStatus
 pub(super) fn import(args: &ImportArgs, terminal: Terminal) -> Result<ExitStatus, Failure> {
     let archive = folder::read(&args.folder)?;
     let client = client(&args.registry)?;
-    let target = client.archive(":*:").map_err(|refusal| refused(&client, "tell what it holds", refusal))?;
+    let target = client.archive(":*:").map_err(|refusal| refused(&client, "list its contents", refusal))?;
     let mut plan = archive.missing_in(&target);
     if args.no_settings {
         plan = plan.without_settings();
     }
     show(&plan, &client, args, terminal);
     if !plan.conflicts.is_empty() {
-        return Err(Failure::findings("the export does not fit the registry; nothing was written").help(
-            "import into an empty registry or a context, remove there what contradicts, or export what is referred to as well",
+        return Err(Failure::findings("the export conflicts with the registry; nothing was written").help(
+            "import into an empty registry or context, delete the conflicting versions there, or export the \
+             referenced subjects too",
         ));
     }
     let missing = plan.steps.iter().map(Vec::len).sum::<usize>();
@@ -48,8 +49,8 @@ pub(super) fn import(args: &ImportArgs, terminal: Terminal) -> Result<ExitStatus
         return Ok(ExitStatus::Clean);
     }
     let question = format!("Write {missing} versions and {} settings to {}?", plan.settings.len(), client.url());
-    if !args.yes && !terminal.confirm(&question, "review with `--dry-run`, then say `--yes`")? {
-        return Err(Failure::usage("nothing was written").help("answer `yes`, or say so with `--yes`"));
+    if !args.yes && !terminal.confirm(&question, "review with `--dry-run`, then pass `--yes`")? {
+        return Err(Failure::usage("nothing was written").help("answer `yes`, or pass `--yes`"));
     }
     write(&plan, missing, &client, terminal)?;
     terminal.step("Imported", &format!("{missing} versions, {} settings", plan.settings.len()));
@@ -58,7 +59,7 @@ pub(super) fn import(args: &ImportArgs, terminal: Terminal) -> Result<ExitStatus
 
 /// Writes the plan. A signal stops it between two versions, so that no subject stays in mode IMPORT.
 fn write(plan: &ImportPlan, missing: usize, client: &Client, terminal: Terminal) -> Result<(), Failure> {
-    const GO_ON: &str = "what was written stays; import again to go on";
+    const RESUME: &str = "the versions written so far remain; run the import again to resume";
     let bar = terminal.progress("{spinner} {msg}");
     let (imported, signal) = interrupt::orderly(terminal, |stop| {
         client.import(plan, &|written| {
@@ -67,9 +68,9 @@ fn write(plan: &ImportPlan, missing: usize, client: &Client, terminal: Terminal)
         })
     })?;
     bar.finish_and_clear();
-    match imported.map_err(|refusal| refused(client, "take everything", refusal).help(GO_ON))? {
+    match imported.map_err(|refusal| refused(client, "complete the import", refusal).help(RESUME))? {
         Imported::Whole => Ok(()),
-        Imported::Stopped => Err(Failure::interrupt(signal.unwrap_or("a signal")).help(GO_ON)),
+        Imported::Stopped => Err(Failure::interrupt(signal.unwrap_or("a signal")).help(RESUME)),
     }
 }
 
@@ -99,20 +100,20 @@ fn show(plan: &ImportPlan, client: &Client, args: &ImportArgs, terminal: Termina
                 lines += &format!("~ {scope}: {}\n", serde_json::to_string(settings).unwrap_or_default());
             }
             for (subject, version) in &plan.deletions {
-                lines += &format!("- {subject} version {version} (softly deleted in the export)\n");
+                lines += &format!("- {subject} version {version} (soft-deleted in the export)\n");
             }
             for subject in &plan.left_open {
-                lines += &format!("- {subject} mode IMPORT (an import that was killed leaves it so)\n");
+                lines += &format!("- {subject} mode IMPORT (left behind by an interrupted import)\n");
             }
             lines += &plan.conflicts.iter().map(|conflict| format!("! {conflict}\n")).collect::<String>();
             terminal.result(&lines);
-            terminal.say(&format!("{} versions are there already", plan.present));
+            terminal.say(&format!("{} versions already exist", plan.present));
         }
     }
 }
 
 fn client(address: &RegistryAddress) -> Result<Client, Failure> {
-    let timeouts = Timeouts { request: Duration::from_secs(10), call: PATIENCE };
+    let timeouts = Timeouts { request: Duration::from_secs(10), call: CALL_TIMEOUT };
     connect::registry_at(&address.registry_url, address.ca_file.as_deref(), timeouts)
 }
 

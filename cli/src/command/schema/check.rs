@@ -1,4 +1,4 @@
-//! `schema check`: whether a new schema may follow an old one, and those of the project what is in use.
+//! `schema check`: checks the compatibility of a schema, or of all schemas of the project, with earlier versions.
 //!
 //! * [`registered`]: against what a registry has.
 
@@ -29,8 +29,8 @@ struct Checked {
 
 pub(crate) fn run(args: &SchemaCheckArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     if args.subject.is_some() && (args.against != Some(CheckAgainst::Registry) || args.schemas.is_empty()) {
-        return Err(Failure::usage("`--subject` has no meaning here")
-            .help("it names the subject of one file, with `--against registry`"));
+        return Err(Failure::usage("`--subject` cannot be used here")
+            .help("it applies only to a single file with `--against registry`"));
     }
     let checked = match (&args.against, args.schemas.as_slice()) {
         (None, [old, new]) => files(old, new, args)?,
@@ -39,11 +39,11 @@ pub(crate) fn run(args: &SchemaCheckArgs, scope: &Scope) -> Result<ExitStatus, F
         (Some(CheckAgainst::Registry), [file]) => registered::file(file, args, scope)?,
         (Some(CheckAgainst::Registry), []) => registered::project(args, scope)?,
         (None, _) => {
-            return Err(Failure::usage("two schemas are needed: the one in use and the one to follow it")
+            return Err(Failure::usage("two schemas are needed: the old one and the new one")
                 .help("or compare with `--against git:REVISION` or `--against registry`"));
         }
         (Some(_), _) => {
-            return Err(Failure::usage("`--against` takes the place of the schema in use: give the new one alone"));
+            return Err(Failure::usage("`--against` replaces the old schema; pass only the new one"));
         }
     };
     Ok(show(&checked, args.format, scope))

@@ -19,7 +19,7 @@ pub(crate) fn run(args: &SchemaExplainArgs, terminal: Terminal) -> Result<ExitSt
         let near = nearest(name, rules().map(|rule| rule.name))
             .map(|near| format!("did you mean `{near}`? "))
             .unwrap_or_default();
-        return Err(Failure::usage(format!("no compatibility rule is called `{name}`"))
+        return Err(Failure::usage(format!("unknown compatibility rule `{name}`"))
             .help(near + "`topology schema explain` without a name lists all of them"));
     }
     terminal.result(&pages.join("\n"));

@@ -1,4 +1,4 @@
-//! `schema fmt`: schema files laid out; only white space changes.
+//! `schema fmt`: formats schema files; only whitespace changes.
 
 use std::path::Path;
 
@@ -50,7 +50,7 @@ fn laid_out(path: &Path, text: &str) -> Result<String, Failure> {
             let value = json::read(text).map_err(|error| not_json(path, &error))?;
             Ok(layout::json(text, &value))
         }
-        _ => Err(Failure::usage(format!("`{}` is no schema file", path.display()))
+        _ => Err(Failure::usage(format!("`{}` is not a schema file", path.display()))
             .help("schema files end in .avsc, .avdl, .avpr, .proto or .json")),
     }
 }
@@ -58,5 +58,5 @@ fn laid_out(path: &Path, text: &str) -> Result<String, Failure> {
 fn not_json(path: &Path, error: &JsonError) -> Failure {
     let path = path.display();
     Failure::findings(format!("`{path}` is {error}"))
-        .help(format!("`topology schema canonical {path}` shows the place"))
+        .help(format!("`topology schema canonical {path}` shows the location of the error"))
 }

@@ -18,7 +18,7 @@ pub(crate) fn canonical(args: &SchemaCanonicalArgs, scope: &Scope) -> Result<Exi
         CanonicalForm::Parsing => parsing(&document)?,
         other => document.formatted(other.registry_name()).ok_or_else(|| {
             Failure::usage(format!("{} schemas have no form `{}`", document.format(), other.registry_name()))
-                .help("`resolved` and `parsing` are of Avro, `serialized` and `ignore-extensions` of Protobuf")
+                .help("`resolved` and `parsing` apply to Avro, `serialized` and `ignore-extensions` to Protobuf")
         })?,
     };
     scope.terminal.result(&format!("{}\n", text.trim_end_matches('\n')));

@@ -20,7 +20,7 @@ use crate::failure::Failure;
 use crate::git;
 
 /// How many files one schema may refer to.
-const MOST_REFERENCES: usize = 1_000;
+const MAX_REFERENCES: usize = 1_000;
 
 /// A schema that was read.
 #[derive(Debug)]
@@ -34,20 +34,20 @@ pub(crate) struct Text {
 
 /// Where a schema is.
 #[derive(Clone, Debug)]
-enum Place {
+enum Origin {
     Stdin,
     Disk(PathBuf),
     Git { revision: String, path: PathBuf },
 }
 
-impl Place {
+impl Origin {
     fn parse(text: &str) -> Result<Self, Failure> {
         if text == "-" {
             return Ok(Self::Stdin);
         }
         let Some(rest) = text.strip_prefix("git:") else { return Ok(Self::Disk(PathBuf::from(text))) };
         let wrong = || {
-            Failure::usage(format!("`{text}` names no file in a git revision"))
+            Failure::usage(format!("`{text}` does not name a file in a git revision"))
                 .help("write `git:REVISION:FILE`, such as `git:main:schemas/order.avsc`")
         };
         let (revision, path) = split_revision(rest).ok_or_else(wrong)?;
@@ -137,14 +137,14 @@ pub(crate) fn read(
     strictness: Strictness,
     sources: &mut Sources,
 ) -> Result<Text, Failure> {
-    let place = Place::parse(place)?;
+    let place = Origin::parse(place)?;
     let format = format(&place, args)?;
     let text = place.read()?;
     let mut files = vec![sources.add(place.name(), text.clone())];
     // What a schema of a revision refers to is that of the revision, where it was there already.
     let given = args.reference.iter().map(|(name, path)| {
-        let then = Some(place.at(path.clone())).filter(Place::exists);
-        (name.clone(), then.unwrap_or_else(|| Place::Disk(path.clone())))
+        let then = Some(place.at(path.clone())).filter(Origin::exists);
+        (name.clone(), then.unwrap_or_else(|| Origin::Disk(path.clone())))
     });
     let given: Vec<_> = given.collect();
     let mut finder = Finder {
@@ -170,7 +170,7 @@ pub(crate) fn read(
     Ok(Text { files, document: parsed.document, diagnostics })
 }
 
-fn format(place: &Place, args: &SchemaTextArgs) -> Result<Format, Failure> {
+fn format(place: &Origin, args: &SchemaTextArgs) -> Result<Format, Failure> {
     if let Some(format) = args.schema_type {
         return Ok(format.into());
     }
@@ -179,14 +179,14 @@ fn format(place: &Place, args: &SchemaTextArgs) -> Result<Format, Failure> {
         "avsc" | "avdl" | "avpr" => Ok(Format::Avro),
         "proto" => Ok(Format::Protobuf),
         "json" => Ok(Format::Json),
-        _ => Err(Failure::usage(format!("the format of `{}` is not known from its name", place.name()))
+        _ => Err(Failure::usage(format!("the format of `{}` cannot be inferred from its extension", place.name()))
             .help("name it with `--type avro`, `--type protobuf` or `--type json`")),
     }
 }
 
 /// Finds what a schema refers to, each text after those that it refers to itself.
 struct Finder<'a> {
-    place: &'a Place,
+    place: &'a Origin,
     format: Format,
     sources: &'a mut Sources,
     files: &'a mut Vec<FileId>,
@@ -208,12 +208,12 @@ impl Finder<'_> {
         Ok(())
     }
 
-    fn add(&mut self, name: &str, place: &Place) -> Result<(), Failure> {
+    fn add(&mut self, name: &str, place: &Origin) -> Result<(), Failure> {
         if !self.seen.insert(name.to_owned()) {
             return Ok(());
         }
-        if self.seen.len() > MOST_REFERENCES {
-            return Err(Failure::usage(format!("`{}` refers to more than {MOST_REFERENCES} files", self.place.name())));
+        if self.seen.len() > MAX_REFERENCES {
+            return Err(Failure::usage(format!("`{}` refers to more than {MAX_REFERENCES} files", self.place.name())));
         }
         let text: Arc<str> = place.read()?.into();
         let notation = place.notation();
@@ -226,10 +226,10 @@ impl Finder<'_> {
 
     /// The file of this name in the folder of the schema, or the nearest one above it. What is not there may be built in,
     /// or else the parser reports it.
-    fn find(&self, name: &str) -> Option<Place> {
+    fn find(&self, name: &str) -> Option<Origin> {
         let path = Some(name).filter(|path| !path.is_empty() && !path.contains("://"))?;
         let folders = self.place.path().ancestors().skip(1);
-        folders.map(|folder| self.place.at(folder.join(path))).find(Place::exists)
+        folders.map(|folder| self.place.at(folder.join(path))).find(Origin::exists)
     }
 }
 

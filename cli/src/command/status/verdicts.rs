@@ -1,4 +1,5 @@
-//! What the console of `up` says of consumer groups: one look cannot tell whether a group keeps up, and it has looked all along.
+//! Fetches the status of consumer groups from the console of `up`. It takes a history of lag to tell whether a group
+//! keeps up, and only the console has one.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,15 +11,15 @@ use ureq::Agent;
 use crate::command::console::TOKEN;
 use crate::local::console::PROCESS;
 
-/// `status` does without verdicts rather than wait for longer.
-const PATIENCE: Duration = Duration::from_secs(1);
+/// `status` omits the column rather than wait longer.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// What the console says of each group, by its id.
-pub(super) type Verdicts = BTreeMap<String, Told>;
+/// The status of each group, by group id.
+pub(super) type Verdicts = BTreeMap<String, GroupVerdict>;
 
 /// A group in the console's `/api/groups`.
 #[derive(Debug, Deserialize)]
-pub(super) struct Told {
+pub(super) struct GroupVerdict {
     group: String,
     pub(super) verdict: String,
     pub(super) behind_ms: u64,
@@ -26,17 +27,17 @@ pub(super) struct Told {
 
 #[derive(Deserialize)]
 struct Document {
-    groups: Vec<Told>,
+    groups: Vec<GroupVerdict>,
 }
 
-/// None where no console runs, or it does not answer.
+/// `None` if no console is running or it does not respond.
 pub(super) fn of(status: &Status) -> Option<Verdicts> {
     let address = status.endpoints.get(PROCESS)?;
-    let agent: Agent = Agent::config_builder().timeout_global(Some(PATIENCE)).proxy(None).build().into();
-    let mut question = agent.get(format!("{address}/api/groups"));
+    let agent: Agent = Agent::config_builder().timeout_global(Some(REQUEST_TIMEOUT)).proxy(None).build().into();
+    let mut request = agent.get(format!("{address}/api/groups"));
     if let Ok(token) = std::env::var(TOKEN) {
-        question = question.header("Authorization", format!("Bearer {token}"));
+        request = request.header("Authorization", format!("Bearer {token}"));
     }
-    let document: Document = question.call().ok()?.body_mut().read_json().ok()?;
+    let document: Document = request.call().ok()?.body_mut().read_json().ok()?;
     Some(document.groups.into_iter().map(|told| (told.group.clone(), told)).collect())
 }

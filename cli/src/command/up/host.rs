@@ -30,13 +30,13 @@ pub(super) async fn run(job: Job<'_>, folder: &StateFolder, mut signals: Signals
         name = signals.next() => return Err(Failure::interrupt(name)),
     };
     if !orphans.is_empty() {
-        terminal.step("Ended", &format!("{} processes that a killed `up` had left", orphans.len()));
+        terminal.step("Stopped", &format!("{} processes left behind by a killed `up`", orphans.len()));
     }
     let supervisor = Supervisor::new(run, Settings::default());
     let shown = job.instances.iter().map(|instance| instance.name.clone()).chain([REGISTRY.to_owned()]);
     let lines = tokio::spawn(Lines::new(terminal, shown.collect()).follow(supervisor.events()));
 
-    // It answers until the last process has ended: whoever asked for the stop is told how it goes.
+    // The control socket stays open until the last process exits, so that `down` can report progress.
     let _server = control::serve(supervisor.clone(), std::sync::Arc::new(cluster::rebuild_probe)).map_err(cannot)?;
     let outcome = tokio::select! {
         outcome = serve(job, &supervisor) => outcome,
@@ -45,18 +45,18 @@ pub(super) async fn run(job: Job<'_>, folder: &StateFolder, mut signals: Signals
     };
     match &outcome {
         Ok(Some(name)) => terminal.step("Stopping", &format!("({name}; again to kill)")),
-        Ok(None) => terminal.step("Stopping", "(asked by `topology down`)"),
-        Err(_) => terminal.step("Stopping", "what was started"),
+        Ok(None) => terminal.step("Stopping", "(requested by `topology down`)"),
+        Err(_) => terminal.step("Stopping", "all started processes"),
     }
     stop(&supervisor, &mut signals).await;
     lines.abort();
     if outcome.is_ok() {
-        terminal.step("Stopped", "everything; the data stays");
+        terminal.step("Stopped", "everything; the data is preserved");
     }
     outcome.map(|_| ExitStatus::Clean)
 }
 
-/// Starts everything and then waits for ever: it ends by failing, or by being dropped.
+/// Starts everything and then waits until it is dropped. It returns only on failure.
 async fn serve(job: Job<'_>, supervisor: &Supervisor) -> Result<Option<&'static str>, Failure> {
     let began = Instant::now();
     let terminal = job.terminal;
@@ -64,7 +64,7 @@ async fn serve(job: Job<'_>, supervisor: &Supervisor) -> Result<Option<&'static 
     let folder = supervisor.folder().clone();
     let ports = job.ports(&[]).map_err(cannot)?;
     for moved in ports.moved() {
-        terminal.say(&format!("     another port: {moved}"));
+        terminal.say(&format!("     port changed: {moved}"));
     }
     // The cluster starts while cargo builds; the first failure ends both.
     let start = async {
@@ -96,7 +96,7 @@ async fn serve(job: Job<'_>, supervisor: &Supervisor) -> Result<Option<&'static 
             terminal.step("Services", "none: there is nothing to launch");
         }
         Ok(()) => terminal.step("Services", &format!("ready after {}", seconds(services_began.elapsed()))),
-        // What runs goes on running: the next `up` restarts only what is mended.
+        // Healthy processes keep running; the next `up` restarts only the fixed service.
         Err(error) => terminal.report(&unready(&error).render(terminal.color)),
     }
     announce(job, &infrastructure.endpoints, ports.get(console::PROCESS), &specs, began.elapsed());
@@ -104,8 +104,8 @@ async fn serve(job: Job<'_>, supervisor: &Supervisor) -> Result<Option<&'static 
 }
 
 fn unready(error: &launch::Error) -> Failure {
-    failed("not every service is ready; everything else runs", error)
-        .help("mend the service and run `topology up` again in another terminal: only what changed is restarted")
+    failed("not every service is ready; the other processes keep running", error)
+        .help("fix the service and run `topology up` in another terminal; only changed services are restarted")
 }
 
 fn announce(

@@ -1,4 +1,4 @@
-//! The `up` that finds another one running: it builds and applies, and the other restarts only what changed.
+//! Handles an `up` while another is running: builds and applies, then has the other restart the changed processes.
 
 use std::time::{Duration, Instant};
 
@@ -38,7 +38,7 @@ async fn reconcile(job: Job<'_>, client: Client) -> Result<ExitStatus, Failure> 
     let status = client.status().await.map_err(cannot)?;
     let name = job.environment.name.as_str();
     if status.environment != name {
-        return Err(Failure::usage(format!("environment `{}` runs, not `{name}`", status.environment))
+        return Err(Failure::usage(format!("environment `{}` is running, not `{name}`", status.environment))
             .help("stop it with `topology down` first: one project runs one environment at a time"));
     }
     let Some(endpoints) = Endpoints::from_record(&status.endpoints) else {
@@ -69,7 +69,7 @@ async fn reconcile(job: Job<'_>, client: Client) -> Result<ExitStatus, Failure> 
     specs.extend(services);
     specs.extend(console);
 
-    let unready = |error: launch::Error| failed("not everything runs as the manifest says", &error);
+    let unready = |error: launch::Error| failed("not all processes are ready", &error);
     let changes = client.reconcile(specs, Others::Stop, LIMIT, progress::notices(terminal)).await.map_err(unready)?;
     progress::report_changes(&changes, terminal);
     terminal.step("Unchanged", &format!("{} processes", changes.unchanged.len()));

@@ -130,7 +130,7 @@ fn parse(subject: &str, version: &SchemaVersion, references: Vec<Referenced>, so
             let source = Source { format, text: version.schema.as_str().into(), references };
             Document::parse(&source, Strictness::Lenient).or_reason()
         }
-        None => Err("it is of a type that is not known here".to_owned()),
+        None => Err("its schema type is not supported".to_owned()),
     };
     Version { number: version.version, files, read }
 }
