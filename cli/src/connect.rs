@@ -112,14 +112,9 @@ pub(crate) fn external(environment: &Environment, endpoints: &Endpoints) -> Resu
     }))
 }
 
-/// A failure of `provision` in the user's terms.
+/// Converts an error of `provision`.
 pub(crate) fn failed(error: &provision::Error) -> Failure {
-    let failure = Failure::world(error.to_string());
-    let failure = match std::error::Error::source(error) {
-        Some(source) => failure.because(source),
-        None => failure,
-    };
-    failure.help(error.help())
+    error.into()
 }
 
 fn running_endpoints(project: &Project, environment: &Environment) -> Result<Endpoints, Failure> {

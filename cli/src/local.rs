@@ -20,7 +20,7 @@ pub(crate) mod services;
 
 use std::collections::BTreeMap;
 
-use crate::failure::Failure;
+pub(crate) use operate::local::failed;
 
 /// Where services and commands reach the environment.
 #[derive(Clone, Debug)]
@@ -49,11 +49,3 @@ impl Endpoints {
     }
 }
 
-/// A failure of `launch` in the user's terms.
-pub(crate) fn failed(what: &str, error: &launch::Error) -> Failure {
-    let failure = Failure::world(what).because(error);
-    match error.help() {
-        Some(help) => failure.help(help),
-        None => failure,
-    }
-}

@@ -20,7 +20,6 @@
 
 mod args;
 mod exit;
-mod failure;
 mod git;
 mod terminal;
 mod project;
@@ -30,7 +29,7 @@ mod render;
 mod table;
 mod plural;
 mod shell;
-mod interrupt;
+mod events;
 mod patience;
 mod cargo;
 mod renamed;
@@ -50,6 +49,8 @@ mod command;
 
 use std::process::ExitCode;
 
+use operate::failure::{self, FailureKind};
+use operate::interrupt;
 use tikv_jemallocator::Jemalloc;
 
 /// Answers about thousands of topics are large. It gives their room back; the one of glibc keeps it for as long as a console runs.
@@ -64,7 +65,11 @@ fn main() -> ExitCode {
         Ok(status) => status.into(),
         Err(failure) => {
             terminal.report(&failure.render(terminal.color));
-            failure.status.into()
+            ExitCode::from(match failure.kind() {
+                FailureKind::Findings => exit::ExitStatus::Findings,
+                FailureKind::Usage => exit::ExitStatus::Usage,
+                FailureKind::Environment => exit::ExitStatus::World,
+            })
         }
     }
 }

@@ -188,14 +188,6 @@ impl Site {
     }
 }
 
-impl From<records::Error> for Failure {
-    fn from(error: records::Error) -> Self {
-        Self::world(error.to_string())
-            .because(std::error::Error::source(&error).unwrap_or(&error))
-            .help("check the cluster, and run the command again")
-    }
-}
-
 /// A topic lacks a partition that somebody names.
 pub(crate) fn no_partition(topic: &str, number: i32, count: usize) -> Failure {
     let failure = Failure::usage(format!("`{topic}` has no partition {number}"));

@@ -15,9 +15,9 @@ use crate::connect;
 use crate::failure::Failure;
 use crate::interrupt;
 use crate::local::running;
-use crate::local::services::known_settings;
 use crate::project::{self, Project};
 use crate::site::Site;
+use operate::local::known_settings;
 
 /// A service that can be asked.
 pub(crate) struct Beside<'s> {

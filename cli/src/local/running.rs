@@ -6,7 +6,6 @@ use launch::state::{ProcessRecord, State};
 
 use crate::args::Global;
 use crate::failure::Failure;
-use crate::local::failed;
 use crate::project::{self, Project};
 
 /// Where the project keeps its local state.
@@ -17,10 +16,7 @@ pub(crate) fn folder(project: &Project) -> StateFolder {
 /// The state that the last supervisor wrote; none if it ended in order. One that does not read counts as none: `down`
 /// finds what belongs to the project without it, and writes it anew.
 pub(crate) fn last(project: &Project) -> Result<Option<State>, Failure> {
-    match State::load(&folder(project)) {
-        Err(launch::Error::Corrupt { .. }) => Ok(None),
-        other => other.map_err(|error| failed("the running state could not be read", &error)),
-    }
+    operate::local::last_state(&folder(project))
 }
 
 /// The names of processes that a killed supervisor has left running.
@@ -32,7 +28,7 @@ pub(crate) fn orphans(project: &Project) -> Result<Vec<String>, Failure> {
 
 /// The state of the running supervisor; none if no supervisor runs.
 pub(crate) fn state(project: &Project) -> Result<Option<State>, Failure> {
-    Ok(last(project)?.filter(|state| state.supervisor.is_alive()))
+    operate::local::state(&folder(project))
 }
 
 /// Refuses an environment that is not there, and one that is not the one that runs.

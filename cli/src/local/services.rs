@@ -8,6 +8,7 @@ use std::time::UNIX_EPOCH;
 use codegen::crates::{ServiceCrates, service_crates};
 use launch::supervisor::{Port, Probe, Restart};
 use launch::{Kind, ProcessSpec};
+pub(crate) use operate::local::number_of;
 use topology::Topology;
 use topology::ir::{Environment, EnvironmentSetting, Service, ServiceKind};
 use topology::name::ServiceName;
@@ -61,18 +62,6 @@ pub(crate) struct Surroundings<'a> {
     pub(crate) settings: &'a BTreeMap<String, BTreeMap<String, String>>,
     /// Processes that must be ready before any service.
     pub(crate) infrastructure: Vec<String>,
-}
-
-/// The variables that tell one service its settings, as far as they are known here.
-pub(crate) fn known_settings<'e>(
-    environment: &'e Environment,
-    service: &'e Service,
-) -> impl Iterator<Item = (String, String)> + 'e {
-    let settings = environment.settings.iter().filter(|setting| setting.service == service.name.as_str());
-    settings.filter_map(|EnvironmentSetting { setting, value, .. }| {
-        let value = value.fill(|name| std::env::var(name).ok()).ok()?;
-        Some((format!("TOPOLOGY_SETTING_{}", setting.to_uppercase()), value))
-    })
 }
 
 /// The variables that tell services their settings in an environment, by service.
@@ -146,14 +135,6 @@ pub(crate) fn sibling(of: &ProcessSpec, name: String, number: u32, port: Option<
     make_own(&mut spec, number, port);
     spec.fingerprint = fingerprint(&of.program, &spec)?;
     Ok(spec)
-}
-
-/// The number of an instance, from 1, by the name of its process.
-pub(crate) fn number_of(process: &str, service: &str) -> Option<u32> {
-    match process.strip_prefix(service)? {
-        "" => Some(1),
-        rest => rest.strip_prefix('-')?.parse().ok().filter(|number| *number > 0),
-    }
 }
 
 /// Changes when the executable was linked again or the environment differs. A hash, because the environment may hold

@@ -9,10 +9,10 @@ use provision::status::LAG_TIMEOUTS;
 use schema::{Format, json, layout};
 use similar::TextDiff;
 
-use crate::command::schema::diff;
 use crate::connect;
 use crate::failure::Failure;
 use crate::site::document;
+use operate::schema_diff::SchemaDiff;
 
 /// For so long the registry is asked for levels: each subject takes a question.
 const PATIENCE: Duration = Duration::from_secs(1);
@@ -63,7 +63,7 @@ pub(super) fn versions(
     let config = client.effective_config(subject).map_err(refused)?;
     let differences = old.as_ref().map(|old| {
         let read = |version| document(&client, version).map_err(refused)?.map_err(Failure::world);
-        diff::compared(&read(old)?, &read(&new)?, config.policy.unwrap_or_default())
+        SchemaDiff::between(&read(old)?, &read(&new)?, config.policy.unwrap_or_default()).map(|diff| diff.to_json())
     });
     let (differences, problem) = match differences {
         None => (None, None),

@@ -49,7 +49,7 @@ pub(crate) fn at_rest<T: Send>(
     }
     let names: Vec<String> = ours.into_iter().map(|process| process.name).collect();
     // An interrupt does not cut this off: whoever sends it wants the service to run again.
-    let (done, _) = interrupt::orderly(terminal, |_| {
+    let (done, _) = interrupt::orderly(&terminal, |_| {
         act(site, Action::Stop, &names, terminal)?;
         let done = wait_for_rest(site, group).and_then(|()| work());
         let started = act(site, Action::Start, &names, terminal);

@@ -24,7 +24,7 @@ pub(super) fn export(args: &ExportArgs, terminal: Terminal) -> Result<ExitStatus
     let archive =
         client.archive(&args.subject_prefix).map_err(|refusal| refused(&client, "list its contents", refusal))?;
     // Files are written whole or not at all, whatever comes meanwhile.
-    interrupt::orderly(terminal, |_| folder::write(&args.folder, &archive))?.0?;
+    interrupt::orderly(&terminal, |_| folder::write(&args.folder, &archive))?.0?;
     terminal.step("Exported", &format!("{} to {}", counted(&archive), args.folder.display()));
     Ok(ExitStatus::Clean)
 }
@@ -61,7 +61,7 @@ pub(super) fn import(args: &ImportArgs, terminal: Terminal) -> Result<ExitStatus
 fn write(plan: &ImportPlan, missing: usize, client: &Client, terminal: Terminal) -> Result<(), Failure> {
     const RESUME: &str = "the versions written so far remain; run the import again to resume";
     let bar = terminal.progress("{spinner} {msg}");
-    let (imported, signal) = interrupt::orderly(terminal, |stop| {
+    let (imported, signal) = interrupt::orderly(&terminal, |stop| {
         client.import(plan, &|written| {
             bar.set_message(format!("{written} of {missing} versions"));
             if stop.load(Ordering::Relaxed) { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }

@@ -16,7 +16,7 @@ use topology::ir::{Environment, FailureRole, Service, Test, TestPartitions};
 use super::formats::Formats;
 use super::script::{Line, PartitionCounts, STEP_HEADER, Script};
 use crate::failure::Failure;
-use crate::local::services::known_settings;
+use operate::local::known_settings;
 
 /// How long a process may take for its part of a test.
 const PATIENCE: Duration = Duration::from_mins(1);
