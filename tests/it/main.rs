@@ -31,6 +31,7 @@ mod sql;
 mod state;
 mod target;
 mod throttles;
+mod tutorial;
 mod up;
 mod users;
 

@@ -1,57 +1,155 @@
-//! The manual holds: every manifest of README and docs has no errors, and every command line is one.
+//! Checks the manual: its manifests pass `lint`, its command lines parse, and its links resolve.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::path::PathBuf;
+use std::path::Path;
 
 use topology_tests::binary;
 use topology_tests::project::copy;
 
-/// A block of code in a page.
-struct Block {
-    place: String,
-    language: String,
+/// A Markdown file.
+pub(crate) struct Page {
+    /// The path from the root of the repository.
+    path: String,
     text: String,
+    /// The lines outside of code blocks, with their numbers.
+    prose: Vec<(usize, String)>,
+    pub(crate) blocks: Vec<Block>,
 }
 
-fn pages() -> Vec<PathBuf> {
-    let root = binary::repository();
-    let listed = fs::read_dir(root.join("docs")).expect("the manual is there");
-    let mut pages: Vec<PathBuf> = listed.map(|entry| entry.expect("the folder can be listed").path()).collect();
-    pages.sort();
-    pages.push(root.join("README.md"));
-    pages
+/// A fenced code block.
+pub(crate) struct Block {
+    /// The page and the line, for messages.
+    pub(crate) location: String,
+    /// The last line of prose before the block.
+    pub(crate) introduction: String,
+    pub(crate) language: String,
+    pub(crate) text: String,
 }
 
-/// The blocks of every page, fenced or indented.
-fn blocks() -> Vec<Block> {
-    let mut blocks = Vec::new();
-    for page in pages() {
-        let name = page.file_name().expect("a page is a file").to_string_lossy().into_owned();
-        let text = fs::read_to_string(&page).expect("a page is text");
+impl Page {
+    pub(crate) fn read(path: &str) -> Self {
+        let text = fs::read_to_string(binary::repository().join(path)).expect("a page is text");
+        let (mut prose, mut blocks) = (Vec::<(usize, String)>::new(), Vec::new());
         let mut open: Option<Block> = None;
         for (line, number) in text.lines().zip(1..) {
             match (&mut open, line.strip_prefix("```")) {
                 (None, Some(language)) => {
-                    let place = format!("{name}:{number}");
-                    open = Some(Block { place, language: language.to_owned(), text: String::new() });
+                    open = Some(Block {
+                        location: format!("{path}:{number}"),
+                        introduction: prose.last().map(|(_, line)| line.clone()).unwrap_or_default(),
+                        language: language.to_owned(),
+                        text: String::new(),
+                    });
                 }
                 (Some(_), Some(_)) => blocks.extend(open.take()),
-                (Some(block), None) => block.text += &format!("{line}\n"),
-                (None, None) => {}
+                (Some(block), None) => block.text.extend([line, "\n"]),
+                (None, None) => prose.extend((!line.is_empty()).then(|| (number, line.to_owned()))),
             }
         }
-        assert!(open.is_none(), "{name}: a block has no end");
+        assert!(open.is_none(), "{path}: a code block is not closed");
+        Self { path: path.to_owned(), text, prose, blocks }
     }
-    blocks
+
+    /// The targets of the relative links, with their line numbers.
+    fn links(&self) -> Vec<(usize, String)> {
+        let mut links = Vec::new();
+        for (number, line) in &self.prose {
+            let without_code: String = line.split('`').step_by(2).collect();
+            let targets = without_code.split("](").skip(1).filter_map(|rest| rest.split(')').next());
+            links.extend(targets.filter(|target| !target.contains("://")).map(|target| (*number, target.to_owned())));
+        }
+        links
+    }
+
+    /// The anchors of the headings, as GitHub and mdBook derive them.
+    fn anchors(&self) -> BTreeSet<String> {
+        let mut counts = BTreeMap::<String, usize>::new();
+        let headings = self.prose.iter().filter_map(|(_, line)| line.strip_prefix('#'));
+        let anchors = headings.map(|heading| {
+            let mut anchor = heading.trim_start_matches('#').trim().to_lowercase().replace(' ', "-");
+            anchor.retain(|character| character.is_alphanumeric() || matches!(character, '-' | '_'));
+            let count = counts.entry(anchor.clone()).and_modify(|count| *count += 1).or_default();
+            if *count == 0 { anchor } else { format!("{anchor}-{count}") }
+        });
+        anchors.collect()
+    }
 }
 
-/// A schema that the manual names beside those of the shop.
+/// The paths of the Markdown files in a directory of the repository and below it.
+fn markdown_files(directory: &str) -> BTreeSet<String> {
+    let mut files = BTreeSet::new();
+    for entry in fs::read_dir(binary::repository().join(directory)).expect("the directory can be listed") {
+        let entry = entry.expect("the directory can be listed");
+        let path = format!("{directory}/{}", entry.file_name().to_string_lossy());
+        if entry.path().is_dir() {
+            files.extend(markdown_files(&path));
+        } else if is_markdown(&path) {
+            files.insert(path);
+        }
+    }
+    files
+}
+
+fn is_markdown(path: &str) -> bool {
+    Path::new(path).extension().is_some_and(|extension| extension == "md")
+}
+
+fn pages() -> Vec<Page> {
+    let docs = markdown_files("docs");
+    docs.iter().map(String::as_str).chain(["README.md", "CONTRIBUTING.md"]).map(Page::read).collect()
+}
+
+/// The code blocks of every page but the tutorial, which has its own schemas and its own test.
+fn blocks() -> Vec<Block> {
+    pages().into_iter().filter(|page| page.path != "docs/tutorial.md").flat_map(|page| page.blocks).collect()
+}
+
+#[test]
+fn every_relative_link_resolves() {
+    let mut broken = Vec::new();
+    for page in pages().into_iter().chain(["ARCHITECTURE.md", "CHANGELOG.md"].map(Page::read)) {
+        for (number, link) in page.links() {
+            if let Err(problem) = follow(&page.path, &link) {
+                broken.push(format!("{}:{number}: {link}: {problem}", page.path));
+            }
+        }
+    }
+    assert!(broken.is_empty(), "{}", broken.join("\n"));
+}
+
+fn follow(page: &str, link: &str) -> Result<(), &'static str> {
+    let (file, anchor) = link.split_once('#').unwrap_or((link, ""));
+    let root = binary::repository().canonicalize().expect("the repository exists");
+    let target = if file.is_empty() { root.join(page) } else { root.join(page).with_file_name(file) };
+    let target = target.canonicalize().map_err(|_| "no such file")?;
+    let target = target.strip_prefix(&root).map_err(|_| "outside of the repository")?.to_string_lossy();
+    if page.starts_with("docs/") && !target.starts_with("docs/") {
+        return Err("outside of the book; name the file instead of linking to it");
+    }
+    let has_anchor = anchor.is_empty() || !is_markdown(&target) || Page::read(&target).anchors().contains(anchor);
+    if has_anchor { Ok(()) } else { Err("no such heading") }
+}
+
+#[test]
+fn the_summary_and_the_index_list_every_page() {
+    for list in ["docs/SUMMARY.md", "docs/README.md"] {
+        let mut missing = markdown_files("docs");
+        missing.retain(|page| page != list && page != "docs/SUMMARY.md");
+        for (_, link) in Page::read(list).links() {
+            missing.remove(&format!("docs/{link}"));
+        }
+        assert!(missing.is_empty(), "{list} does not list {missing:?}");
+    }
+}
+
+/// A schema that the manual uses in addition to those of the shop.
 const CUSTOMER: &str = r#"{
   "type": "record", "name": "Customer", "namespace": "com.example.shop",
   "fields": [{"name": "id", "type": "string"}]
 }"#;
 
-/// A folder with the schemas that the manual's manifests name, and with the files of Rust that it shows.
+/// A directory with the schemas that the manual's manifests use, and with the Rust files that it shows.
 fn project() -> tempfile::TempDir {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let schemas = folder.path().join("schemas");
@@ -71,43 +169,41 @@ fn every_manifest_has_no_errors() {
     let manifests: Vec<Block> = blocks().into_iter().filter(|block| block.language == "yaml").collect();
     assert!(manifests.len() > 10, "the manual has {} manifests", manifests.len());
     let mut refused = String::new();
-    for Block { place, text, .. } in manifests {
+    for Block { location, text, .. } in manifests {
         fs::write(folder.path().join("topology.yaml"), &text).expect("the folder is writable");
         let outcome = binary::run(folder.path(), &["lint"]);
         if outcome.code != 0 {
-            refused += &format!("{place}:\n{}\n", outcome.stderr);
+            refused += &format!("{location}:\n{}\n", outcome.stderr);
         }
     }
     assert!(refused.is_empty(), "{refused}");
 }
 
-/// `--help` at the end lets the parser look at every word before it, and nothing is done.
+/// With `--help` at the end, the parser checks every argument before it and the command does not run.
 #[test]
 fn every_command_line_is_understood() {
     let lines = command_lines();
     assert!(lines.len() > 40, "the manual has {} command lines", lines.len());
     let mut refused = String::new();
-    for (place, line) in &lines {
+    for (location, line) in &lines {
         let mut words: Vec<&str> = line.split_whitespace().collect();
         words.push("--help");
         let outcome = binary::run(&binary::repository(), &words);
         if outcome.code != 0 {
-            refused += &format!("{place}: topology {line}\n{}\n", outcome.stderr);
+            refused += &format!("{location}: topology {line}\n{}\n", outcome.stderr);
         }
     }
     assert!(refused.is_empty(), "{refused}");
 }
 
-/// Everything that the manual tells people to give to `topology`, with its place: lines of code, and code in a sentence or
-/// a table, where the name of the program is often left out.
+/// The arguments of every `topology` command in the manual, with its location: lines in code blocks, and inline code, which
+/// often omits the name of the program.
 fn command_lines() -> Vec<(String, String)> {
     let help = binary::run(&binary::repository(), &["--help"]).expect_code(0).stdout;
     let listed = help.lines().filter_map(|line| line.strip_prefix("  ")).filter(|line| !line.starts_with([' ', '-']));
     let commands: Vec<&str> = listed.filter_map(|line| line.split_whitespace().next()).collect();
     let mut found = Vec::new();
-    for page in pages() {
-        let name = page.file_name().expect("a page is a file").to_string_lossy().into_owned();
-        let text = fs::read_to_string(&page).expect("a page is text");
+    for Page { path, text, .. } in pages() {
         for (line, number) in text.lines().zip(1..) {
             let whole = line.trim_start_matches(['$', ' ']);
             let whole = whole.strip_prefix("cargo run -- ").or_else(|| whole.strip_prefix("topology "));
@@ -115,18 +211,18 @@ fn command_lines() -> Vec<(String, String)> {
             let spans = spans.map(|code| code.strip_prefix("topology ").unwrap_or(code));
             let spans = spans.filter(|code| code.contains(' ') && commands.contains(&first_word(code)));
             found.extend(
-                whole.into_iter().chain(spans).filter_map(command).map(|words| (format!("{name}:{number}"), words)),
+                whole.into_iter().chain(spans).filter_map(command).map(|words| (format!("{path}:{number}"), words)),
             );
         }
     }
     found
 }
 
-/// The words of one command without what the shell takes from them and what only describes it.
+/// The arguments of one command, without shell syntax and trailing descriptions.
 fn command(code: &str) -> Option<String> {
     let end = code.find(['|', '\\', '>', '#', ';', '&', '…']).unwrap_or(code.len());
     let words = code[..end].split("  ").next()?.replace(['[', ']'], "").replace("...", "");
-    // Prose and expressions begin with the word of a command too.
+    // Prose and expressions can also begin with the name of a command.
     let is_prose = words.contains("==") || code.contains('(') || code.ends_with(';');
     let is_command = first_word(&words).chars().all(|letter| letter.is_ascii_lowercase()) && !is_prose;
     is_command.then(|| words.trim().to_owned())
