@@ -103,7 +103,7 @@ pub fn needs(topology: &Topology) -> Vec<Need> {
     for grant in topology.access.iter().flat_map(|access| &access.grants) {
         let mut grants = |right, place| {
             let principal = grant.principal.value.clone();
-            needs.push(Need { principal, right, service: None, reason: "it is granted".to_owned(), place });
+            needs.push(Need { principal, right, service: None, reason: "declared in the manifest".to_owned(), place });
         };
         for (topics, operation) in [(&grant.read, Operation::Read), (&grant.write, Operation::Write)] {
             for topic in topics {
@@ -146,10 +146,14 @@ impl Holder<'_, '_> {
 fn of_service(holder: &mut Holder<'_, '_>) {
     let (topology, service) = (holder.topology, holder.service);
     for topic in service.reads() {
-        holder.needs(Right::topic(Operation::Read, &topology[topic.value].name), "reads it", topic.location);
+        holder.needs(Right::topic(Operation::Read, &topology[topic.value].name), "consumes the topic", topic.location);
     }
     for topic in service.writes() {
-        holder.needs(Right::topic(Operation::Write, &topology[topic.value].name), "writes it", topic.location);
+        holder.needs(
+            Right::topic(Operation::Write, &topology[topic.value].name),
+            "produces to the topic",
+            topic.location,
+        );
     }
     match &service.kind {
         ServiceKind::Producer(producer) if producer.outbox.is_some() => relays(holder, producer),
@@ -164,13 +168,13 @@ fn relays(holder: &mut Holder<'_, '_>, producer: &Producer) {
     let (name, place) = (holder.topology.outbox_name(holder.service), holder.service.declared);
     holder.needs(
         Right::of(Resource::TransactionalId, &name, Operation::Write),
-        "writes its outbox in transactions",
+        "relays its outbox in transactions",
         place,
     );
-    holder.needs(Right::group(Operation::Read, &name), "notes there how far its outbox is", place);
+    holder.needs(Right::group(Operation::Read, &name), "commits the progress of its outbox", place);
     if let Some(first) = producer.topics.first() {
         let topic = &holder.topology[first.value].name;
-        holder.needs(Right::topic(Operation::Read, topic), "notes there how far its outbox is", first.location);
+        holder.needs(Right::topic(Operation::Read, topic), "commits the progress of its outbox", first.location);
     }
 }
 
@@ -178,7 +182,7 @@ fn relays(holder: &mut Holder<'_, '_>, producer: &Producer) {
 fn asks(holder: &mut Holder<'_, '_>, producer: &Producer) {
     for (topic, aggregate) in holder.topology.asked(producer) {
         if let Some(group) = aggregate.group() {
-            let does = format!("looks there for who answers for aggregate `{}`", aggregate.name);
+            let does = format!("discovers the instances of aggregate `{}`", aggregate.name);
             holder.needs(Right::group(Operation::Describe, group), &does, topic.location);
         }
     }
@@ -187,7 +191,7 @@ fn asks(holder: &mut Holder<'_, '_>, producer: &Producer) {
 fn reads(holder: &mut Holder<'_, '_>, reading: &Reading) {
     let (topology, service) = (holder.topology, holder.service);
     let place = reading.group_named.unwrap_or(service.declared);
-    holder.needs(Right::group(Operation::Read, &reading.group), "reads as this group", place);
+    holder.needs(Right::group(Operation::Read, &reading.group), "uses the consumer group", place);
     let (failures, own) = (topology.failure_topics(service), topology.flow_topics(service));
     let remembers = service.processor().is_some_and(Processor::has_state);
     let writes = service.writes().next().is_some() || !failures.is_empty() || !own.is_empty();
@@ -195,14 +199,14 @@ fn reads(holder: &mut Holder<'_, '_>, reading: &Reading) {
         // One for each instance: the group, its host and its number.
         let prefix = format!("{}-", reading.group);
         let right = Right::of(Resource::TransactionalId, &prefix, Operation::Write).with_all_names();
-        holder.needs(right, "writes in transactions", service.declared);
+        holder.needs(right, "uses transactions", service.declared);
     }
     for topic in failures {
         let (operations, does) = match topic.role {
-            FailureRole::DeadLetters => (&[Operation::Write][..], "gives up records there"),
+            FailureRole::DeadLetters => (&[Operation::Write][..], "writes to its dead-letter topic"),
             // Only people write here.
-            FailureRole::Retry(Duration::ZERO) => (&[Operation::Read][..], "handles again what people send there"),
-            FailureRole::Retry(_) => (&[Operation::Read, Operation::Write][..], "tries records again from there"),
+            FailureRole::Retry(Duration::ZERO) => (&[Operation::Read][..], "consumes replayed dead letters"),
+            FailureRole::Retry(_) => (&[Operation::Read, Operation::Write][..], "uses the retry topic"),
         };
         for operation in operations {
             holder.needs(Right::topic(*operation, &topic.name), does, service.declared);
@@ -212,10 +216,10 @@ fn reads(holder: &mut Holder<'_, '_>, reading: &Reading) {
         let place =
             service.processor().map_or(service.declared, |processor| processor.stage(topic.role.stage()).declared);
         for operation in [Operation::Read, Operation::Write] {
-            holder.needs(Right::topic(operation, &topic.name), "has it for itself", place);
+            holder.needs(Right::topic(operation, &topic.name), "owns the internal topic", place);
         }
         if !topic.role.is_changelog() {
-            holder.needs(Right::topic(Operation::Delete, &topic.name), "deletes there what it has read", place);
+            holder.needs(Right::topic(Operation::Delete, &topic.name), "purges consumed repartition records", place);
         }
     }
     if service.is_aggregate() {
@@ -228,11 +232,11 @@ fn decides(holder: &mut Holder<'_, '_>) {
     let (topology, service) = (holder.topology, holder.service);
     if let Some(commands) = service.reads().next() {
         let right = Right::topic(Operation::Write, &topology[commands.value].name);
-        holder.needs(right, "takes commands over HTTP", commands.location);
+        holder.needs(right, "accepts commands over HTTP", commands.location);
     }
     if let Some(events) = service.writes().next() {
         let right = Right::topic(Operation::Read, &topology[events.value].name);
-        holder.needs(right, "looks there for a history before it begins with nothing", events.location);
+        holder.needs(right, "checks for existing events before it starts with empty state", events.location);
     }
 }
 

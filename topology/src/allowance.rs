@@ -13,8 +13,8 @@ use crate::source::{FileId, Location};
 const UNUSED: Rule = Rule {
     code: "allow::unused",
     severity: Severity::Warning,
-    summary: "An allowance of a finding that is not there.",
-    why: "It would hide the next finding of its kind, which nobody has looked at.",
+    summary: "An `allow` entry that matches no finding.",
+    why: "A stale entry would hide a future finding with this code before you can review it.",
     example: "\
 topics: { clicks: { value: string, allow: { topic::no-consumer: \"read by the data warehouse\" } } }
 producers: { web: { topics: [clicks] } }
@@ -94,13 +94,15 @@ impl<'t> Scopes<'t> {
 fn unneeded(allowance: &Allowance, findings: &[Diagnostic]) -> Diagnostic {
     let code = &allowance.code;
     let finding = UNUSED
-        .finding(format!("`{code}` is allowed here, and there is no such finding"))
-        .label(code.location, "nothing to allow")
-        .note("It would hide the next finding of its kind.");
+        .finding(format!("`{code}` is allowed here, but no such finding is reported"))
+        .label(code.location, "unused `allow` entry")
+        .note("A stale entry would hide a future finding with this code.");
     let elsewhere = findings.iter().find(|finding| finding.code == code.value).and_then(|found| found.labels.first());
     match elsewhere {
-        Some(label) => finding.label(label.location, "there is one here").help("move it to the entry of that place"),
-        None => finding.help("remove it"),
+        Some(label) => finding
+            .label(label.location, "the finding is reported here")
+            .help("move the `allow` entry to the declaration that has the finding"),
+        None => finding.help("remove the `allow` entry"),
     }
 }
 

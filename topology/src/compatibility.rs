@@ -145,7 +145,7 @@ impl Group<'_> {
             [] => String::new(),
             some => format!(" ({})", some.join(", ")),
         };
-        let cannot = if severity == Severity::Error { "cannot read" } else { "may misread or refuse" };
+        let cannot = if severity == Severity::Error { "cannot read" } else { "may misread or reject" };
         let (readers, writers) = (named(&audience.readers), named(&audience.writers));
         let sentence = |(direction, versions): (&Direction, &Vec<u32>)| {
             let versions = format!("{}{}", listed(versions), audience.of_subject());
@@ -154,26 +154,28 @@ impl Group<'_> {
                     "Services that use the new schema{readers} {cannot} the data that was written with {versions}."
                 ),
                 Direction::Forward => format!(
-                    "Services that still use {versions}{readers} {cannot} the data that the new schema{writers} writes."
+                    "Services that still use {versions}{readers} {cannot} the data that the new schema{writers} \
+                     writes."
                 ),
             }
         };
         let mut sentences: Vec<String> = self.versions.iter().map(sentence).collect();
         if severity == Severity::Error {
-            sentences.push(format!("Level {} forbids that.", report.level));
+            sentences.push(format!("Compatibility level {} forbids this change.", report.level));
         }
         sentences.join(" ")
     }
 
     fn format_changed(&self, report: &Report, texts: Texts<'_>, audience: &Audience) -> Diagnostic {
         let (of_subject, versions) = (audience.of_subject(), listed(&self.all_versions()));
-        let message = format!("the new schema{of_subject} is of another format than {versions}");
+        let message = format!("the new schema{of_subject} has a different format from {versions}");
         let mut finding = Diagnostic::error(FORMAT_CHANGED, message)
             .note(format!(
-                "No reader of one format reads the other, so no level but NONE allows it; this is {}.",
+                "A reader of one format cannot read the other, so only compatibility level NONE allows the change; \
+                 the level is {}.",
                 report.level
             ))
-            .help("give the new format a topic or a subject of its own");
+            .help("use a separate topic or subject for the new format");
         finding.labels.extend(start(texts.new));
         finding
     }
@@ -181,10 +183,11 @@ impl Group<'_> {
 
 /// A version in a registry that cannot be read here, so that nobody can say whether the new schema fits it.
 pub fn version_not_compared(subject: &str, version: u32, reason: &str, new: &[FileId]) -> Diagnostic {
-    let message = format!("version {version} of subject `{subject}` cannot be read, so nothing is compared with it");
+    let message =
+        format!("cannot parse version {version} of subject `{subject}`, so it is not checked for compatibility");
     let mut finding = Diagnostic::warning(NOT_COMPARED, message)
-        .note(format!("What is wrong with it: {reason}. Whether the new schema fits it is not known."))
-        .help("ask the registry itself, which may read what cannot be read here");
+        .note(format!("Cause: {reason}. The new schema may be incompatible with this version."))
+        .help("run the compatibility check in the registry, which may be able to parse this version");
     finding.labels.extend(start(new));
     finding
 }

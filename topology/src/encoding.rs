@@ -39,7 +39,7 @@ impl Fault {
             None => "the file is not UTF-8".to_owned(),
         };
         Diagnostic::error("file::encoding", message)
-            .label(Location { file, span: Span::from(replaced) }, format!("byte {} does not fit", self.offset))
+            .label(Location { file, span: Span::from(replaced) }, format!("byte {} is not valid UTF-8", self.offset))
             .help("save the file as UTF-8")
     }
 }

@@ -78,11 +78,11 @@ impl Findings {
     pub(crate) fn finish(mut self) -> Vec<Diagnostic> {
         self.list.sort_by_key(|finding| finding.labels.first().map(|label| label.location));
         if self.uncounted > 0 {
-            let message = format!("{} findings more are not shown", self.uncounted);
+            let message = format!("{} more findings are not shown", self.uncounted);
             self.list.push(
                 Diagnostic::error("manifest::too-many-findings", message)
                     .note(format!("The first {} are shown.", limit::FINDINGS))
-                    .help("mend these first"),
+                    .help("fix these findings first"),
             );
         }
         self.list

@@ -64,7 +64,7 @@ fn too_large(name: &str, mut sources: Sources) -> Loaded {
     let manifest = sources.add(name, "");
     let message = format!("the manifest is larger than {} MiB", limit::FILE_BYTES >> 20);
     let finding = Diagnostic::error("file::too-large", message)
-        .label(Location { file: manifest, span: Span::new(0, 0) }, "nothing of it has been read")
+        .label(Location { file: manifest, span: Span::new(0, 0) }, "the file was not read")
         .help("split the system into several topologies");
     Loaded { sources, topology: None, diagnostics: vec![finding] }
 }

@@ -131,16 +131,16 @@ fn principal_name(text: &str) -> Result<(), NameError> {
 
 fn user_name(name: &str) -> Result<(), NameError> {
     if name.trim().is_empty() {
-        return refuse("names nobody");
+        return refuse("has no name after `User:`");
     }
     if name == "*" {
-        return refuse("is everybody");
+        return refuse("is a wildcard that matches every user");
     }
     if let Some(other) = name.chars().find(|c| c.is_control() || matches!(c, '"' | '\'' | '`')) {
         return refuse(format!("has the character {other:?}"));
     }
     if name.trim() != name {
-        return refuse("has a blank at an end");
+        return refuse("starts or ends with whitespace");
     }
     if name.chars().count() > 249 {
         return refuse(format!("names a user with {} characters; 249 are allowed", name.chars().count()));

@@ -80,13 +80,15 @@ const fn fact(platform: Platform, lack: Lack, source: &'static str, read: &'stat
 pub(crate) static FACTS: &[Fact] = &[
     fact(
         Platform::Msk,
-        Lack::Logins(&[SaslMechanism::ScramSha512], "SCRAM-SHA-512 is the only mechanism with passwords"),
+        Lack::Logins(&[SaslMechanism::ScramSha512], "SCRAM-SHA-512 is the only password-based mechanism"),
         "https://docs.aws.amazon.com/msk/latest/developerguide/msk-password.html",
         "2023-06-15",
     ),
     fact(
         Platform::Msk,
-        Lack::NoUsers("make it a secret of AWS Secrets Manager, and associate that with the cluster"),
+        Lack::NoUsers(
+            "store the credentials as a secret in AWS Secrets Manager, and associate the secret with the cluster",
+        ),
         "https://docs.aws.amazon.com/msk/latest/developerguide/msk-password-limitations.html",
         "2026-12-25",
     ),
@@ -112,13 +114,13 @@ pub(crate) static FACTS: &[Fact] = &[
     ),
     fact(
         Platform::MskServerless,
-        Lack::Logins(&[], "clients log in with IAM alone, which this version cannot"),
+        Lack::Logins(&[], "clients can authenticate only with IAM, which this version does not support"),
         "https://docs.aws.amazon.com/msk/latest/developerguide/serverless.html",
         "2026-12-24",
     ),
     fact(
         Platform::MskServerless,
-        Lack::NoRights("give the rights with policies of IAM"),
+        Lack::NoRights("grant access with IAM policies"),
         "https://docs.aws.amazon.com/msk/latest/developerguide/serverless.html",
         "2026-12-24",
     ),
@@ -177,7 +179,7 @@ pub(crate) static FACTS: &[Fact] = &[
     ),
     fact(
         Platform::ConfluentCloud,
-        Lack::NoUsers("create a service account with an API key instead: there is no SCRAM"),
+        Lack::NoUsers("create a service account with an API key instead: SCRAM is not supported"),
         "https://docs.confluent.io/cloud/current/client-apps/config-client.html",
         "2026-12-26",
     ),
@@ -242,7 +244,8 @@ pub(crate) static FACTS: &[Fact] = &[
     fact(
         Platform::Strimzi,
         Lack::NoRights(
-            "write `topology export kubernetes`, whose KafkaUsers have them, or name the users in the operator's STRIMZI_IGNORED_USERS_PATTERN",
+            "run `topology export kubernetes`, which puts the ACLs into KafkaUser resources, or list the users in the \
+             operator's STRIMZI_IGNORED_USERS_PATTERN",
         ),
         "https://strimzi.io/docs/operators/latest/deploying",
         "2026-08-22",

@@ -130,6 +130,6 @@ fn runtime(field: &Field<'_>, findings: &mut Findings) -> RuntimeSource {
     }
     let fields = Fields::read(&RUNTIME, None, field.key, field.value, findings);
     let path = fields.and_then(|fields| fields.require("path", "DIRECTORY", findings));
-    let path = path.and_then(|field| field.text("the path of a folder", findings));
+    let path = path.and_then(|field| field.text("the path of a directory", findings));
     path.map_or(RuntimeSource::Vendored, |path| RuntimeSource::Path(path.value.to_owned()))
 }

@@ -119,31 +119,38 @@ fn order(new: &Document, old: &Document, policy: Policy, audience: &Audience) ->
     let subject = &audience.subject;
     let (first, last, why) = match (can(Direction::Backward), can(Direction::Forward)) {
         (true, true) => return None,
-        (true, false) => (readers, writers, "The new schema reads old data, but the old one does not read new data."),
-        (false, true) => (writers, readers, "The old schema reads new data, but the new one does not read old data."),
+        (true, false) => {
+            (readers, writers, "The new schema can read old data, but the old schema cannot read new data.")
+        }
+        (false, true) => {
+            (writers, readers, "The old schema can read new data, but the new schema cannot read old data.")
+        }
         (false, false) => {
-            let message = format!("no order of rolling out keeps every reader of {subject} working");
+            let message = format!("no deployment order keeps every consumer of {subject} working");
             let finding = Diagnostic::warning(ROLL_OUT, message)
-                .note("Neither schema reads the other's data, and level NONE lets that pass.")
+                .note("Neither schema can read the other's data, which compatibility level NONE permits.")
                 .help(
-                    "write the new schema to a topic of its own, and move readers over before the old one is dropped",
+                    "write the new schema to a separate topic, and migrate the consumers before you remove the old \
+                     topic",
                 );
             return Some(finding);
         }
     };
     let both: Vec<&str> = first.names.iter().copied().filter(|name| last.names.contains(name)).collect();
     if both.is_empty() {
-        let message = format!("the change of {subject} must reach {first} before {last}");
-        let help = format!("deploy {first} with the new schema everywhere, then {last}");
+        let message = format!("the change to {subject} must be deployed to {first} before {last}");
+        let help = format!("deploy the new schema to every instance of {first}, then to {last}");
         return Some(Diagnostic::advice(ROLL_OUT, message).note(why).help(help));
     }
     let both = both.join(", ");
-    let message = format!("{both} reads and writes {subject}, so it is on both sides of the roll-out");
+    let message = format!("{both} reads and writes {subject}, so a rolling upgrade is not safe");
     let help = match last.without(&first) {
         Some(last) => {
-            format!("stop every instance of {both} before one with the new schema starts; deploy {first}, then {last}")
+            format!(
+                "stop all instances of {both} before you start any with the new schema; deploy {first}, then {last}"
+            )
         }
-        None => format!("stop every instance of {both} before one with the new schema starts"),
+        None => format!("stop all instances of {both} before you start any with the new schema"),
     };
     Some(Diagnostic::warning(ROLL_OUT, message).note(why).help(help))
 }
@@ -192,8 +199,8 @@ fn removed(new: &Topology, now: &Declared<'_>, before: &Declared<'_>) -> Vec<Dia
         let topic = new.topics.iter().find(|topic| topic.name == **topic_name)?;
         let message = format!("subject `{}` is no longer declared", subject.name);
         let finding = Diagnostic::warning(SUBJECT_REMOVED, message)
-            .label(topic.declared, "the topic that it was of")
-            .note("Records that were written with it are still in the topic, and its versions stay in the registry.")
+            .label(topic.declared, "the subject belonged to this topic")
+            .note("The topic still has records written with this schema, and the registry still has its versions.")
             .help("keep the schema until the topic's retention has passed");
         Some(finding)
     };

@@ -70,24 +70,31 @@ impl Keyed<'_> {
             return None;
         }
         let (service, stage) = (&self.service.name, &self.stage.name);
-        let replay = format!("run `topology replay {service}` when this is rolled out");
+        let replay = format!("run `topology replay {service}` when you deploy this change");
         let has_new_id = self.registration(self.stage.key) != earlier.registration(earlier.stage.key);
         let (message, note, help) = match (self.declared.first(), earlier.declared.first()) {
             (Some(topic), Some(_)) if has_new_id => return Some(self.of_declared(topic)),
             (Some(_), None) | (None, Some(_)) => (
-                format!("stage `{stage}` of `{service}` is partitioned by another rule than before"),
-                "Keys of a declared topic are hashed with the current id of their schema, and keys of internal topics alone with \
-                 the id that placed their state. If the key schema has ever changed, the two differ, and state is not found.",
+                format!("the partitioning of stage `{stage}` of `{service}` has changed"),
+                "Keys of a declared topic are hashed with the current id of their schema. Keys that pass only through \
+                 internal topics are hashed with the schema id that their state was partitioned by. If the key schema \
+                 has ever changed, the two ids differ and existing state is not found.",
                 format!("if the key schema has more than one version, {replay}"),
             ),
             (None, None) if has_new_id && self.internal.is_disjoint(&earlier.internal) => (
                 format!("stage `{stage}` of `{service}` gets new internal topics and a new key schema at once"),
-                "`apply` pins the old schema id from the subjects of the old topics. Without them, keys move away from their state.",
+                "`apply` pins the old schema id from the subjects of the old topics. Without them, keys move away \
+                 from their state.",
                 format!("apply the two changes one after the other, or {replay}"),
             ),
             _ => return None,
         };
-        Some(Diagnostic::warning(KEYS_MOVE, message).label(self.stage.declared, "this has state").note(note).help(help))
+        Some(
+            Diagnostic::warning(KEYS_MOVE, message)
+                .label(self.stage.declared, "this stage is stateful")
+                .note(note)
+                .help(help),
+        )
     }
 
     fn of_declared(&self, topic: &Topic) -> Diagnostic {
@@ -96,15 +103,19 @@ impl Keyed<'_> {
             "revert the change of the key schema".to_owned()
         } else {
             format!(
-                "revert the change of the key schema, or read the topic with `source` and `key_by: key` (then `to_table` for a \
-                 table) and run `topology replay {service}`"
+                "revert the change of the key schema, or read the topic with `source` and `key_by: key` (then \
+                 `to_table` for a table) and run `topology replay {service}`"
             )
         };
-        let message = format!("keys of topic `{}` move away from the state that `{service}` has for them", topic.name);
+        let message =
+            format!("keys of topic `{}` move to other partitions than their state in `{service}`", topic.name);
         Diagnostic::warning(KEYS_MOVE, message)
             .label(topic.key.location, "this schema has changed, and gets a new id")
-            .label(self.stage.declared, "this has state in the partitions of the topic")
-            .note("Producers hash the schema id with the key, so most keys go to other partitions, where their state is empty.")
+            .label(self.stage.declared, "the state of this stage is partitioned like the topic")
+            .note(
+                "Producers hash the schema id with the key, so most keys go to other partitions, where their state is \
+                 empty.",
+            )
             .help(help)
     }
 

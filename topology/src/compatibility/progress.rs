@@ -52,18 +52,20 @@ fn starts_over(reader: &Reader<'_>, before: &Reader<'_>, old: &Topology) -> Opti
     let (group, left) = (&reader.reading.group, &before.reading.group);
     let topic = reader.topics.intersection(&before.topics).next()?;
     let consequence = match reader.reading.start {
-        Start::Earliest => format!("handles every stored record of `{topic}` again"),
-        Start::Latest => format!("skips what is in `{topic}` and not handled yet"),
+        Start::Earliest => format!("reprocesses every record in `{topic}`"),
+        Start::Latest => format!("skips the unprocessed records in `{topic}`"),
     };
-    let message = format!("service `{name}` begins anew, and the progress of group `{left}` is left behind");
+    let message =
+        format!("service `{name}` gets a new consumer group and loses the committed offsets of group `{left}`");
     let is_default = before.reading.group_named.is_none() && group.as_str().starts_with(old.name.value.as_str());
     let keep = if is_default && name != earlier { format!("was: {earlier}") } else { format!("group: {left}") };
     Some(
         Diagnostic::warning(STARTS_OVER, message)
-            .label(reader.service.declared, format!("its group is `{group}`, which is new"))
-            .note(format!("`{earlier}` read `{topic}` with the group `{left}`. A new group {consequence}."))
+            .label(reader.service.declared, format!("uses the new group `{group}`"))
+            .note(format!("`{earlier}` consumed `{topic}` as group `{left}`. A new group {consequence}."))
             .help(format!(
-                "write `{keep}` to go on where `{earlier}` was, or `group: {group}` to begin anew on purpose"
+                "write `{keep}` to resume from the offsets of `{earlier}`, or `group: {group}` to confirm the new \
+                 group"
             )),
     )
 }

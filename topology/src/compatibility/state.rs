@@ -66,19 +66,26 @@ impl Keeper<'_> {
         let place = read.find(|partitions| partitions.value == now)?.location;
         let service = &self.service.name;
         let finding = if self.service.is_aggregate() {
-            Diagnostic::error(AGGREGATES_MOVED, format!("aggregate `{service}` has {now} partitions, and had {before}"))
-                .note("Keys would move to other partitions, where nobody knows what has happened to them: each would begin anew.")
-                .help(format!("write `partitions: {before}`, or declare a new aggregate with topics of its own"))
+            Diagnostic::error(
+                AGGREGATES_MOVED,
+                format!("aggregate `{service}` now has {now} partitions instead of {before}"),
+            )
+            .note(
+                "Keys would move to partitions that do not have their events, so each aggregate would restart with \
+                 empty state.",
+            )
+            .help(format!("write `partitions: {before}`, or declare a new aggregate with new topics"))
         } else {
-            let message = format!("stage `{}` of `{service}` has {now} partitions, and had {before}", self.stage.name);
+            let message =
+                format!("stage `{}` of `{service}` now has {now} partitions instead of {before}", self.stage.name);
             Diagnostic::warning(STATE_CHANGED, message)
-                .note("Keys move to other partitions, and what is kept of them stays behind: they begin anew.")
-                .help(format!("write `partitions: {before}`, or declare a new topic and copy the records there"))
+                .note("Keys move to other partitions but their state does not, so they restart with empty state.")
+                .help(format!("write `partitions: {before}`, or declare a new topic and copy the records to it"))
         };
         Some(
             finding
-                .label(place, "this number has changed")
-                .label(self.stage.declared, "this keeps something for each key"),
+                .label(place, "the partition count has changed")
+                .label(self.stage.declared, "this stage is stateful"),
         )
     }
 
@@ -86,16 +93,17 @@ impl Keeper<'_> {
         let (what, follows) = self.difference(earlier)?;
         let service = &self.service.name;
         let help = if self.service.is_aggregate() {
-            format!("run `topology aggregates rebuild {service}` when this is rolled out")
+            format!("run `topology aggregates rebuild {service}` when you deploy this change")
         } else {
             format!(
-                "run `topology replay {service}` when this is rolled out, or give the stage a new name to begin with nothing"
+                "run `topology replay {service}` when you deploy this change, or rename the stage to start with empty \
+                 state"
             )
         };
-        let message = format!("stage `{}` of `{service}` has {what} than what is kept for it", self.stage.name);
+        let message = format!("stage `{}` of `{service}` has {what} than its existing state", self.stage.name);
         Some(
             Diagnostic::warning(STATE_CHANGED, message)
-                .label(self.stage.declared, "this has changed")
+                .label(self.stage.declared, "this stage has changed")
                 .note(follows)
                 .help(help),
         )
@@ -103,23 +111,26 @@ impl Keeper<'_> {
 
     /// What is different, and what follows from that.
     fn difference(&self, earlier: &Self) -> Option<(&'static str, &'static str)> {
-        const STOPS: &str = "The service does not start with that.";
+        const STOPS: &str = "The service refuses to start with incompatible state.";
         if discriminant(&self.stage.operation) != discriminant(&earlier.stage.operation)
             || self.windows() != earlier.windows()
         {
-            return Some(("another operation or other windows", STOPS));
+            return Some(("a different operation or window", STOPS));
         }
         if self.values() != earlier.values() {
-            return Some(("another schema", STOPS));
+            return Some(("a different schema", STOPS));
         }
         if described(self.topology, self.stage.key) != described(earlier.topology, earlier.stage.key)
             || self.reorders_key(earlier)
         {
-            return Some(("another kind of keys", "Old keys are not found any more: each begins anew."));
+            return Some((
+                "a different key type",
+                "Existing keys are no longer found, so every key restarts with empty state.",
+            ));
         }
-        let follows =
-            "With other functions the service does not start; with other arguments it adds new results to old ones.";
-        (self.functions() != earlier.functions()).then_some(("other functions", follows))
+        let follows = "If a function has changed, the service refuses to start. If only an argument has changed, new \
+                       results are added to the old ones.";
+        (self.functions() != earlier.functions()).then_some(("different aggregate functions", follows))
     }
 
     /// Whether properties of a JSON key have changed their order. State is looked up by the bytes of a key, which follow that order.
@@ -147,11 +158,11 @@ impl Keeper<'_> {
         let (name, old) = (&self.stage.name, earlier.stage.origin());
         Diagnostic::warning(
             STATE_LEFT_BEHIND,
-            format!("stage `{name}` begins with nothing, and what `{old}` has kept is left behind"),
+            format!("stage `{name}` starts with empty state and abandons the state of `{old}`"),
         )
         .label(self.stage.declared, "this name is new")
-        .note("State belongs to a stage by its name.")
-        .help(format!("write `was: {old}` to go on with it"))
+        .note("A state store is identified by the name of its stage.")
+        .help(format!("write `was: {old}` to keep the existing state"))
     }
 
     fn windows(&self) -> Option<WindowShape> {

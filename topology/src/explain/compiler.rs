@@ -81,24 +81,25 @@ pub(super) const RULES: &[Rule] = &[
         code: "expression::rejected",
         severity: Severity::Error,
         summary: "An expression that the Rust compiler rejects.",
-        why: "Expressions are compiled into the generated crate. `lint` checks names and simple types; what needs the whole \
-          type system, such as the methods of a type and what they return, is decided when the project is built.",
+        why: "Expressions are compiled into the generated crate. `lint` checks names and simple types. Anything that \
+              needs the full type system, such as methods and their return types, is checked when the project is \
+              built.",
         example: filter!("customer.size() > 20"),
         fix: filter!("customer.len() > 20"),
     },
     Rule {
         code: ir::MISFIT,
         severity: Severity::Error,
-        summary: "A key or a value of a test that does not fit the schema of its topic.",
-        why: "A test gives a processor the bytes that would travel, and there are none for such a value.",
+        summary: "A key or value in a test that does not match the schema of its topic.",
+        why: "A test serializes its records as a producer would, and this value cannot be serialized.",
         example: test!("{ custmer: ada }", "ada"),
         fix: test!("{ customer: ada }", "ada"),
     },
     Rule {
         code: ir::FAILED,
         severity: Severity::Error,
-        summary: "A test whose processor does something else than expected.",
-        why: "Either the flow is wrong or what the test expects of it. Both are shown beside each other.",
+        summary: "A test whose actual output differs from the expected output.",
+        why: "Either the flow or the expectation is wrong. The finding shows both outputs side by side.",
         example: test!("{ customer: ada }", "grace"),
         fix: test!("{ customer: ada }", "ada"),
     },
@@ -106,8 +107,8 @@ pub(super) const RULES: &[Rule] = &[
         code: ir::NEEDS_ONE_PARTITION,
         severity: Severity::Warning,
         summary: "A test that passes on one partition, and fails on the partitions that the manifest declares.",
-        why: "Each partition has its own state and watermark. The test relies on records with different keys sharing a \
-          partition, which a cluster does not guarantee.",
+        why: "Each partition has its own state and watermark. The test relies on records with different keys sharing \
+              a partition, which a cluster does not guarantee.",
         example: partitioned_test!(""),
         fix: partitioned_test!("        partitions: 1\n"),
     },

@@ -7,8 +7,8 @@ pub(super) const RULES: &[Rule] = &[
     Rule {
         code: "cluster::version",
         severity: Severity::Error,
-        summary: "Text that is not a version of Kafka.",
-        why: "The version decides what is fetched and how it is started.",
+        summary: "A value that is not a Kafka version.",
+        why: "The version determines which Kafka release is downloaded and how it is started.",
         example: "environments: { local: { cluster: { provider: kafka, version: \"4\" } } }\n",
         fix: "environments: { local: { cluster: { provider: kafka, version: \"4.3.1\" } } }\n",
     },
@@ -24,23 +24,23 @@ pub(super) const RULES: &[Rule] = &[
         code: "cluster::bootstrap-server",
         severity: Severity::Error,
         summary: "An address that is not `host:port`.",
-        why: "Clients find a cluster through the address of at least one broker.",
+        why: "Clients need the address of at least one broker to connect to a cluster.",
         example: "environments: { prod: { cluster: { provider: external, bootstrap_servers: [b1.example.com] } } }\n",
         fix: "environments: { prod: { cluster: { provider: external, bootstrap_servers: [\"b1.example.com:9092\"] } } }\n",
     },
     Rule {
         code: "cluster::unused-credentials",
         severity: Severity::Error,
-        summary: "Credentials beside a protocol that sends none.",
-        why: "Somebody believes that clients authenticate themselves, and they do not.",
+        summary: "Credentials with a security protocol that does not use SASL.",
+        why: "The credentials are never sent, so clients do not authenticate with them.",
         example: "environments: { prod: { cluster: { provider: external, bootstrap_servers: [\"b1:9092\"], security: { protocol: ssl, username: \"${USER}\" } } } }\n",
         fix: "environments: { prod: { cluster: { provider: external, bootstrap_servers: [\"b1:9092\"], security: { protocol: ssl } } } }\n",
     },
     Rule {
         code: "access::written-password",
         severity: Severity::Error,
-        summary: "The password of a user, written in the manifest.",
-        why: "Whoever can read the manifest, now or in its history, can log in as that user.",
+        summary: "A user's password in plain text in the manifest.",
+        why: "Anyone who can read the manifest or its version history can authenticate as that user.",
         example: "access: { users: { billing: { password: secret } } }\n",
         fix: "access: { users: { billing: { password: \"${BILLING_PASSWORD}\" } } }\n",
     },
@@ -48,7 +48,7 @@ pub(super) const RULES: &[Rule] = &[
         code: "access::two-passwords",
         severity: Severity::Error,
         summary: "A user with both `password` and `password_file`.",
-        why: "It has one password, and nobody could tell which.",
+        why: "A user has one password, so the two sources conflict.",
         example: "access: { users: { billing: { password: \"${BILLING_PASSWORD}\", password_file: billing.txt } } }\n",
         fix: "access: { users: { billing: { password_file: billing.txt } } }\n",
     },
@@ -64,16 +64,16 @@ pub(super) const RULES: &[Rule] = &[
         code: "access::quota-twice",
         severity: Severity::Error,
         summary: "Two quotas for the same clients.",
-        why: "Brokers keep one, so that one of the two would have no effect.",
+        why: "Brokers store one quota per entity, so one of the two would have no effect.",
         example: "access: { quotas: [{ user: a, consumer_byte_rate: 1MiB }, { user: a, producer_byte_rate: 1MiB }] }\n",
         fix: "access: { quotas: [{ user: a, consumer_byte_rate: 1MiB, producer_byte_rate: 1MiB }] }\n",
     },
     Rule {
         code: "access::pattern",
         severity: Severity::Error,
-        summary: "A grant with a pattern that Kafka does not know.",
-        why: "Kafka grants rights to one name, or to all names with a common beginning. Others would be taken as they are written, \
-              and mean nothing.",
+        summary: "A grant with a pattern that Kafka does not support.",
+        why: "Kafka ACLs match a literal name or a prefix. Any other pattern would be treated as a literal name and \
+              match nothing.",
         example: "\
 topics: { eu-clicks: { value: string } }
 access: { grants: [{ principal: \"User:analytics\", read: [\"*-clicks\"] }] }
@@ -86,24 +86,25 @@ access: { grants: [{ principal: \"User:analytics\", read: [\"eu-*\"] }] }
     Rule {
         code: "registry::url",
         severity: Severity::Error,
-        summary: "The address of a registry that is not an HTTP address.",
-        why: "A registry speaks HTTP.",
+        summary: "A registry URL that is not an HTTP or HTTPS URL.",
+        why: "Clients access a schema registry over HTTP.",
         example: "environments: { prod: { cluster: { provider: external, bootstrap_servers: [\"b1:9092\"] }, registry: { url: \"registry:8081\" } } }\n",
         fix: "environments: { prod: { cluster: { provider: external, bootstrap_servers: [\"b1:9092\"] }, registry: { url: \"http://registry:8081\" } } }\n",
     },
     Rule {
         code: "registry::secured-cluster",
         severity: Severity::Error,
-        summary: "A local registry over a cluster with security.",
-        why: "The registry that `up` starts keeps its schemas in the cluster, and cannot connect with TLS or SASL in this version.",
+        summary: "A local registry on a secured cluster.",
+        why: "The registry that `up` starts stores its schemas in the cluster, and this version cannot connect it \
+              with TLS or SASL.",
         example: "environments: { prod: { cluster: { provider: external, bootstrap_servers: [\"b1:9092\"], security: { protocol: ssl } }, registry: local } }\n",
         fix: "environments: { prod: { cluster: { provider: external, bootstrap_servers: [\"b1:9092\"], security: { protocol: ssl } }, registry: { url: \"https://registry.example.com\" } } }\n",
     },
     Rule {
         code: "topic::not-a-record",
         severity: Severity::Error,
-        summary: "A topic whose key or value is a schema that is not a record.",
-        why: "A record can gain fields later; any other type can never change without breaking its readers.",
+        summary: "A topic whose key or value schema is not a record.",
+        why: "A record can evolve by adding fields. Any other type cannot change without breaking its consumers.",
         example: "\
 schemas: { area: region.avsc }
 topics: { areas: { value: area } }
@@ -116,60 +117,67 @@ topics: { areas: { value: order } }
     Rule {
         code: "topic::setting-twice",
         severity: Severity::Error,
-        summary: "One setting of a topic written in two ways.",
-        why: "Which of the two counts would be a guess.",
+        summary: "A topic setting that is specified both as a key and under `config`.",
+        why: "It is ambiguous which value applies.",
         example: "topics: { clicks: { value: string, retention: 7d, config: { retention.ms: 1000 } } }\n",
         fix: "topics: { clicks: { value: string, retention: 7d } }\n",
     },
     Rule {
         code: crate::compatibility::STARTS_OVER,
         severity: Severity::Warning,
-        summary: "A service whose consumer group is new, where a service that is gone has read the same topic.",
-        why: "A group is called after its service. Under a new name a service begins with the oldest record and handles \
-              everything again. `was: OLD-NAME` lets it go on; `group: NAME` says that it begins anew on purpose.",
+        summary: "A service with a new consumer group that reads the same topic as a removed service.",
+        why: "A consumer group is named after its service, so a renamed service starts at the earliest offset and \
+              reprocesses every record. `was: OLD-NAME` keeps the committed offsets; `group: NAME` confirms that the \
+              new group is intended.",
         example: "",
         fix: "",
     },
     Rule {
         code: crate::compatibility::STATE_CHANGED,
         severity: Severity::Warning,
-        summary: "A stage that keeps another schema, other keys, functions, windows or partitions than at an earlier revision.",
-        why: "What is kept was made by the earlier flow. The service does not start with it, does not find it, or mixes old results with new ones. \
-              `topology replay` makes it anew.",
+        summary: "A stateful stage whose schema, key type, functions, windows or partition count differ from an \
+                  earlier revision.",
+        why: "The existing state was written by the earlier flow. The service then refuses to start, does not find \
+              the state, or mixes old and new results. `topology replay` rebuilds the state.",
         example: "",
         fix: "",
     },
     Rule {
         code: crate::compatibility::STATE_LEFT_BEHIND,
         severity: Severity::Warning,
-        summary: "A stage with a new name, where one that kept the same is gone.",
-        why: "State belongs to a stage by its name, so it begins with nothing. `was: OLD-NAME` lets it go on.",
+        summary: "A new stateful stage that appears to be a removed stage under another name.",
+        why: "A state store is identified by the name of its stage, so the stage starts with empty state. `was: \
+              OLD-NAME` keeps the existing state.",
         example: "",
         fix: "",
     },
     Rule {
         code: crate::compatibility::TOPIC_ABANDONED,
         severity: Severity::Warning,
-        summary: "A repartition, questions or answers topic that a flow read at an earlier revision and no longer reads.",
-        why: "Internal topics are named after stages. Records that are unread when the old flow stops are never processed, because \
-              their source offsets are already committed. `was: OLD-NAME` continues with the old topic.",
+        summary: "A repartition topic, or a subscription (`-questions`) or response (`-answers`) topic of a \
+                  foreign-key join, that a flow no longer reads.",
+        why: "Internal topics are named after stages. Records that are unread when the old flow stops are never \
+              processed, because their source offsets are already committed. `was: OLD-NAME` continues with the old \
+              topic.",
         example: "",
         fix: "",
     },
     Rule {
         code: crate::compatibility::KEYS_MOVE,
         severity: Severity::Warning,
-        summary: "A change after which keys with a schema go to other partitions than their state is in.",
-        why: "Producers of a declared topic hash the schema id with the key, and any change of the schema, even of a `doc`, makes a \
-              new id. Internal topics are not affected, so a `key_by: key` upstream of the stateful stage avoids this.",
+        summary: "A change that sends keys with a schema to other partitions than their state.",
+        why: "Producers of a declared topic hash the schema id with the key, and any change of the schema, even of a \
+              `doc`, makes a new id. Internal topics are not affected, so a `key_by: key` upstream of the stateful \
+              stage avoids this.",
         example: "",
         fix: "",
     },
     Rule {
         code: crate::compatibility::AGGREGATES_MOVED,
         severity: Severity::Error,
-        summary: "An aggregate with more or fewer partitions than in the revision that it is compared with.",
-        why: "Keys would move to partitions that know nothing of their histories, and each would begin anew.",
+        summary: "An aggregate whose partition count differs from an earlier revision.",
+        why: "Keys would move to partitions that do not have their events, so each aggregate would restart with empty \
+              state.",
         example: "",
         fix: "",
     },
@@ -177,7 +185,7 @@ topics: { areas: { value: order } }
         code: "service::no-topics",
         severity: Severity::Error,
         summary: "A service without topics.",
-        why: "It would have nothing to write or to read.",
+        why: "The service would have nothing to produce or consume.",
         example: "consumers: { log: { topics: [] } }\n",
         fix: "\
 topics: { clicks: { value: string } }
@@ -187,8 +195,8 @@ consumers: { log: { topics: [clicks] } }
     Rule {
         code: "service::topic-twice",
         severity: Severity::Error,
-        summary: "A service that names one topic twice.",
-        why: "It would have two handlers for one topic.",
+        summary: "A service that lists a topic twice.",
+        why: "The service would have two handlers for one topic.",
         example: "\
 topics: { clicks: { value: string } }
 consumers: { log: { topics: [clicks, clicks] } }
@@ -212,8 +220,9 @@ processors: { pick: { flow: { in: { source: a }, out: { from: in, sink: b } } } 
     Rule {
         code: "flow::no-operation",
         severity: Severity::Error,
-        summary: "A stage that does nothing.",
-        why: "A stage is a `source`, or reads another stage with `from` and does one thing with its records, such as `filter`, `map` or `sink`.",
+        summary: "A stage without an operation.",
+        why: "A stage is a `source`, or reads another stage with `from` and applies one operation, such as `filter`, \
+              `map` or `sink`.",
         example: "\
 topics: { a: { value: string } }
 processors: { pick: { flow: { in: { source: a }, out: { from: in } } } }
@@ -227,15 +236,15 @@ processors: { pick: { flow: { in: { source: a }, out: { from: in, sink: b } } } 
         code: "flow::two-operations",
         severity: Severity::Error,
         summary: "A stage with more than one operation.",
-        why: "Which of them comes first would be a guess.",
+        why: "The order of the operations would be ambiguous.",
         example: concat!("topics: { a: { value: string }, b: { value: string } }\n", "processors: { pick: { flow: { in: { source: a }, out: { from: in, filter: \"true\", sink: b } } } }\n"),
         fix: concat!("topics: { a: { value: string }, b: { value: string } }\n", "processors: { pick: { flow: { in: { source: a }, all: { from: in, filter: \"true\" }, out: { from: all, sink: b } } } }\n"),
     },
     Rule {
         code: "flow::misplaced-key",
         severity: Severity::Error,
-        summary: "A key of a stage that does not go with its operation.",
-        why: "It would be ignored.",
+        summary: "A key that does not apply to the operation of its stage.",
+        why: "The key would be ignored.",
         example: "\
 topics: { a: { value: string }, b: { value: string } }
 processors: { pick: { flow: { in: { source: a, from: out }, out: { from: in, sink: b } } } }
@@ -249,7 +258,7 @@ processors: { pick: { flow: { in: { source: a }, out: { from: in, sink: b } } } 
         code: "flow::reads-sink",
         severity: Severity::Error,
         summary: "A stage that reads a sink.",
-        why: "Nothing comes out of a sink.",
+        why: "A sink emits no records to other stages.",
         example: "\
 topics: { a: { value: string }, b: { value: string } }
 processors: { pick: { flow: { in: { source: a }, out: { from: in, sink: b }, more: { from: out, sink: b } } } }
@@ -262,8 +271,8 @@ processors: { pick: { flow: { in: { source: a }, out: { from: in, sink: b } } } 
     Rule {
         code: "flow::functions",
         severity: Severity::Error,
-        summary: "A file of `functions` that is not Rust.",
-        why: "Expressions call what is in it, and none of them could be compiled.",
+        summary: "A `functions` file that is not valid Rust.",
+        why: "Expressions call the functions in this file, so the processor cannot be compiled.",
         example: "\
 topics: { a: { value: string }, b: { value: string } }
 processors: { pick: { functions: broken.rs, flow: { in: { source: a }, out: { from: in, sink: b } } } }
@@ -276,8 +285,8 @@ processors: { pick: { functions: long.rs, flow: { in: { source: a }, some: { fro
     Rule {
         code: "flow::cycle",
         severity: Severity::Error,
-        summary: "Stages of one flow that read each other in a circle.",
-        why: "Records flow from a source to a sink; in a circle none ever arrives.",
+        summary: "A cycle between the stages of a flow.",
+        why: "Records flow from sources to sinks, so no record would ever reach a stage in the cycle.",
         example: "processors: { pick: { flow: { a: { from: b, filter: \"true\" }, b: { from: a, filter: \"true\" } } } }\n",
         fix: "\
 topics: { a: { value: string }, b: { value: string } }
@@ -287,8 +296,8 @@ processors: { pick: { flow: { in: { source: a }, out: { from: in, sink: b } } } 
     Rule {
         code: "flow::unknown-field",
         severity: Severity::Error,
-        summary: "A field in a map that the record of `into` does not have.",
-        why: "There is no place for its value.",
+        summary: "A mapped field that does not exist in the `into` schema.",
+        why: "The output record cannot hold the value.",
         example: "\
 schemas: { order: schemas/order.avsc, payment: schemas/payment.avsc }
 topics: { orders: { key: string, value: order }, payments: { key: string, value: payment } }
@@ -313,9 +322,9 @@ processors:
     Rule {
         code: "flow::missing-field",
         severity: Severity::Error,
-        summary: "A map that leaves out a field that the record of `into` needs.",
-        why: "Only a field that has a default in the schema may be left out: a record gets that default. One that has no value \
-              in Rust, such as that of a decimal on a `fixed`, does not count.",
+        summary: "A map that omits a required field of the `into` schema.",
+        why: "A field can be omitted only if the schema gives it a default, which the record then gets. A default \
+              that has no Rust representation, such as that of a decimal on a `fixed`, does not count.",
         example: "\
 schemas: { order: schemas/order.avsc, payment: schemas/payment.avsc }
 topics: { orders: { key: string, value: order }, payments: { key: string, value: payment } }
@@ -340,24 +349,25 @@ processors:
     Rule {
         code: "flow::two-of-oneof",
         severity: Severity::Error,
-        summary: "A map that makes two fields of one `oneof` of a Protobuf message.",
-        why: "A message has one field of a `oneof`; setting the second would remove the first.",
+        summary: "A map that sets two fields of the same Protobuf `oneof`.",
+        why: "A message holds at most one field of a `oneof`, so setting the second would clear the first.",
         example: "",
         fix: "",
     },
     Rule {
         code: "flow::no-fields",
         severity: Severity::Error,
-        summary: "A map of fields into a schema whose values have no named fields.",
-        why: "Avro records, Protobuf messages and JSON objects with `properties` have fields; any other value is made whole.",
+        summary: "A field-by-field map into a schema without named fields.",
+        why: "Only Avro records, Protobuf messages and JSON objects with `properties` have fields. Any other value \
+              needs a single expression.",
         example: concat!("schemas: { area: region.avsc }\n", "topics: { a: { value: string } }\n", "processors: { pick: { flow: { in: { source: a }, made: { from: in, into: area, map: { x: \"1\" } } } } }\n"),
         fix: "",
     },
     Rule {
         code: "flow::merge-mismatch",
         severity: Severity::Error,
-        summary: "A `merge` of stages whose keys or values are not of one kind.",
-        why: "Who reads the merged records takes all of them for the same.",
+        summary: "A `merge` of stages with different key or value types.",
+        why: "Downstream stages need one key type and one value type.",
         example: "\
 topics: { a: { value: string }, b: { value: long } }
 processors: { all: { flow: { one: { source: a }, other: { source: b }, both: { merge: [one, other] } } } }
@@ -370,9 +380,9 @@ processors: { all: { flow: { one: { source: a }, other: { source: b }, both: { m
     Rule {
         code: "flow::unknown-function",
         severity: Severity::Error,
-        summary: "A function over records that does not exist.",
-        why: "An aggregate is one of a few functions of all records of a key; what else is to be done with the result stands in a \
-              `map` behind it.",
+        summary: "An unknown aggregate function.",
+        why: "An `aggregate` supports a fixed set of functions. Compute anything else from their results in a \
+              downstream `map`.",
         example: "\
 topics: { a: { key: string, value: string } }
 processors: { all: { flow: { in: { source: a }, counts: { from: in, aggregate: cout(), into: long } } } }
@@ -385,8 +395,8 @@ processors: { all: { flow: { in: { source: a }, counts: { from: in, aggregate: c
     Rule {
         code: "flow::function-without-stage",
         severity: Severity::Error,
-        summary: "A function in a `cogroup` that names none of its stages.",
-        why: "The stages have different records, and each function goes over those of one: `orders.count()`.",
+        summary: "A function in a `cogroup` that does not name an input stage.",
+        why: "The inputs have different record types, so each function aggregates one input, as in `orders.count()`.",
         example: "\
 topics: { a: { key: string, value: string }, b: { key: string, value: long } }
 processors: { all: { flow: { a: { source: a }, b: { source: b }, both: { cogroup: [a, b], aggregate: count(), into: long } } } }
@@ -396,9 +406,9 @@ processors: { all: { flow: { a: { source: a }, b: { source: b }, both: { cogroup
     Rule {
         code: "flow::function-arguments",
         severity: Severity::Error,
-        summary: "A function over records with too many expressions, or without the one that it needs.",
-        why: "Every function takes one expression of each record; `count` also works without one. Only a `fold` \
-              takes more, and by their names: `merge` and `remove`.",
+        summary: "An aggregate function with too many or too few arguments.",
+        why: "Every function takes one expression, which is evaluated for each record; for `count` it is optional. \
+              Only `fold` takes more: the named arguments `merge` and `remove`.",
         example: "\
 topics: { a: { key: string, value: string } }
 processors: { all: { flow: { in: { source: a }, counts: { from: in, aggregate: sum(), into: long } } } }
@@ -411,9 +421,9 @@ processors: { all: { flow: { in: { source: a }, counts: { from: in, aggregate: c
     Rule {
         code: "flow::two-windows",
         severity: Severity::Error,
-        summary: "A window of two kinds.",
-        why: "Tumbling windows follow each other, hopping ones overlap, sliding ones begin with any record, and sessions last as long as \
-              records come.",
+        summary: "A window with two window types.",
+        why: "A window has one type. Tumbling windows are adjacent, hopping windows overlap, sliding windows can \
+              start at any record, and session windows last as long as records keep arriving.",
         example: "\
 topics: { a: { key: string, value: string } }
 processors:
@@ -434,8 +444,8 @@ processors:
     Rule {
         code: "test::unread-topic",
         severity: Severity::Error,
-        summary: "A test that gives a processor a record of a topic that it does not read.",
-        why: "Nothing could come of the record.",
+        summary: "A test with an input record for a topic that the processor does not read.",
+        why: "The processor would never receive the record.",
         example: "\
 topics: { a: { key: string, value: string }, b: { key: string, value: string } }
 processors:
@@ -455,7 +465,7 @@ processors:
         code: "test::unwritten-topic",
         severity: Severity::Error,
         summary: "A test that expects records in a topic that the processor does not write.",
-        why: "Only what the flow writes can be compared.",
+        why: "A test can check only the topics that the flow writes.",
         example: "\
 topics: { a: { key: string, value: string }, b: { key: string, value: string } }
 processors:
@@ -474,8 +484,8 @@ processors:
     Rule {
         code: "test::no-dead-letters",
         severity: Severity::Error,
-        summary: "A test that speaks of dead letters, of a processor that has none.",
-        why: "A record that fails stops the service or is skipped, unless `on_error` says `then: dead_letter`.",
+        summary: "A test that expects dead letters from a processor without a dead-letter topic.",
+        why: "A failed record stops the service or is skipped, unless `on_error` has `then: dead_letter`.",
         example: "\
 topics: { a: { key: string, value: string }, b: { key: string, value: string } }
 processors:
@@ -495,8 +505,9 @@ processors:
     Rule {
         code: "test::no-commands",
         severity: Severity::Error,
-        summary: "A test that speaks of rejected commands, of a processor that is no aggregate.",
-        why: "Only aggregates decide about commands. What a processor cannot handle stops it, is skipped or becomes a dead letter.",
+        summary: "A test that expects rejected commands from a processor that is not an aggregate.",
+        why: "Only aggregates reject commands. In a processor, a failed record stops the service, is skipped or is \
+              dead-lettered.",
         example: "\
 topics: { a: { key: string, value: string }, b: { key: string, value: string } }
 processors:

@@ -21,14 +21,13 @@ impl Expression {
     pub(crate) fn excess(&self) -> Option<String> {
         let text = &self.text;
         if text.len() > MAX_BYTES {
-            return Some(format!("{} bytes; {MAX_BYTES} are allowed", text.len()));
+            return Some(format!("{} bytes; the limit is {MAX_BYTES}", text.len()));
         }
         if bracket_depth(text) > MAX_BRACKETS {
-            return Some(format!("brackets nest deeper than {MAX_BRACKETS}"));
+            return Some(format!("brackets are nested more than {MAX_BRACKETS} deep"));
         }
         let operators = nesting(text.parse().ok()?);
-        (operators > MAX_OPERATORS)
-            .then(|| format!("{operators} operators inside of each other; {MAX_OPERATORS} are allowed"))
+        (operators > MAX_OPERATORS).then(|| format!("{operators} nested operators; the limit is {MAX_OPERATORS}"))
     }
 }
 

@@ -83,7 +83,11 @@ impl TryFrom<f64> for Limit {
     type Error = String;
 
     fn try_from(number: f64) -> Result<Self, String> {
-        if number.is_finite() && number > 0.0 { Ok(Self(number)) } else { Err(format!("{number} is no limit")) }
+        if number.is_finite() && number > 0.0 {
+            Ok(Self(number))
+        } else {
+            Err(format!("{number} is not a valid limit"))
+        }
     }
 }
 

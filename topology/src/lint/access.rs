@@ -13,9 +13,9 @@ use crate::name::PrincipalName;
 const HELD: Rule = Rule {
     code: "access::already-held",
     severity: Severity::Warning,
-    summary: "A grant of what the principal may do already.",
-    why: "What services need follows from what they read and write. A grant beside it stays when that changes, and then somebody \
-          may do what nobody needs.",
+    summary: "A grant that duplicates an ACL that the principal already has.",
+    why: "The ACLs of a service are derived from the topics that it reads and writes. A redundant grant remains when \
+          those change, and leaves the principal with more access than it needs.",
     example: "\
 topics: { clicks: { value: string } }
 producers: { web: { topics: [clicks] } }
@@ -34,7 +34,7 @@ const UNUSED_PRINCIPAL: Rule = Rule {
     code: "access::unused-principal",
     severity: Severity::Warning,
     summary: "A service with a `principal` in a manifest without `access`.",
-    why: "Without `access` nobody gets any rights: whoever wrote the principal believes that it has some.",
+    why: "Without `access` no ACLs are created, so the principal is not granted anything.",
     example: "\
 topics: { clicks: { value: string } }
 producers: { web: { topics: [clicks], principal: \"User:web\" } }
@@ -51,8 +51,8 @@ access: {}
 const UNMATCHED: Rule = Rule {
     code: "access::unmatched-pattern",
     severity: Severity::Warning,
-    summary: "A grant to all topics that begin in some way, where no topic of the manifest does.",
-    why: "A typing error in such a beginning gives nobody a right, or one to topics of others.",
+    summary: "A grant for a topic prefix that matches no topic in the manifest.",
+    why: "A mistyped prefix grants nothing, or grants access to the topics of another team.",
     example: "\
 topics: { clicks: { value: string } }
 producers: { web: { topics: [clicks] } }
@@ -70,9 +70,10 @@ access: { grants: [{ principal: \"User:analytics\", read: [\"click*\"] }] }
 const COVERED_TRANSACTIONS: Rule = Rule {
     code: "access::covered-transactions",
     severity: Severity::Warning,
-    summary: "A service whose right to its own transactional ids covers those of another principal.",
-    why: "Each instance has a transactional id that begins with its group and `-`, so the right is to all that begin so. Whoever may \
-          use the id of another service can end its transactions.",
+    summary: "A service whose transactional id prefix also matches the ids of another principal.",
+    why: "The transactional id of each instance starts with the group and `-`, so the service gets a prefixed ACL. A \
+          principal that may use the transactional id of another service can fence that service and abort its \
+          transactions.",
     example: "\
 topics: { clicks: { value: string }, bills: { value: string } }
 producers: { web: { topics: [clicks] } }
@@ -109,7 +110,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
             && let Some(earlier) = held.iter().find(|earlier| earlier.right.allows(&need.right))
         {
             findings.push(
-                HELD.finding(format!("`{}` may {} already", need.principal, need.right))
+                HELD.finding(format!("`{}` may already {}", need.principal, need.right))
                     .label(need.place, "granted here")
                     .label(earlier.place, earlier.reason.clone())
                     .help("remove the grant"),
@@ -130,9 +131,12 @@ fn covered_transactions(needs: &[Need], findings: &mut Vec<Diagnostic>) {
         findings.push(
             COVERED_TRANSACTIONS
                 .finding(format!("`{}` may use the transactional ids of `{}`", wide.principal, other.principal))
-                .label(wide.place, format!("its ids begin with `{}`", wide.right.name))
-                .label(other.place, format!("and so does `{}`", other.right.name))
-                .help("name one of the two, or its `group`, so that neither begins with the other and `-`"),
+                .label(wide.place, format!("its transactional ids start with `{}`", wide.right.name))
+                .label(other.place, format!("that prefix also matches `{}`", other.right.name))
+                .help(
+                    "rename one of the services or change its `group`, so that neither name starts with the other \
+                     followed by `-`",
+                ),
         );
     }
 }
@@ -143,9 +147,9 @@ fn unused_principals(topology: &Topology, findings: &mut Vec<Diagnostic>) {
         let (noun, name) = (service.noun(), &service.name);
         findings.push(
             UNUSED_PRINCIPAL
-                .finding(format!("the principal of {noun} `{name}` gets no rights"))
-                .label(principal.location, "nothing comes of it")
-                .help("add `access: {}` to the manifest, and `plan` shows the rights that services need"),
+                .finding(format!("the principal of {noun} `{name}` gets no ACLs"))
+                .label(principal.location, "this has no effect")
+                .help("add `access: {}` to the manifest; `plan` then shows the ACLs that the services need"),
         );
     }
 }
@@ -157,10 +161,11 @@ fn unmatched_patterns(topology: &Topology, findings: &mut Vec<Diagnostic>) {
         if !topology.topics.iter().any(|topic| topic.name.as_str().starts_with(start)) {
             findings.push(
                 UNMATCHED
-                    .finding(format!("no topic of the manifest begins with `{start}`"))
+                    .finding(format!("no topic in the manifest has the prefix `{start}`"))
                     .label(topics.location, "granted here")
                     .help(
-                        "write how their names begin; if they are those of others, `allow` this finding with a reason",
+                        "correct the prefix; if it is for topics outside this manifest, `allow` this finding with a \
+                         reason",
                     ),
             );
         }

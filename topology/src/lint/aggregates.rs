@@ -43,8 +43,9 @@ macro_rules! accounts {
 const EXPIRES: Rule = Rule {
     code: "aggregate::events-expire",
     severity: Severity::Error,
-    summary: "Events of an aggregate in a topic that deletes or compacts them.",
-    why: "They are the only truth about it: what is gone cannot be replayed, and nobody can say any more how it came to be what it is.",
+    summary: "An aggregate whose event topic deletes or compacts records.",
+    why: "The events are the aggregate's source of truth. Once events are deleted, its state cannot be rebuilt or \
+          audited.",
     example: accounts!("string", "", ""),
     fix: accounts!("string", ", retention: forever", ""),
 };
@@ -52,8 +53,8 @@ const EXPIRES: Rule = Rule {
 const OTHERS: Rule = Rule {
     code: "aggregate::events-of-others",
     severity: Severity::Error,
-    summary: "A service that writes events of an aggregate beside it.",
-    why: "An aggregate is what its own events made of it. It does not read those of others, so its history would say something else.",
+    summary: "Another service that writes to the event topic of an aggregate.",
+    why: "An aggregate applies only the events that it emits itself, so its state would diverge from its event log.",
     example: accounts!("string", ", retention: forever", ", history"),
     fix: accounts!("string", ", retention: forever", ""),
 };
@@ -62,7 +63,7 @@ const NO_ID: Rule = Rule {
     code: "aggregate::no-id",
     severity: Severity::Error,
     summary: "Commands without a key.",
-    why: "The key says which account, order or basket a command is for.",
+    why: "The key is the aggregate id: it identifies the account, order or basket that a command is for.",
     example: accounts!("none", ", retention: forever", ""),
     fix: accounts!("string", ", retention: forever", ""),
 };
@@ -70,9 +71,9 @@ const NO_ID: Rule = Rule {
 const OUTGROWN: Rule = Rule {
     code: "aggregate::events-outgrown",
     severity: Severity::Warning,
-    summary: "Events whose schemas only have to read those of the version before.",
-    why: "A history is read from its first event on, so a schema has to read what every version before it has written. Without \
-          such a level, nobody notices when that ends.",
+    summary: "Event schemas whose compatibility level checks only the latest version.",
+    why: "A replay reads the event log from the start, so a schema must be able to read every earlier version. Only a \
+          transitive compatibility level checks this.",
     example: "\
 schemas: { order: schemas/order.avsc, payment: schemas/payment.avsc }
 topics: { commands: { key: string, value: order }, history: { key: string, value: payment, retention: forever } }
@@ -94,8 +95,8 @@ consumers: { log: { topics: [history] } }
 const NO_RULES: Rule = Rule {
     code: "aggregate::no-decider",
     severity: Severity::Error,
-    summary: "An aggregate whose file of `functions` has no `impl Aggregate` for it.",
-    why: "What it decides, and what its events make of it, is what somebody writes there.",
+    summary: "An aggregate whose `functions` file has no `impl Aggregate` for it.",
+    why: "That implementation is the decider: it turns commands into events and applies events to the state.",
     example: "\
 topics: { commands: { key: string, value: long }, history: { key: string, value: long, retention: forever } }
 producers: { web: { topics: [commands] } }
@@ -135,8 +136,9 @@ macro_rules! upcast {
 const UPCAST: Rule = Rule {
     code: "aggregate::upcast",
     severity: Severity::Error,
-    summary: "An `upcast` between schemas that are no events of the aggregate, or back to where it began.",
-    why: "It says which old event reads as which other one. Both are in the topic: old ones for as long as there are any.",
+    summary: "An `upcast` between schemas that are not events of the aggregate, or a cycle of upcasts.",
+    why: "An upcast converts an old event type to a newer one on read. The event topic must list both types for as \
+          long as it holds old events.",
     example: upcast!("order"),
     fix: upcast!("revenue"),
 };
@@ -169,10 +171,10 @@ fn no_rules(topology: &Topology, service: &Service, processor: &Processor) -> Op
         return None;
     }
     let finding = NO_RULES
-        .finding(format!("file `{}` has no rules for aggregate `{}`", functions.path, service.name))
-        .label(functions.declared, format!("there is no `impl Aggregate for {name}` in it"));
+        .finding(format!("file `{}` has no decider for aggregate `{}`", functions.path, service.name))
+        .label(functions.declared, format!("this file has no `impl Aggregate for {name}`"));
     Some(match (found.first(), skeleton(topology, processor, &name)) {
-        (Some(other), _) => finding.help(format!("write `{name}` in the place of `{other}`")),
+        (Some(other), _) => finding.help(format!("replace `{other}` with `{name}`")),
         (None, Some(skeleton)) => finding.help(format!("begin with this in `{}`:\n\n{skeleton}", functions.path)),
         (None, None) => finding,
     })
@@ -186,8 +188,8 @@ fn upcast(topology: &Topology, service: &Service, processor: &Processor, events:
     let mut named = upcasts.iter().flat_map(|upcast| [&upcast.old, &upcast.new]);
     if let Some(other) = named.find(|schema| known.len() < 2 || !known.contains(&schema.value)) {
         let name = &topology[other.value].name;
-        let finding = finding(&format!("schema `{name}` is not one of several events of"), other.location);
-        let help = format!("list it in `value` of topic `{}`, beside the others", events.name);
+        let finding = finding(&format!("schema `{name}` is not in the list of event types of"), other.location);
+        let help = format!("add it to the list in `value` of topic `{}`", events.name);
         return Some(finding.help(help));
     }
     let comes_back = |upcast: &&Upcast| {
@@ -198,17 +200,17 @@ fn upcast(topology: &Topology, service: &Service, processor: &Processor, events:
     };
     let first = upcasts.iter().find(comes_back)?;
     let name = &topology[first.old.value].name;
-    let finding = finding(&format!("event `{name}` would become itself in"), first.old.location);
-    Some(finding.help("let old events become new ones only"))
+    let finding = finding(&format!("event `{name}` is upcast to itself in"), first.old.location);
+    Some(finding.help("upcast only from older event types to newer ones"))
 }
 
 fn no_id(service: &Service, stage: &Stage, commands: &Topic) -> Option<Diagnostic> {
     (commands.key.value == Payload::Nothing).then(|| {
         NO_ID
-            .finding(format!("commands of aggregate `{}` do not say for which one they are", service.name))
+            .finding(format!("commands of aggregate `{}` have no key to identify the aggregate", service.name))
             .label(commands.key.location, "no key")
-            .label(stage.declared, "they are read here")
-            .help("add `key: string` to the topics of its commands and its events")
+            .label(stage.declared, "the commands are read here")
+            .help("add `key: string` to the command topic and the event topic")
     })
 }
 
@@ -216,17 +218,17 @@ fn expires(service: &Service, stage: &Stage, events: &Topic) -> Option<Diagnosti
     let setting = |name: &str| events.config.get(name);
     let compacted = setting("cleanup.policy").filter(|policy| policy.value.contains("compact"));
     let limited = || setting("retention.bytes").filter(|bytes| bytes.value != "-1");
-    let finding = EXPIRES.finding(format!("events of aggregate `{}` do not stay", service.name));
+    let finding = EXPIRES.finding(format!("events of aggregate `{}` are not retained forever", service.name));
     let finding = match (compacted.or_else(limited), setting("retention.ms")) {
-        (Some(setting), _) => finding.label(setting.location, "old events are gone after a while"),
+        (Some(setting), _) => finding.label(setting.location, "old events are eventually deleted"),
         (None, Some(retention)) if retention.value == "-1" => return None,
-        (None, Some(retention)) => finding.label(retention.location, "older ones are deleted"),
-        (None, None) => finding.label(events.declared, "Kafka deletes them after 7 days unless this says otherwise"),
+        (None, Some(retention)) => finding.label(retention.location, "older events are deleted"),
+        (None, None) => finding.label(events.declared, "Kafka deletes records after 7 days by default"),
     };
     Some(
         finding
-            .label(stage.declared, "they are written here")
-            .note("They are the only truth about it: what is gone cannot be replayed.")
+            .label(stage.declared, "the events are written here")
+            .note("The events are the aggregate's source of truth, and deleted events cannot be replayed.")
             .help("write `retention: forever`, without compaction"),
     )
 }
@@ -243,7 +245,7 @@ fn outgrown(topology: &Topology, service: &Service, events: &Topic) -> Option<Di
     let names: Vec<String> = schemas.iter().map(|schema| format!("`{}`", schema.name)).collect();
     let (noun, need) = if others.is_empty() { ("schema", "needs") } else { ("schemas", "need") };
     let finding = OUTGROWN.finding(format!(
-        "{noun} {} of the events of aggregate `{}` {need} to read only the latest version",
+        "{noun} {} of the events of aggregate `{}` {need} to be compatible only with the latest version",
         names.join(", "),
         service.name
     ));
@@ -251,8 +253,8 @@ fn outgrown(topology: &Topology, service: &Service, events: &Topic) -> Option<Di
         |schema: &Schema| schema.settings.compatibility.as_ref().map_or(schema.declared, |level| level.location);
     Some(
         finding
-            .label(place(first), "a later version may not read its first events")
-            .label(service.declared, "but this reads its history from the beginning")
+            .label(place(first), "a later version may be unable to read the oldest events")
+            .label(service.declared, "this aggregate replays its events from the start")
             .help("write `compatibility: backward_transitive`"),
     )
 }
@@ -262,10 +264,15 @@ fn others(topology: &Topology, service: &Service, events: TopicId, flows: &Flows
     let (other, place) = writers.find(|(writer, _)| writer.name != service.name)?;
     Some(
         OTHERS
-            .finding(format!("{} `{}` writes events of aggregate `{}`", other.noun(), other.name, service.name))
-            .label(*place, "it writes them here")
-            .label(service.declared, "this aggregate would never know of them")
-            .note("An aggregate is what its own events made of it.")
-            .help("let it write commands instead, about which the aggregate decides"),
+            .finding(format!(
+                "{} `{}` writes to the event topic of aggregate `{}`",
+                other.noun(),
+                other.name,
+                service.name
+            ))
+            .label(*place, "the topic is written here")
+            .label(service.declared, "this aggregate would never apply those events")
+            .note("An aggregate applies only the events that it emits itself.")
+            .help("send commands to the aggregate instead"),
     )
 }

@@ -8,8 +8,9 @@ use crate::ir::{Budget, Topology};
 const OVER_BUDGET: Rule = Rule {
     code: "cost::over-budget",
     severity: Severity::Warning,
-    summary: "A system that is estimated to cost more a month than the manifest allows.",
-    why: "Traffic, retention, replicas and groups that read a topic all cost money, and who adds them seldom sees the bill.",
+    summary: "A system whose estimated monthly cost exceeds its budget.",
+    why: "Traffic, retention, replicas and consumer groups all add cost, which is easy to miss when editing a \
+          manifest.",
     example: "\
 topics: { clicks: { value: string, traffic: { rate: 20000/s, size: 1kB } } }
 producers: { web: { topics: [clicks] } }
@@ -27,9 +28,9 @@ cost: { provider: aws-msk, budget: 1000 }
 const BUDGET_NOT_ASSURED: Rule = Rule {
     code: "cost::budget-not-assured",
     severity: Severity::Advice,
-    summary: "A budget at a provider whose published prices do not say whether the system keeps it.",
-    why: "Where a price is a range or not published, the estimate is only the least that the system costs, and no warning \
-          about the budget does not mean that it is kept.",
+    summary: "A budget that cannot be verified with the provider's published prices.",
+    why: "If a price is a range or is not published, the estimate is only a lower bound. The system can then exceed \
+          its budget without a warning.",
     example: "\
 topics: { clicks: { value: string, traffic: { rate: 200/s, size: 1kB } } }
 producers: { web: { topics: [clicks] } }
@@ -61,10 +62,15 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
 fn not_assured(budget: &Budget, least: f64) -> Diagnostic {
     let provider = budget.provider.value.as_str();
     BUDGET_NOT_ASSURED
-        .finding(format!("the system costs at least {least:.0} dollars a month at `{provider}`, and may cost more than its budget"))
-        .label(budget.declared, "this is what it may cost")
-        .label(budget.provider.location, "not all prices of this provider are known exactly")
-        .help("see which with `topology cost --explain`, and estimate with those of an offer: `topology cost --prices FILE`")
+        .finding(format!(
+            "the system costs at least {least:.0} dollars a month on `{provider}`, and may exceed its budget"
+        ))
+        .label(budget.declared, "the budget")
+        .label(budget.provider.location, "some prices of this provider are not known exactly")
+        .help(
+            "list the uncertain prices with `topology cost --explain`, and estimate with quoted prices using \
+             `topology cost --prices FILE`",
+        )
 }
 
 fn over(budget: &Budget, estimate: &Estimate, load: &Load) -> Diagnostic {
@@ -72,14 +78,14 @@ fn over(budget: &Budget, estimate: &Estimate, load: &Load) -> Diagnostic {
     let bound = if estimate.total().is_exact() { "" } else { "at least " };
     let costs = estimate.by_topic(load);
     let dearest = load.topics.iter().zip(costs).max_by(|(_, one), (_, other)| one.total_cmp(other));
-    let dearest = dearest.map(|(topic, cost)| format!(" Most of it is for topic `{}`: {cost:.0}.", topic.name));
+    let dearest = dearest.map(|(topic, cost)| format!(" The largest share is for topic `{}`: {cost:.0}.", topic.name));
     let provider = budget.provider.value.as_str();
     OVER_BUDGET
         .finding(format!(
-            "the system costs {bound}{total:.0} dollars a month at `{provider}`, which is more than its budget"
+            "the system costs {bound}{total:.0} dollars a month on `{provider}`, which exceeds its budget"
         ))
-        .label(budget.declared, "this is what it may cost")
-        .label(budget.provider.location, "by the published prices of this provider")
-        .note(format!("It is an estimate from the `traffic` of topics.{}", dearest.unwrap_or_default()))
-        .help("see `topology cost --explain` for what would save most, or raise the budget")
+        .label(budget.declared, "the budget")
+        .label(budget.provider.location, "estimated from this provider's published prices")
+        .note(format!("The estimate is based on the `traffic` of the topics.{}", dearest.unwrap_or_default()))
+        .help("run `topology cost --explain` to find the largest savings, or raise the budget")
 }

@@ -11,9 +11,9 @@ use crate::template::Template;
 const OLD_KAFKA: Rule = Rule {
     code: "cluster::old-kafka",
     severity: Severity::Error,
-    summary: "A version of Kafka that is too old for its coordination.",
-    why: "KRaft is ready for use since Kafka 3.3; before, its brokers cannot be updated. `up` does not start versions before \
-          3.0 at all.",
+    summary: "A Kafka version that is too old for its coordination mode.",
+    why: "KRaft is production-ready since Kafka 3.3; earlier KRaft clusters cannot be upgraded. `up` does not support \
+          versions before 3.0.",
     example: "environments: { local: { cluster: { provider: kafka, version: \"3.1.0\", coordination: kraft } } }\n",
     fix: "environments: { local: { cluster: { provider: kafka, version: \"3.9.1\", coordination: kraft } } }\n",
 };
@@ -21,8 +21,9 @@ const OLD_KAFKA: Rule = Rule {
 const UNKNOWN_KAFKA: Rule = Rule {
     code: "cluster::unknown-kafka",
     severity: Severity::Warning,
-    summary: "A version of Kafka that this version of `topology` does not know.",
-    why: "Its settings and its ways to start may have changed. A typing mistake is likelier.",
+    summary: "A Kafka version that this version of `topology` does not know.",
+    why: "The version is probably a typo. If it is a newer release, its settings and startup procedure may have \
+          changed.",
     example: "environments: { local: { cluster: { provider: kafka, version: \"4.33.1\" } } }\n",
     fix: "environments: { local: { cluster: { provider: kafka, version: \"4.3.1\" } } }\n",
 };
@@ -31,7 +32,8 @@ const TWO_BROKERS: Rule = Rule {
     code: "cluster::even-quorum",
     severity: Severity::Warning,
     summary: "A local KRaft cluster of two brokers.",
-    why: "The quorum needs more than half of its voters. Of two, both must run, so two brokers survive less than one does.",
+    why: "The controller quorum needs a majority of its voters. With two voters both must be running, so two brokers \
+          are less available than one.",
     example: "environments: { local: { cluster: { provider: kafka, version: \"4.3.1\", brokers: 2 } } }\n",
     fix: "environments: { local: { cluster: { provider: kafka, version: \"4.3.1\", brokers: 3 } } }\n",
 };
@@ -39,8 +41,8 @@ const TWO_BROKERS: Rule = Rule {
 const NO_REGISTRY: Rule = Rule {
     code: "registry::missing",
     severity: Severity::Error,
-    summary: "An environment without a schema registry although topics have schemas.",
-    why: "Records of a schema carry an id of the registry. Without one no service can write or read them.",
+    summary: "An environment without a schema registry, although topics have schemas.",
+    why: "Each record carries a schema id from the registry, so services cannot produce or consume without a registry.",
     example: "\
 environments: { prod: { cluster: { provider: external, bootstrap_servers: [\"b1:9092\"] } } }
 schemas: { order: schemas/order.avsc }
@@ -64,8 +66,8 @@ const PLAINTEXT_SECRET: Rule = Rule {
     code: "cluster::unencrypted-credentials",
     severity: Severity::Warning,
     summary: "Credentials sent without encryption.",
-    why: "`sasl_plaintext` encrypts nothing: whoever sees the traffic reads the records, and with the mechanism `plain` the \
-          password too. The same holds for a registry behind `http://`.",
+    why: "`sasl_plaintext` does not encrypt traffic. Anyone on the network path can read the records and, with the \
+          mechanism `plain`, the password. The same applies to a registry with an `http://` URL.",
     example: "\
 environments:
   prod:
@@ -87,8 +89,9 @@ environments:
 const WRITTEN_SECRET: Rule = Rule {
     code: "cluster::written-password",
     severity: Severity::Warning,
-    summary: "A password written into the manifest.",
-    why: "A manifest is committed and reviewed; a password in it is known to everybody who can read the repository, for ever.",
+    summary: "A password in plain text in the manifest.",
+    why: "A manifest is committed to version control, so anyone who can read the repository or its history has the \
+          password.",
     example: "\
 environments:
   prod:
@@ -147,36 +150,36 @@ fn version(cluster: &KafkaCluster) -> Option<Diagnostic> {
             OLD_KAFKA
                 .finding(format!("Kafka {text} is too old for KRaft"))
                 .label(location, "this version")
-                .label(cluster.coordination.location, "KRaft asked for here")
-                .note("KRaft is ready for use since Kafka 3.3.")
+                .label(cluster.coordination.location, "KRaft is selected here")
+                .note("KRaft is production-ready since Kafka 3.3.")
                 .help("write `version: \"4.3.1\"`, or \"3.9.1\""),
         );
     }
     if major < 3 {
         return Some(
             OLD_KAFKA
-                .finding(format!("Kafka {text} is too old to be started here"))
+                .finding(format!("Kafka {text} is too old to run as a local cluster"))
                 .label(location, "this version")
-                .note("Its tools and settings are others than those since Kafka 3.0.")
-                .help("write `version: \"3.9.1\"`, the last that runs on ZooKeeper"),
+                .note("Its tools and settings differ from those of Kafka 3.0 and later.")
+                .help("write `version: \"3.9.1\"`, the last release that supports ZooKeeper"),
         );
     }
     let is_known = LAST_MINOR.iter().any(|(known, last)| major == *known && minor <= *last);
     (!is_known).then(|| {
         UNKNOWN_KAFKA
-            .finding(format!("Kafka {text} is not known"))
+            .finding(format!("Kafka {text} is not a known version"))
             .label(location, "this version")
-            .note("Known are 3.0 to 3.9 and 4.0 to 4.3.")
-            .help("write `version: \"4.3.1\"`, unless it has been released since")
+            .note("The known versions are 3.0 to 3.9 and 4.0 to 4.3.")
+            .help("write `version: \"4.3.1\"`, unless you mean a newer release")
     })
 }
 
 fn quorum(cluster: &KafkaCluster) -> Option<Diagnostic> {
     (cluster.brokers.value.get() == 2 && cluster.coordination.value == Coordination::Kraft).then(|| {
         TWO_BROKERS
-            .finding("a KRaft cluster of two brokers stops when either of them does")
+            .finding("a KRaft cluster of two brokers is unavailable when either broker stops")
             .label(cluster.brokers.location, "two brokers")
-            .note("Its quorum needs more than half of the voters, which of two is both.")
+            .note("The controller quorum needs a majority of its voters, so both brokers must be running.")
             .help("write `brokers: 3`, or `brokers: 1`")
     })
 }
@@ -185,8 +188,11 @@ fn no_registry(environment: &Environment, topic: &Topic) -> Diagnostic {
     NO_REGISTRY
         .finding(format!("environment `{}` has no schema registry", environment.name))
         .label(environment.declared, "no `registry` here")
-        .label(topic.value.location, format!("topic `{}` has records of a schema", topic.name))
-        .note("Such records carry an id of the registry; without one no service can write or read them.")
+        .label(topic.value.location, format!("topic `{}` has a schema", topic.name))
+        .note(
+            "Each record carries a schema id from the registry, so services cannot produce or consume without a \
+             registry.",
+        )
         .help("add `registry: { url: \"https://HOST\" }` to the environment, or `registry: local`")
 }
 
@@ -200,8 +206,8 @@ fn unencrypted_cluster(environment: &Environment) -> Option<Diagnostic> {
     Some(
         PLAINTEXT_SECRET
             .finding(format!("environment `{}` sends {what} without encryption", environment.name))
-            .label(sasl.password.location(), "a secret over `sasl_plaintext`")
-            .note("Whoever sees the traffic can read it.")
+            .label(sasl.password.location(), "credentials over `sasl_plaintext`")
+            .note("Anyone on the network path can read the traffic.")
             .help("write `protocol: sasl_ssl`"),
     )
 }
@@ -213,7 +219,7 @@ fn unencrypted_registry(environment: &Environment) -> Option<Diagnostic> {
     (!is_here).then(|| {
         PLAINTEXT_SECRET
             .finding(format!("environment `{}` sends the registry's password without encryption", environment.name))
-            .label(url.location, "`http` encrypts nothing")
+            .label(url.location, "`http` is not encrypted")
             .label(password.location(), "the secret")
             .help("write `https://`")
     })
@@ -234,8 +240,8 @@ fn passwords(environment: &Environment) -> impl Iterator<Item = &Template> {
 fn written_password(password: &Template) -> Option<Diagnostic> {
     password.variables().next().is_none().then(|| {
         WRITTEN_SECRET
-            .finding("a password is written into the manifest")
-            .label(password.location(), "known to everybody who can read this file")
-            .help("write it as `\"${VARIABLE}\"` and set the variable where services are started")
+            .finding("the manifest contains a password in plain text")
+            .label(password.location(), "visible to anyone who can read this file")
+            .help("write `\"${VARIABLE}\"`, and set the variable in the environment of the services")
     })
 }

@@ -7,9 +7,10 @@ use crate::ir::{Aggregate, Gives, Operation, Processor, Stage, Topology};
 const COGROUP: Rule = Rule {
     code: "flow::cogroup",
     severity: Severity::Error,
-    summary: "A `cogroup` of a table, of stages with different keys, or of one that no function names; or a `late` behind a cogroup.",
-    why: "A cogroup makes one value of all records that its streams have for a key, and each of its functions goes over those of one \
-          stream. What comes too late for it is of several types, and a stage passes on one.",
+    summary: "A `cogroup` with a table as input, with different key types, or with an input that no function uses; or \
+              a `late` stage on a cogroup.",
+    why: "A cogroup aggregates several streams into one value per key, and each function aggregates one stream. Its \
+          late records have several types, but a stage can emit only one type.",
     example: "\
 topics: { sales: { key: string, value: long }, returns: { key: string, value: long } }
 producers: { till: { topics: [sales, returns] } }
@@ -56,11 +57,11 @@ fn table(processor: &Processor, stage: &Stage, gives: &[Gives]) -> Option<Diagno
     let table = processor.stage(input.value);
     Some(
         COGROUP
-            .finding(format!("cogroup of stage `{}` reads the rows of a table", stage.name))
-            .label(input.location, format!("`{}` is no stream", table.name))
-            .label(table.declared, "its rows change and go away")
-            .note("A cogroup takes nothing back: each change of a row would count once more.")
-            .help("`join` the table with the result, or put a `to_stream` between if each change is to count"),
+            .finding(format!("cogroup of stage `{}` has a table as input", stage.name))
+            .label(input.location, format!("`{}` is not a stream", table.name))
+            .label(table.declared, "its rows are updated and deleted")
+            .note("A cogroup does not support retraction, so every update of a row would be counted again.")
+            .help("`join` the table with the result, or add a `to_stream` if every update should count"),
     )
 }
 
@@ -68,11 +69,11 @@ fn keys(processor: &Processor, stage: &Stage) -> Option<Diagnostic> {
     let other = stage.inputs.iter().find(|input| processor.stage(input.value).key != stage.key)?;
     Some(
         COGROUP
-            .finding(format!("stages in the cogroup of `{}` have different keys", stage.name))
-            .label(other.location, "this one has other keys")
-            .label(stage.inputs[0].location, "than this one")
-            .note("Records belong together when their keys are equal.")
-            .help("give one of them the keys of the other with a `key_by`"),
+            .finding(format!("inputs of the cogroup `{}` have different key types", stage.name))
+            .label(other.location, "the key type of this input")
+            .label(stage.inputs[0].location, "differs from the key type of this input")
+            .note("A cogroup groups records by equal keys.")
+            .help("add a `key_by` so that both inputs have the same key type"),
     )
 }
 
@@ -82,10 +83,10 @@ fn unused(processor: &Processor, stage: &Stage, aggregate: &Aggregate) -> Option
     let name = &processor.stage(input.value).name;
     Some(
         COGROUP
-            .finding(format!("no function of stage `{}` goes over the records of `{name}`", stage.name))
-            .label(input.location, "nothing is made of these")
-            .note("Each of them would only pass on the same result again.")
-            .help(format!("remove it here, or give a field such as `{}.count()`", name.as_str().replace('-', "_"))),
+            .finding(format!("no function of stage `{}` aggregates the input `{name}`", stage.name))
+            .label(input.location, "this input is not used")
+            .note("Each record of this input would only emit the unchanged result again.")
+            .help(format!("remove the input, or add a field such as `{}.count()`", name.as_str().replace('-', "_"))),
     )
 }
 
@@ -93,9 +94,9 @@ fn late(processor: &Processor, stage: &Stage) -> Option<Diagnostic> {
     let cogroup = processor.inputs(stage).find(|read| read.is_cogroup())?;
     Some(
         COGROUP
-            .finding(format!("stage `{}` cannot pass on what comes too late for a cogroup", stage.name))
-            .label(stage.declared, "its records are of one type")
-            .label(cogroup.declared, "these are those of several stages")
+            .finding(format!("stage `{}` cannot emit the late records of a cogroup", stage.name))
+            .label(stage.declared, "a stage emits one record type")
+            .label(cogroup.declared, "this cogroup has several inputs")
             .help("remove the stage, and write `late: dead_letter` in the `window`"),
     )
 }

@@ -15,9 +15,9 @@ use crate::source::Location;
 const UNKNOWN_CONFIG: Rule = Rule {
     code: "topic::unknown-config",
     severity: Severity::Error,
-    summary: "A setting under `config` that topics of Kafka do not have.",
-    why: "Kafka refuses to create a topic with a setting that it does not know. Settings of brokers, such as \
-          `log.retention.ms`, have another name on topics.",
+    summary: "A key under `config` that is not a Kafka topic setting.",
+    why: "Kafka refuses to create a topic with an unknown setting. Broker settings such as `log.retention.ms` have \
+          different names at the topic level.",
     example: "\
 topics: { clicks: { value: string, config: { retension.ms: 86400000 } } }
 producers: { web: { topics: [clicks] } }
@@ -33,8 +33,8 @@ consumers: { log: { topics: [clicks] } }
 const CONFIG_VALUE: Rule = Rule {
     code: "topic::config-value",
     severity: Severity::Error,
-    summary: "A setting under `config` with a value that Kafka does not take.",
-    why: "Kafka refuses to create the topic, after others have been created.",
+    summary: "A setting under `config` with a value that Kafka rejects.",
+    why: "Kafka refuses to create the topic, so `apply` would fail partway through.",
     example: "\
 topics: { clicks: { value: string, config: { compression.type: zip } } }
 producers: { web: { topics: [clicks] } }
@@ -51,7 +51,7 @@ const REMOVED_CONFIG: Rule = Rule {
     code: "topic::removed-config",
     severity: Severity::Error,
     summary: "A setting under `config` that Kafka 4.0 removed, in a topology that runs on Kafka 4.",
-    why: "Kafka 4 refuses to create a topic with it.",
+    why: "Kafka 4 refuses to create a topic with this setting.",
     example: "\
 environments: { local: { cluster: { provider: kafka, version: \"4.3.1\" } } }
 topics: { clicks: { value: string, config: { message.format.version: \"3.0\" } } }
@@ -120,7 +120,7 @@ fn setting(topology: &Topology, location: Location, key: &str, topics: &[&Topic]
     let finding = UNKNOWN_CONFIG
         .finding(format!("{} {} the unknown setting `{key}`", subject(topics), verb(topics, "has", "have")))
         .label(location, format!("`{key}` is set here"))
-        .note("Kafka refuses to create a topic with a setting that it does not know.");
+        .note("Kafka refuses to create a topic with an unknown setting.");
     // Brokers have many of the settings under a longer name.
     let candidates = || settings::SETTINGS.iter().map(|setting| setting.key);
     let near =
@@ -136,21 +136,21 @@ fn wrong_value(setting: &settings::Setting, value: &str, location: Location, top
     let finding = CONFIG_VALUE
         .finding(format!("`{key}` of {} cannot be `{value}`", subject(topics)))
         .label(location, format!("expected {}", setting.kind))
-        .note("Kafka refuses to create a topic with it.");
+        .note("Kafka refuses to create a topic with this value.");
     match nearest(value, setting.kind.words().iter().copied()) {
         Some(near) => finding.help(format!("did you mean `{near}`?")),
         None if setting.default.is_empty() => finding,
-        None if setting.default == NO_LIMIT => finding.help("remove it; without it there is no limit"),
-        None => finding.help(format!("the default of Kafka is `{}`", setting.default)),
+        None if setting.default == NO_LIMIT => finding.help("remove the setting; the default is unlimited"),
+        None => finding.help(format!("Kafka's default is `{}`", setting.default)),
     }
 }
 
 /// The first environment that is known to run Kafka 4, with a label for it.
 fn kafka_4(topology: &Topology) -> Option<(Location, &'static str)> {
     topology.environments.iter().find_map(|environment| match &environment.cluster {
-        Cluster::Embedded(_) => Some((environment.declared, "the embedded cluster is as Kafka 4.3")),
+        Cluster::Embedded(_) => Some((environment.declared, "the embedded cluster behaves like Kafka 4.3")),
         Cluster::Kafka(cluster) if !cluster.version.value.starts_with("3.") => {
-            Some((cluster.version.location, "this version does not know it"))
+            Some((cluster.version.location, "this version does not support the setting"))
         }
         _ => None,
     })

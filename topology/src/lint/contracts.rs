@@ -13,9 +13,9 @@ use crate::source::Location;
 const SEVERAL_TYPES: Rule = Rule {
     code: "topic::one-subject-for-several",
     severity: Severity::Error,
-    summary: "A topic with several schemas whose subjects are named by topic.",
-    why: "By topic there is one subject, `<topic>-value`, and its versions are one schema as it changes over time: two schemas \
-          under it are checked against each other and refused.",
+    summary: "A topic with several schemas that uses the subject name strategy `topic`.",
+    why: "That strategy gives the topic one subject, `<topic>-value`, whose versions are the evolution of one schema. \
+          The registry would check the schemas against each other and reject them.",
     example: "\
 schemas: { order: schemas/order.avsc, payment: schemas/payment.avsc }
 topics: { events: { key: string, value: [order, payment] } }
@@ -33,9 +33,9 @@ consumers: { billing: { topics: [events] } }
 const CLAIMED_TWICE: Rule = Rule {
     code: "subject::claimed-twice",
     severity: Severity::Error,
-    summary: "A subject that two schemas of different texts would be registered under.",
-    why: "The versions of a subject are one schema as it changes over time. Two that alternate would each be a new version, \
-          checked against the other.",
+    summary: "A subject under which two different schemas would be registered.",
+    why: "The versions of a subject are the evolution of one schema. Each of the two schemas would become a new \
+          version and be checked against the other.",
     example: "\
 schemas: { note: titled.json, memo: titled_too.json }
 topics: { a: { key: string, value: [note, memo], subject_name_strategy: record } }
@@ -54,7 +54,8 @@ const VALIDATE_NOTHING: Rule = Rule {
     code: "topic::nothing-to-validate",
     severity: Severity::Error,
     summary: "`validate: true` for a topic whose keys and values have no schema.",
-    why: "A broker looks whether the id in a record is one of the topic's subject; plain data carries none.",
+    why: "Broker-side validation checks that the schema id of a record belongs to the topic's subject, and a \
+          primitive value has no schema id.",
     example: "\
 topics: { clicks: { value: string, validate: true } }
 producers: { web: { topics: [clicks] } }
@@ -70,9 +71,10 @@ consumers: { counter: { topics: [clicks] } }
 const NOT_ENFORCED: Rule = Rule {
     code: "topic::not-enforced",
     severity: Severity::Warning,
-    summary: "`validate: true` for a topic of an environment whose brokers do not check schemas.",
-    why: "The embedded cluster refuses records that are not of the topic's schema. Apache Kafka does not look at records, so \
-          there a foreign client can write anything; Confluent Server does it under `confluent.value.schema.validation`.",
+    summary: "`validate: true` in an environment whose brokers do not validate schemas.",
+    why: "The embedded cluster rejects records that do not match the topic's schema. Apache Kafka does not inspect \
+          records, so any client can write arbitrary bytes. Confluent Server validates them with \
+          `confluent.value.schema.validation`.",
     example: "\
 environments: { local: { cluster: { provider: kafka, version: \"4.3.1\", brokers: 3 } } }
 schemas: { order: schemas/order.avsc }
@@ -92,8 +94,10 @@ consumers: { billing: { topics: [orders] } }
 const POINTLESS_SETTING: Rule = Rule {
     code: "schema::pointless-setting",
     severity: Severity::Warning,
-    summary: "A `policy` or a `compatibility_group` for a schema whose level is `none`, or a group that names no property.",
-    why: "Nothing is compared at this level, and versions without the property of the group are one group.",
+    summary: "A `policy` or `compatibility_group` on a schema with compatibility level `none`, or a group that names \
+              an undefined property.",
+    why: "Level `none` disables compatibility checks, and all versions that lack the group's property form a single \
+          group.",
     example: "\
 schemas: { order: { file: schemas/order.avsc, compatibility: none, compatibility_group: major } }
 topics: { orders: { key: string, value: order } }
@@ -117,7 +121,7 @@ const UNCHECKED: Rule = Rule {
     code: "schema::unchecked-import",
     severity: Severity::Warning,
     summary: "A schema whose subject is in mode `import` and has a compatibility level.",
-    why: "A registry checks nothing that is imported, so the level promises what nobody holds.",
+    why: "A registry does not check imported schemas, so the compatibility level is not enforced.",
     example: "\
 schemas: { order: { file: schemas/order.avsc, compatibility: full, mode: import } }
 topics: { orders: { key: string, value: order } }
@@ -135,8 +139,8 @@ consumers: { billing: { topics: [orders] } }
 const UNKNOWN_SENSITIVE: Rule = Rule {
     code: "schema::unknown-property",
     severity: Severity::Warning,
-    summary: "A name under `sensitive` that is no property of the metadata.",
-    why: "A property that is misspelled here is shown to everybody.",
+    summary: "A name under `sensitive` that is not a metadata property.",
+    why: "If the name is misspelled, the real property is not treated as sensitive and is visible to all clients.",
     example: "\
 schemas: { order: { file: schemas/order.avsc, metadata: { properties: { token: x }, sensitive: [tokn] } } }
 topics: { orders: { key: string, value: order } }
@@ -154,8 +158,9 @@ consumers: { billing: { topics: [orders] } }
 const RULE_MODE: Rule = Rule {
     code: "schema::rule-mode",
     severity: Severity::Error,
-    summary: "A rule under `migration` that is not for upgrades or downgrades, or one elsewhere that is.",
-    why: "Registries refuse such a rule set: migrations run between versions, all other rules where records are written or read.",
+    summary: "A rule under `migration` without an upgrade or downgrade mode, or a rule elsewhere with such a mode.",
+    why: "Registries reject such a rule set. Migration rules run between schema versions; all other rules run when \
+          records are written or read.",
     example: "\
 schemas:
   order:
@@ -179,8 +184,8 @@ consumers: { billing: { topics: [orders] } }
 const NO_RECORD_NAME: Rule = Rule {
     code: "subject::no-record-name",
     severity: Severity::Error,
-    summary: "A subject named by record for a JSON Schema without a `title`.",
-    why: "The title is what serializers take as the name of the record; without one they have no subject.",
+    summary: "A record-based subject name strategy for a JSON Schema without a `title`.",
+    why: "Serializers use the title as the record name, so they cannot derive the subject without it.",
     example: "\
 schemas: { note: untitled.json }
 topics: { notes: { key: string, value: note, subject_name_strategy: record } }
@@ -257,10 +262,12 @@ impl Claims<'_, '_> {
         let (one, other) = (&self.topology[*first].name, &self.topology[schema].name);
         self.findings.push(
             CLAIMED_TWICE
-                .finding(format!("schemas `{one}` and `{other}` would be versions of one subject, `{subject}`"))
+                .finding(format!(
+                    "schemas `{one}` and `{other}` would be registered under the same subject, `{subject}`"
+                ))
                 .label(location, format!("`{other}` is registered as `{subject}`"))
                 .label(*place, format!("so is `{one}`"))
-                .help("name the subjects of one of the topics another way (`subject_name_strategy`), or rename the record"),
+                .help("change the `subject_name_strategy` of one of the topics, or rename the record"),
         );
     }
 }
@@ -268,26 +275,28 @@ impl Claims<'_, '_> {
 fn several(topic: &Topic, side: Side) -> Diagnostic {
     let (name, side) = (&topic.name, side.as_str());
     let help = if side == "value" {
-        "add `subject_name_strategy: record` (or `topic_record`) to the topic, or make one schema of them: a union, a `oneof`"
+        "add `subject_name_strategy: record` (or `topic_record`) to the topic, or combine the schemas in a union or a \
+         `oneof`"
     } else {
         "add `subject_name_strategy: { key: record }` to the topic"
     };
     let location = if side == "value" { topic.value.location } else { topic.key.location };
     SEVERAL_TYPES
-        .finding(format!("topic `{name}` has several schemas and one subject, `{name}-{side}`"))
+        .finding(format!("topic `{name}` has several schemas but only one subject, `{name}-{side}`"))
         .label(location, "several schemas")
         .note(
-            "The versions of a subject are one schema as it changes over time, and each is checked against the others.",
+            "The versions of a subject are the evolution of one schema, so the registry would check the schemas \
+             against each other.",
         )
         .help(help)
 }
 
 fn no_record_name(schema: &Schema, location: Location) -> Diagnostic {
     NO_RECORD_NAME
-        .finding(format!("schema `{}` has no name that a subject could have", schema.name))
-        .label(location, "its subject is named by record here")
+        .finding(format!("schema `{}` has no record name to derive a subject from", schema.name))
+        .label(location, "a record-based subject name strategy applies here")
         .label(schema.file.location, "this file has no `title`")
-        .help("give the JSON Schema a `title`, or name the subject by topic")
+        .help("give the JSON Schema a `title`, or use the subject name strategy `topic`")
 }
 
 fn validation(topology: &Topology, topic: &Topic, findings: &mut Vec<Diagnostic>) {
@@ -296,9 +305,9 @@ fn validation(topology: &Topology, topic: &Topic, findings: &mut Vec<Diagnostic>
         findings.push(
             VALIDATE_NOTHING
                 .finding(format!("topic `{}` has no schema to validate", topic.name))
-                .label(location, "asked for here")
-                .label(topic.value.location, "plain data")
-                .help("remove `validate`, or make the value a schema"),
+                .label(location, "validation is enabled here")
+                .label(topic.value.location, "a primitive type")
+                .help("remove `validate`, or give the value a schema"),
         );
         return;
     }
@@ -310,9 +319,9 @@ fn validation(topology: &Topology, topic: &Topic, findings: &mut Vec<Diagnostic>
         findings.push(
             NOT_ENFORCED
                 .finding(format!("environment `{environment_name}` does not enforce the schema of topic `{name}`"))
-                .label(location, "asked for here")
-                .label(environment.declared, "its brokers take any bytes")
-                .note("Only the embedded cluster refuses records that are not of the topic's schema.")
+                .label(location, "validation is enabled here")
+                .label(environment.declared, "its brokers accept any bytes")
+                .note("Only the embedded cluster rejects records that do not match the topic's schema.")
                 .help("on Confluent Server, set `confluent.value.schema.validation` under `config` of the topic"),
         );
     }
@@ -330,9 +339,9 @@ fn settings(schema: &Schema, findings: &mut Vec<Diagnostic>) {
             findings.push(
                 POINTLESS_SETTING
                     .finding(format!("`{key}` of schema `{name}` has no effect"))
-                    .label(location, "says how versions are compared")
-                    .label(level.location, "and none is")
-                    .help("remove it, or choose a level"),
+                    .label(location, "this configures compatibility checks")
+                    .label(level.location, "but checks are disabled here")
+                    .help("remove the key, or choose a compatibility level"),
             );
         }
     } else if let Some(group) = &settings.compatibility_group {
@@ -343,7 +352,7 @@ fn settings(schema: &Schema, findings: &mut Vec<Diagnostic>) {
                 POINTLESS_SETTING
                     .finding(format!("schema `{name}` has no property `{}` to group its versions by", group.value))
                     .label(group.location, "no such property in its `metadata`")
-                    .note("Versions without the property are one group, as if there were no groups.")
+                    .note("All versions that lack the property form a single group, so the setting has no effect.")
                     .help(format!("add `metadata: {{ properties: {{ {}: \"1\" }} }}`", group.value)),
             );
         }
@@ -351,10 +360,10 @@ fn settings(schema: &Schema, findings: &mut Vec<Diagnostic>) {
     if let (Some(mode), Some(level)) = (settings.mode.as_ref().filter(|mode| mode.value == Mode::Import), level) {
         findings.push(
             UNCHECKED
-                .finding(format!("nobody checks the versions of schema `{name}`"))
-                .label(mode.location, "a registry takes whatever is imported")
-                .label(level.location, "so this level is not held")
-                .help("write `mode: readwrite` once everything is imported"),
+                .finding(format!("the compatibility level of schema `{name}` is not enforced"))
+                .label(mode.location, "a registry accepts any schema in this mode")
+                .label(level.location, "this level is ignored")
+                .help("write `mode: readwrite` when the import is complete"),
         );
     }
     if let Some(metadata) = &settings.metadata {
@@ -362,9 +371,9 @@ fn settings(schema: &Schema, findings: &mut Vec<Diagnostic>) {
         for unknown in metadata.value.sensitive.iter().filter(|name| !properties.contains_key(*name)) {
             findings.push(
                 UNKNOWN_SENSITIVE
-                    .finding(format!("`sensitive` of schema `{name}` names `{unknown}`, which is no property"))
+                    .finding(format!("`sensitive` of schema `{name}` lists `{unknown}`, which is not a property"))
                     .label(metadata.location, "in this metadata")
-                    .help("write the name as under `properties`"),
+                    .help("use a name that is declared under `properties`"),
             );
         }
     }
@@ -381,19 +390,22 @@ fn rules(schema: &Schema, findings: &mut Vec<Diagnostic>) {
             continue;
         }
         let help = if wanted {
-            "write `mode: upgrade`, `downgrade` or `updown`, or move it to `domain`"
+            "write `mode: upgrade`, `downgrade` or `updown`, or move the rule to `domain`"
         } else {
-            "write `mode: write`, `read` or `writeread`, or move it to `migration`"
+            "write `mode: write`, `read` or `writeread`, or move the rule to `migration`"
         };
         findings.push(
             RULE_MODE
                 .finding(format!(
-                    "rule `{}` of schema `{}` never runs in its mode",
+                    "rule `{}` of schema `{}` has a mode in which it never runs",
                     rule.name.as_deref().unwrap_or_default(),
                     schema.name
                 ))
                 .label(rules.location, "in these rules")
-                .note("Migrations run between versions, all other rules where records are written or read.")
+                .note(
+                    "Migration rules run between schema versions; all other rules run when records are written or \
+                     read.",
+                )
                 .help(help),
         );
     }

@@ -11,9 +11,9 @@ use crate::source::Location;
 const CYCLE: Rule = Rule {
     code: "topic::cycle",
     severity: Severity::Warning,
-    summary: "Processors that hand records on in a circle.",
-    why: "A record that passes all of their filters never leaves the circle: each round writes it again, and the topics grow \
-          without an end. A circle is right only if its filters stop every record at some time.",
+    summary: "Processors that form a cycle through their topics.",
+    why: "A record that passes every filter in the cycle is written again on each pass, so the topics grow without \
+          bound. A cycle is safe only if its filters eventually drop every record.",
     example: "\
 topics: { a: { value: string }, b: { value: string } }
 producers: { web: { topics: [a] } }
@@ -132,10 +132,10 @@ fn finding(topology: &Topology, cycle: &[Step]) -> Diagnostic {
     let name = |service: ServiceId| &topology[service].name;
     let topic = |step: &Step| &topology[step.topic].name;
     let message = if let [only] = cycle {
-        format!("processor `{}` reads topic `{}`, which it writes", name(only.from), topic(only))
+        format!("processor `{}` reads its own output topic `{}`", name(only.from), topic(only))
     } else {
         let names: Vec<_> = cycle.iter().take(SHOWN).map(|step| format!("`{}`", name(step.from))).collect();
-        format!("processors {} hand records on in a circle", names.join(", "))
+        format!("processors {} form a cycle", names.join(", "))
     };
     let labelled = cycle.iter().take(SHOWN).fold(CYCLE.finding(message), |finding, step| {
         finding
@@ -143,6 +143,6 @@ fn finding(topology: &Topology, cycle: &[Step]) -> Diagnostic {
             .label(step.read, format!("`{}` reads `{}`", name(step.to), topic(step)))
     });
     labelled
-        .note("A record that passes all of their filters is written again in each round, without an end.")
-        .help("write to another topic, unless a filter stops every record at some time")
+        .note("A record that passes every filter in the cycle loops forever.")
+        .help("write to another topic, unless a filter eventually drops every record")
 }

@@ -179,10 +179,10 @@ fn outcomes(stage: &Stage, aggregate: &Aggregate, scopes: &[Scope<'_>], findings
 fn filter(stage: &Stage, predicate: &Expression, made: &Made, types: &Types<'_>) -> Option<Diagnostic> {
     (fits(made, &RustType::Bool) == Some(false)).then(|| {
         rules::FILTER_TYPE
-            .finding(format!("filter of stage `{}` is not a condition", stage.name))
-            .label(predicate.location, format!("this makes {}", made.describe(types)))
-            .note("A filter passes on the records for which its expression is `true`.")
-            .help("compare it with something, such as `... == ...` or `... > ...`")
+            .finding(format!("filter of stage `{}` is not a boolean expression", stage.name))
+            .label(predicate.location, format!("this evaluates to {}", made.describe(types)))
+            .note("A filter emits the records for which its expression is `true`.")
+            .help("write a comparison, such as `... == ...` or `... > ...`")
     })
 }
 
@@ -197,13 +197,9 @@ fn record(
     let fits = if wanted == RustType::Bytes { converts(made, &wanted) } else { fits(made, &wanted) };
     (fits == Some(false)).then(|| {
         rules::MAP_TYPE
-            .finding(format!(
-                "{} of stage `{}` makes another type than `into` says",
-                stage.operation.word(),
-                stage.name
-            ))
-            .label(expression.location, format!("this makes {}", made.describe(types)))
-            .label(into.location, format!("`{}` is wanted", types.rust.display(&wanted)))
+            .finding(format!("{} of stage `{}` does not return the type of `into`", stage.operation.word(), stage.name))
+            .label(expression.location, format!("this evaluates to {}", made.describe(types)))
+            .label(into.location, format!("expected `{}`", types.rust.display(&wanted)))
             .help(match wanted {
                 RustType::Named(_) => {
                     format!("write `{} {{ ... }}`, or map field by field", types.rust.display(&wanted))
@@ -234,8 +230,8 @@ fn flat_map(
     (!suits).then(|| {
         rules::MAP_TYPE
             .finding(format!("`flat_map` of stage `{}` does not iterate over the type of `into`", stage.name))
-            .label(expression.location, format!("this makes {}", made.describe(types)))
-            .label(into.location, format!("items of `{display}` are wanted"))
+            .label(expression.location, format!("this evaluates to {}", made.describe(types)))
+            .label(into.location, format!("expected items of type `{display}`"))
             .help(format!("write a list, an `Option` or an iterator of `{display}`"))
     })
 }
@@ -253,8 +249,8 @@ fn field(
     let name = &name.value;
     let wanted_name = types.rust.display(&wanted);
     let finding = rules::MAP_TYPE
-        .finding(format!("expression of field `{name}` has another type than the field"))
-        .label(expression.location, format!("this makes {}", made.describe(types)));
+        .finding(format!("expression for field `{name}` does not match the field's type"))
+        .label(expression.location, format!("this evaluates to {}", made.describe(types)));
     let finding = match declared {
         Some(place) => finding.label(place, format!("the field is `{wanted_name}`")),
         None => finding,

@@ -41,8 +41,9 @@ const SOUND: &str = pages!("6", "string", "table", "");
 const NO_TIME: Rule = Rule {
     code: "flow::join-without-time",
     severity: Severity::Error,
-    summary: "A join of two streams that does not say how near their times must be.",
-    why: "A stream has any number of records of a key. Without a limit, each would have to wait for others for ever.",
+    summary: "A stream-stream join without a join window (`within`).",
+    why: "A stream can have any number of records per key. Without a join window, every record would have to be \
+          buffered forever.",
     example: pages!("6", "string", "source", ""),
     fix: SOUND,
 };
@@ -50,8 +51,9 @@ const NO_TIME: Rule = Rule {
 const TABLE_TIME: Rule = Rule {
     code: "flow::join-with-time",
     severity: Severity::Error,
-    summary: "A join of a stream with a table that is an `outer` one, or a join with a table that has `within`.",
-    why: "A table has one value for each key, whenever it was written. Beside a stream, only records of the stream lead to results.",
+    summary: "An `outer` stream-table join, or a join with a table that has `within`.",
+    why: "A table has one current value per key, so a join window does not apply. In a stream-table join, only \
+          records of the stream trigger results.",
     example: pages!("6", "string", "table", ", within: 1m"),
     fix: SOUND,
 };
@@ -85,8 +87,9 @@ macro_rules! towns {
 const GROUPS: Rule = Rule {
     code: "flow::join-of-groups",
     severity: Severity::Error,
-    summary: "A join with rows of a table that have got new keys.",
-    why: "Several rows can have the same new key then, and a row that changes its key leaves an old one behind.",
+    summary: "A join whose input is a re-keyed table.",
+    why: "After a `key_by`, several rows can have the same key, and a row whose key changes leaves a stale row under \
+          its old key.",
     example: towns!("table", "table"),
     fix: towns!("source", "table"),
 };
@@ -94,8 +97,9 @@ const GROUPS: Rule = Rule {
 const REFERENCE: Rule = Rule {
     code: "flow::join-on",
     severity: Severity::Error,
-    summary: "A join with `on` that is not one of two tables, or that is an `outer` one.",
-    why: "`on` says which row another row refers to. A record of a stream gets the key that it refers to with a `key_by`.",
+    summary: "A foreign-key join (`on`) that is `outer`, or whose inputs are not two tables.",
+    why: "`on` is the foreign key by which a row references a row of the other table. To join a stream by another \
+          key, re-key it with `key_by`.",
     example: pages!("6", "string", "table", ", on: event"),
     fix: SOUND,
 };
@@ -103,9 +107,9 @@ const REFERENCE: Rule = Rule {
 const GLOBAL: Rule = Rule {
     code: "flow::global-table",
     severity: Severity::Error,
-    summary: "A global table that is not joined with records of a stream.",
-    why: "Every instance has all of a global table, to look up its rows. If it also passed them on, each row would come as often as \
-          there are instances.",
+    summary: "A global table that is used other than as the lookup side of a join with a stream.",
+    why: "Every instance has a full copy of a global table for lookups. If the table emitted its rows, each row would \
+          be emitted once per instance.",
     example: towns!("table", "global"),
     fix: towns!("source", "global"),
 };
@@ -113,8 +117,8 @@ const GLOBAL: Rule = Rule {
 const KEYS: Rule = Rule {
     code: "flow::join-keys",
     severity: Severity::Error,
-    summary: "A join of stages whose keys are not of one kind.",
-    why: "Records belong together when their keys are equal.",
+    summary: "A join of stages with different key types.",
+    why: "A cogroup groups records by equal keys.",
     example: pages!("6", "long", "table", ""),
     fix: SOUND,
 };
@@ -122,9 +126,9 @@ const KEYS: Rule = Rule {
 const PARTITIONS: Rule = Rule {
     code: "flow::not-co-partitioned",
     severity: Severity::Error,
-    summary: "Topics that are read together and have different numbers of partitions.",
-    why: "A key is in the same partition of two topics only if they have the same number of them. Records that belong together \
-          would not meet.",
+    summary: "Topics that must be co-partitioned but have different partition counts.",
+    why: "A key maps to the same partition in two topics only if their partition counts are equal. Otherwise records \
+          with the same key are processed by different tasks.",
     example: pages!("4", "string", "table", ""),
     fix: SOUND,
 };
@@ -158,11 +162,11 @@ fn groups(stage: &Stage, sides: [(&Stage, Gives); 2]) -> Option<Diagnostic> {
     let (side, _) = sides.into_iter().find(|(_, gives)| *gives == Gives::Groups)?;
     Some(
         GROUPS
-            .finding(format!("stage `{}` joins rows of a table that have got new keys", stage.name))
-            .label(stage.declared, "this stage joins them")
+            .finding(format!("stage `{}` joins a re-keyed table", stage.name))
+            .label(stage.declared, "the join")
             .label(side.declared, "several rows can have the same key here")
             .note("A join needs one row for each key.")
-            .help("put the rows of a key together with an `aggregate`, or read the topic with `source`"),
+            .help("aggregate the rows of each key with an `aggregate`, or read the topic with `source`"),
     )
 }
 
@@ -178,10 +182,10 @@ fn global(processor: &Processor, stage: &Stage, gives: &[Gives]) -> Option<Diagn
     let name = &processor.stage(table.value).name;
     Some(
         GLOBAL
-            .finding(format!("stage `{}` does not look up rows of the global table `{name}`", stage.name))
-            .label(table.location, "every instance has all of it")
-            .label(stage.declared, "this stage would get each row as often as there are instances")
-            .help("`join` the records of a stream with it, or read its topic with `table`"),
+            .finding(format!("stage `{}` uses the global table `{name}` other than for a lookup", stage.name))
+            .label(table.location, "every instance has a full copy")
+            .label(stage.declared, "this stage would receive each row once per instance")
+            .help("`join` a stream with the global table, or read its topic with `table`"),
     )
 }
 
@@ -191,15 +195,15 @@ fn reference(stage: &Stage, join: &Join, sides: [(&Stage, Gives); 2]) -> Option<
     if let Some((side, _)) = sides.iter().find(|(_, gives)| *gives != Gives::Rows) {
         return Some(
             finding("needs two tables")
-                .label(on.location, "which row another one refers to")
-                .label(side.declared, "records of a stream")
-                .help("give the records that key with a `key_by` before the join, or read both topics with `table`"),
+                .label(on.location, "a foreign-key join")
+                .label(side.declared, "this is a stream")
+                .help("re-key the stream with a `key_by` before the join, or read both topics with `table`"),
         );
     }
     (join.kind.value == JoinKind::Outer).then(|| {
-        finding("does not go with `outer`")
+        finding("cannot be used with `outer`")
             .label(join.kind.location, "`outer` here")
-            .label(on.location, "a row on the other side is referred to by any number of rows, or by none")
+            .label(on.location, "any number of rows, or none, can reference a row of the other table")
             .help("write `kind: left`")
     })
 }
@@ -210,24 +214,27 @@ fn time(stage: &Stage, join: &Join, [(_, left), (other, right)]: [(&Stage, Gives
     match (is_table, &join.within) {
         (false, None) => Some(
             NO_TIME
-                .finding(format!("join of stage `{}` does not say how near in time its records must be", stage.name))
+                .finding(format!("stream-stream join of stage `{}` has no join window", stage.name))
                 .label(place, format!("`{}` is a stream", other.name))
                 .label(other.declared, "declared here")
-                .help("add such as `within: 10m`, or join the last value of each key: read a topic with `table`, a stage with `to_table`"),
+                .help(
+                    "add a join window such as `within: 10m`, or join a table: read a topic with `table`, or convert \
+                     a stage with `to_table`",
+                ),
         ),
         (true, Some(_)) => Some(
             TABLE_TIME
-                .finding(format!("join of stage `{}` limits the time of a table", stage.name))
+                .finding(format!("join of stage `{}` has `within`, but joins a table", stage.name))
                 .label(place, format!("`{}` is a table", other.name))
-                .note("A table has one value for each key, whenever it was written.")
+                .note("A table has one current value per key, so a join window does not apply.")
                 .help("remove `within`, or read the topic with `source`"),
         ),
         (true, None) if join.kind.value == JoinKind::Outer && left != Gives::Rows => Some(
             TABLE_TIME
-                .finding(format!("join of stage `{}` with a table cannot be an outer one", stage.name))
+                .finding(format!("stream-table join of stage `{}` cannot be an outer join", stage.name))
                 .label(join.kind.location, "`outer` here")
                 .label(other.declared, "the table")
-                .note("Only records of the stream lead to a result; what the table alone has is never told.")
+                .note("Only records of the stream trigger results, so unmatched rows of the table are never emitted.")
                 .help("write `kind: left`"),
         ),
         _ => None,
@@ -237,12 +244,12 @@ fn time(stage: &Stage, join: &Join, [(_, left), (other, right)]: [(&Stage, Gives
 fn keys(stage: &Stage, left: &Stage, right: &Stage) -> Option<Diagnostic> {
     let is_keyless = left.key == Payload::Nothing;
     (left.key != right.key || is_keyless).then(|| {
-        let what = if is_keyless { "have no keys" } else { "have different keys" };
-        KEYS.finding(format!("stages `{}` and `{}` {what} to join by", left.name, right.name))
-            .label(stage.declared, "this stage joins them")
-            .label(left.declared, "these records")
-            .label(right.declared, "and these")
-            .help("give one of them the keys of the other with a `key_by` before the join")
+        let what = if is_keyless { "have no keys" } else { "have different key types" };
+        KEYS.finding(format!("cannot join stages `{}` and `{}`: they {what}", left.name, right.name))
+            .label(stage.declared, "the join")
+            .label(left.declared, "the left input")
+            .label(right.declared, "the right input")
+            .help("add a `key_by` before the join so that both inputs have the same key type")
     })
 }
 
@@ -261,12 +268,15 @@ fn partitions(topology: &Topology, processor: &Processor, part: &Part) -> Option
     Some(
         PARTITIONS
             .finding(format!(
-                "topics `{}` and `{}` are read together and have different partitions",
+                "topics `{}` and `{}` must be co-partitioned, but have different partition counts",
                 few.1.name, many.1.name
             ))
             .label(few.1.partitions.location, format!("{} partitions", few.0))
             .label(many.1.partitions.location, format!("{} partitions", many.0))
-            .note("A key is in the same partition of both only if they have the same number of them.")
-            .help("give both the same number of partitions, or hand the stream on with a `key_by: key`; numeric keys also need `into: int` or `into: long`"),
+            .note("A key maps to the same partition in both topics only if their partition counts are equal.")
+            .help(
+                "give both topics the same number of partitions, or repartition the stream with `key_by: key`; \
+                 numeric keys also need `into: int` or `into: long`",
+            ),
     )
 }

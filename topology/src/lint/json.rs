@@ -8,9 +8,9 @@ use crate::rust::json::JsonTypes;
 const ANY_JSON: Rule = Rule {
     code: "schema::any-json",
     severity: Severity::Advice,
-    summary: "A part of a JSON Schema that generated code has as `serde_json::Value`.",
-    why: "Rust has no type for it, so that whoever reads such a value has to find out what it is, and whoever writes one \
-          can write anything. The records themselves are the same.",
+    summary: "A part of a JSON Schema that is generated as `serde_json::Value`.",
+    why: "No Rust type can express this part, so consumers must inspect the value at run time and producers can write \
+          any JSON. The records on the wire are unaffected.",
     example: "\
 schemas: { click: vague.json }
 topics: { clicks: { value: click } }
@@ -34,10 +34,10 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     for fallback in JsonTypes::new(topology).fallbacks() {
         findings.push(
             ANY_JSON
-                .finding("a part of a JSON Schema has no type in Rust")
+                .finding("part of a JSON Schema has no Rust type")
                 .label(fallback.location, fallback.reason)
-                .note("It is a `serde_json::Value` in generated code, whose reader has to find out what it is.")
-                .help("say it with one type, or with branches that differ by their type or by a member with a `const`"),
+                .note("Generated code uses `serde_json::Value`, which consumers must inspect at run time.")
+                .help("use a single type, or branches that differ in their type or in a property with a `const`"),
         );
     }
 }

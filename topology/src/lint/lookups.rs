@@ -24,9 +24,9 @@ macro_rules! prices {
 const MIXED_TIME: Rule = Rule {
     code: "flow::table-without-event-time",
     severity: Severity::Warning,
-    summary: "A stream with `time` is joined with a table without it.",
-    why: "A record is joined with the row that the table had at its event time. A row of this table exists from its Kafka timestamp \
-          on, so on a backlog, older events do not find the rows of a table that was loaded later.",
+    summary: "A stream with `time` that is joined with a table without `time`.",
+    why: "A record is joined with the row that the table had at its event time. A row of this table exists from its \
+          Kafka timestamp on, so on a backlog, older events do not find the rows of a table that was loaded later.",
     example: prices!(", time: event", "", "      out: { from: priced, sink: priced }\n"),
     fix: prices!(", time: event", ", time: 1i64", "      out: { from: priced, sink: priced }\n"),
 };
@@ -34,9 +34,10 @@ const MIXED_TIME: Rule = Rule {
 const LOOP: Rule = Rule {
     code: "flow::lookup-in-loop",
     severity: Severity::Warning,
-    summary: "A stream-table join whose one side is repartitioned from records that the task of the other side processes.",
-    why: "The task cannot wait for its own output, so it cannot merge the two sides by event time. On a backlog the table is then \
-          ahead of the stream, or behind it.",
+    summary: "A stream-table join in which one input is repartitioned from records that the other input's task \
+              processes.",
+    why: "The task cannot wait for its own output, so it cannot merge the two sides by event time. On a backlog the \
+          table is then ahead of the stream, or behind it.",
     example: prices!(
         "",
         "",
@@ -75,13 +76,16 @@ fn mixed_time(processor: &Processor, join: &Stage) -> Option<Diagnostic> {
     let table = sources(processor, table.value).find(|source| source.time.is_none())?;
     Some(
         MIXED_TIME
-            .finding(format!("stage `{}` compares the event time of `{}` with Kafka timestamps", join.name, stream.name))
+            .finding(format!(
+                "stage `{}` compares the event time of `{}` with Kafka timestamps",
+                join.name, stream.name
+            ))
             .label(table.declared, "a row exists from its Kafka timestamp on")
             .label(stream.declared, "records have the time of their events")
             .note("On a backlog, an event that is older than the timestamp of a row does not find that row.")
             .help(format!(
-                "give stage `{}` the time from which a row is valid, such as `time: updated_at`, or `time: 1i64` to join every \
-                 record with the latest row",
+                "give stage `{}` the time from which a row is valid, such as `time: updated_at`, or `time: 1i64` to \
+                 join every record with the latest row",
                 table.name
             )),
     )
@@ -91,7 +95,10 @@ fn in_loop(join: &Stage) -> Diagnostic {
     LOOP.finding(format!("stage `{}` cannot merge its stream and its table by event time", join.name))
         .label(join.declared, "one side is repartitioned from records that this task processes")
         .note("On a backlog, a record then finds a row that is newer or older than the record.")
-        .help("write the repartitioned side to a declared topic and join it in a second processor, or join a `global` table")
+        .help(
+            "write the repartitioned side to a declared topic and join it in a second processor, or join a `global` \
+             table",
+        )
 }
 
 fn mutual(join: &Stage) -> Diagnostic {

@@ -15,8 +15,9 @@ use crate::source::{Location, Spanned};
 const SETTING: Rule = Rule {
     code: "platform::setting",
     severity: Severity::Warning,
-    summary: "A setting of a topic that the platform of an environment does not have, or not so large.",
-    why: "The platform refuses to create the topic, or leaves the setting out.",
+    summary: "A topic setting that the platform of an environment does not support, or a value above the platform's \
+              limit.",
+    why: "The platform refuses to create the topic, or ignores the setting.",
     example: "\
 environments: { prod: { profile: msk-serverless, cluster: { provider: external, bootstrap_servers: [\"b1:9098\"] } } }
 topics: { clicks: { value: string, config: { segment.ms: 1h } } }
@@ -34,7 +35,7 @@ consumers: { log: { topics: [clicks] } }
 const REPLICAS: Rule = Rule {
     code: "platform::replicas",
     severity: Severity::Warning,
-    summary: "A replication factor that the platform of an environment does not take.",
+    summary: "A replication factor that the platform of an environment does not allow.",
     why: "The platform refuses to create the topic.",
     example: "\
 environments: { prod: { profile: confluent-cloud, cluster: { provider: external, bootstrap_servers: [\"b1:9092\"] } } }
@@ -53,8 +54,8 @@ consumers: { log: { topics: [clicks] } }
 const LOGIN: Rule = Rule {
     code: "platform::login",
     severity: Severity::Warning,
-    summary: "A SASL mechanism that the platform of an environment does not know.",
-    why: "No client gets in.",
+    summary: "A SASL mechanism that the platform of an environment does not support.",
+    why: "No client can authenticate.",
     example: "\
 environments:
   prod:
@@ -78,8 +79,9 @@ environments:
 const RIGHTS: Rule = Rule {
     code: "platform::access",
     severity: Severity::Warning,
-    summary: "`access` in a manifest with an environment whose platform has no use for Kafka's rights.",
-    why: "`apply` would give rights that nothing looks at, or that the platform takes away again.",
+    summary: "`access` in a manifest with an environment whose platform does not use the Kafka ACLs that `apply` \
+              creates.",
+    why: "The platform would ignore or remove the ACLs.",
     example: "\
 environments: { prod: { profile: msk-serverless, cluster: { provider: external, bootstrap_servers: [\"b1:9098\"] } } }
 topics: { clicks: { value: string } }
@@ -98,8 +100,8 @@ consumers: { log: { topics: [clicks] } }
 const USER: Rule = Rule {
     code: "platform::user",
     severity: Severity::Warning,
-    summary: "A user that the platform of an environment does not take from `apply`, or not with these mechanisms.",
-    why: "The user could not log in as the manifest says.",
+    summary: "A user that `apply` cannot create on the platform of an environment, or not with these mechanisms.",
+    why: "The user could not authenticate as the manifest declares.",
     example: "\
 environments: { prod: { profile: msk, cluster: { provider: external, bootstrap_servers: [\"b1:9096\"] } } }
 access: { users: { analytics: { password: \"${ANALYTICS_PASSWORD}\" } } }
@@ -144,7 +146,7 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
                         profile.location,
                         format!("environment `{}` is on {}", environment.name, profile.value.name()),
                     )
-                    .note(format!("As {} said on {}.", fact.source, fact.read))
+                    .note(format!("Source: {}, as of {}.", fact.source, fact.read))
             }));
         }
     }
@@ -158,16 +160,16 @@ fn asked(topology: &Topology, environment: &Environment, fact: &Fact) -> Vec<Dia
             let is_known =
                 |key: &str| known.iter().any(|known| key == *known || known.ends_with('.') && key.starts_with(known));
             settings(topology, |key, _| {
-                (!is_known(key)).then(|| format!("topics on {} have no such setting", platform.name()))
+                (!is_known(key)).then(|| format!("{} does not support this topic setting", platform.name()))
             })
         }
         Lack::Most(limited, most) => settings(topology, |key, value| {
             let is_above = key == *limited && value.parse::<i64>().is_ok_and(|value| value > *most);
-            is_above.then(|| format!("{} allows {most} at most", platform.name()))
+            is_above.then(|| format!("{} allows at most {most}", platform.name()))
         }),
         Lack::MostByType { setting, smaller: (types, most), larger } => settings(topology, |key, value| {
             let is_above = key == *setting && value.parse::<i64>().is_ok_and(|value| value > *most);
-            is_above.then(|| format!("{} allows {most} at most on {types}, and {larger} on others", platform.name()))
+            is_above.then(|| format!("{} allows at most {most} on {types}, and {larger} on others", platform.name()))
         }),
         Lack::PrincipalIds(prefixes) => principals(topology, platform, prefixes),
         Lack::Replicas(number) => replicas(topology, platform, |found| found == *number, &format!("exactly {number}")),
@@ -178,11 +180,11 @@ fn asked(topology: &Topology, environment: &Environment, fact: &Fact) -> Vec<Dia
         Lack::Logins(known, why) => login(environment, |mechanism| known.contains(&mechanism), platform, why),
         Lack::NoRights(instead) => rights(topology, platform, instead),
         Lack::NoUsers(instead) => {
-            users(topology, |_| true, &format!("is not made by `apply` on {}", platform.name()), instead)
+            users(topology, |_| true, &format!("cannot be created by `apply` on {}", platform.name()), instead)
         }
         Lack::OneMechanism => {
             let what = format!("cannot have two mechanisms on {}", platform.name());
-            users(topology, |user| user.credentials.len() > 1, &what, "name one `mechanism`")
+            users(topology, |user| user.credentials.len() > 1, &what, "specify one `mechanism`")
         }
     }
 }
@@ -199,9 +201,9 @@ fn settings(topology: &Topology, refuses: impl Fn(&str, &str) -> Option<String>)
     }
     let finding = |((location, key), (why, topics)): ((Location, &str), (String, Vec<&Topic>))| {
         SETTING
-            .finding(format!("`{key}` of {} cannot be set so: {why}", subject(&topics)))
+            .finding(format!("`{key}` of {} is not accepted: {why}", subject(&topics)))
             .label(location, "set here")
-            .help("remove it, or allow the finding with a reason")
+            .help("remove the setting, or allow the finding with a reason")
     };
     places.into_iter().map(finding).chain(internal_settings(topology, &refuses)).collect()
 }
@@ -243,7 +245,7 @@ fn principals(topology: &Topology, platform: Platform, prefixes: &[&str]) -> Vec
     let finding = |(principal, place): (String, Location)| {
         PRINCIPAL
             .finding(format!("`{principal}` is not a principal on {}", platform.name()))
-            .label(place, "it gets an ACL for this")
+            .label(place, "an ACL is created for this")
             .help("set `principal` to the ID of a service account, such as `User:sa-3n7q5d`")
     };
     places.into_iter().map(finding).collect()
@@ -260,7 +262,7 @@ fn replicas(topology: &Topology, platform: Platform, is_taken: impl Fn(u32) -> b
     let finding = |(location, (number, topics)): (Location, (u32, Vec<&Topic>))| {
         REPLICAS
             .finding(format!("{} cannot have {number} replicas on {}", subject(&topics), platform.name()))
-            .label(location, format!("{} takes {wanted}", platform.name()))
+            .label(location, format!("{} requires {wanted}", platform.name()))
             .help("change `replication_factor`")
     };
     places.into_iter().map(finding).collect()
@@ -276,7 +278,11 @@ fn login(
     let sasl = cluster.security.sasl.as_ref().filter(|sasl| !is_known(sasl.mechanism));
     let finding = |sasl: &crate::ir::Sasl| {
         LOGIN
-            .finding(format!("{} does not know the mechanism of environment `{}`", platform.name(), environment.name))
+            .finding(format!(
+                "{} does not support the SASL mechanism of environment `{}`",
+                platform.name(),
+                environment.name
+            ))
             .label(sasl.username.location(), why.to_owned())
     };
     sasl.map(finding).into_iter().collect()
@@ -286,7 +292,7 @@ fn rights(topology: &Topology, platform: Platform, instead: &str) -> Vec<Diagnos
     let Some(access) = &topology.access else { return Vec::new() };
     let finding = RIGHTS
         .finding(format!("`access` has no lasting effect on {}", platform.name()))
-        .label(access.declared, "asked for here")
+        .label(access.declared, "declared here")
         .help(instead);
     vec![finding]
 }

@@ -12,9 +12,9 @@ use crate::source::Spanned;
 const STILL_THERE: Rule = Rule {
     code: "service::was-still-there",
     severity: Severity::Error,
-    summary: "A service with the earlier name of another that is still there.",
-    why: "With `was` a service takes over the consumer group and the code of its earlier name. Two services cannot both have \
-          them.",
+    summary: "A service whose `was` names a service that is still declared.",
+    why: "With `was`, a service takes over the consumer group and the code of its previous name. Two services cannot \
+          share them.",
     example: "\
 topics: { clicks: { value: string } }
 producers: { web: { topics: [clicks] } }
@@ -30,8 +30,9 @@ consumers: { archive: { topics: [clicks], was: log } }
 const TWICE: Rule = Rule {
     code: "service::was-twice",
     severity: Severity::Error,
-    summary: "Two services with one earlier name.",
-    why: "With `was` a service takes over the consumer group and the code of its earlier name. Only one can have them.",
+    summary: "Two services with the same `was`.",
+    why: "With `was`, a service takes over the consumer group and the code of its previous name. Only one service can \
+          take them over.",
     example: "\
 topics: { clicks: { value: string } }
 producers: { web: { topics: [clicks] } }
@@ -47,9 +48,9 @@ consumers: { count: { topics: [clicks] }, archive: { topics: [clicks], was: log 
 const TOPIC_STILL_THERE: Rule = Rule {
     code: "topic::was-still-there",
     severity: Severity::Error,
-    summary: "A topic with the earlier name of one that is still declared.",
-    why: "With `was` the records of the earlier name are copied once, while nobody writes or reads them. A topic that is still \
-          declared goes on, and the copy would fall behind.",
+    summary: "A topic whose `was` names a topic that is still declared.",
+    why: "With `was`, the records of the old topic are copied once, while it has no producers or consumers. A topic \
+          that is still declared stays in use, so the copy would fall behind.",
     example: "\
 topics: { clicks: { value: string }, visits: { value: string, was: clicks } }
 producers: { web: { topics: [clicks, visits] } }
@@ -75,8 +76,8 @@ fn topics(topology: &Topology, findings: &mut Vec<Diagnostic>) {
         let Some(other) = topology.topics.iter().find(|other| other.name == was.value) else { continue };
         findings.push(
             TOPIC_STILL_THERE
-                .finding(format!("topic `{}` was `{was}`, which is still declared", topic.name))
-                .label(was.location, "its earlier name")
+                .finding(format!("topic `{}` is renamed from `{was}`, which is still declared", topic.name))
+                .label(was.location, "the previous name")
                 .label(other.declared, format!("`{was}` is declared here"))
                 .help(format!("remove `was`, or remove `{was}`")),
         );
@@ -136,35 +137,41 @@ fn circle<'t>(start: &'t Service, services: &BTreeMap<&ServiceName, &'t Service>
 
 fn twice(first: &Service, second: &Service, was: &Spanned<ServiceName>) -> Diagnostic {
     let finding = TWICE
-        .finding(format!("services `{}` and `{}` both were `{was}`", first.name, second.name))
+        .finding(format!("services `{}` and `{}` are both renamed from `{was}`", first.name, second.name))
         .label(was.location, "again here");
     let finding = match &first.was {
         Some(first) => finding.label(first.location, "first here"),
         None => finding,
     };
-    finding.note("Only one can go on with its group and its code.").help("remove `was` from the one that begins anew")
+    finding
+        .note("Only one service can take over the consumer group and the code.")
+        .help("remove `was` from the service that should start with a new consumer group")
 }
 
 fn still_there(service: &Service, was: &Spanned<ServiceName>, other: &Service) -> Diagnostic {
     STILL_THERE
-        .finding(format!("service `{}` was `{was}`, which is still there", service.name))
-        .label(was.location, "its earlier name")
+        .finding(format!("service `{}` is renamed from `{was}`, which is still declared", service.name))
+        .label(was.location, "the previous name")
         .label(other.declared, format!("`{was}` is declared here"))
-        .note("With `was` it takes over the group and the code of that service, which needs them itself.")
+        .note(
+            "With `was`, a service takes over the consumer group and the code of the other service, which still needs \
+             them.",
+        )
         .help(format!("remove `was`, or remove `{was}`"))
 }
 
 fn exchanged(was: &Spanned<ServiceName>, circle: &[&Service]) -> Diagnostic {
     let names: Vec<String> = circle.iter().map(|service| format!("`{}`", service.name)).collect();
     let message = match circle {
-        [_] => format!("service {} was itself", names[0]),
-        _ => format!("services {} exchange their names", names.join(" and ")),
+        [_] => format!("service {} is renamed from itself", names[0]),
+        _ => format!("services {} swap their names", names.join(" and ")),
     };
-    let finding = STILL_THERE.finding(message).label(was.location, "its earlier name");
+    let finding = STILL_THERE.finding(message).label(was.location, "the previous name");
     match circle {
         [_] => finding.help("remove `was`"),
-        _ => finding.note("Each would need the group and the code of another at the same time.").help(
-            "write the `group` that each had in place of `was`, and exchange their folders under `services/` by hand",
+        _ => finding.note("Each service would need a consumer group and code that are still in use.").help(
+            "replace each `was` with the `group` that the service had, and swap their directories under `services/` \
+             manually",
         ),
     }
 }

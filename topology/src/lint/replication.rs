@@ -13,7 +13,7 @@ const TOO_MANY_REPLICAS: Rule = Rule {
     code: "topic::too-many-replicas",
     severity: Severity::Error,
     summary: "A topic with more replicas than an environment has brokers.",
-    why: "Each replica of a partition is on a broker of its own, so Kafka refuses to create such a topic.",
+    why: "Each replica of a partition must be on a different broker, so Kafka refuses to create such a topic.",
     example: "\
 environments: { local: { cluster: { provider: kafka, version: \"4.3.1\", brokers: 1 } } }
 topics: { clicks: { value: string, replication_factor: 3 } }
@@ -31,9 +31,9 @@ consumers: { log: { topics: [clicks] } }
 const MIN_ISR_ABOVE_REPLICAS: Rule = Rule {
     code: "topic::min-isr-above-replicas",
     severity: Severity::Warning,
-    summary: "A topic whose `min.insync.replicas` is greater than its replicas.",
-    why: "A write with `acks=all`, which is what every generated producer uses, waits for that many replicas. There are \
-          fewer, so older brokers reject every write, and Kafka 4 waits for all replicas.",
+    summary: "A topic whose `min.insync.replicas` exceeds its replication factor.",
+    why: "Generated producers use `acks=all`, which requires that many in-sync replicas. With fewer replicas, older \
+          brokers reject every write, and Kafka 4 waits for all replicas.",
     example: "\
 topics: { clicks: { value: string, replication_factor: 2, config: { min.insync.replicas: 3 } } }
 producers: { web: { topics: [clicks] } }
@@ -49,9 +49,8 @@ consumers: { log: { topics: [clicks] } }
 const MIN_ISR_EQUALS_REPLICAS: Rule = Rule {
     code: "topic::min-isr-equals-replicas",
     severity: Severity::Warning,
-    summary: "A topic whose `min.insync.replicas` equals its replicas.",
-    why: "A write waits for all replicas, so that one broker that is down, or only restarts for an update, stops every \
-          producer of the topic.",
+    summary: "A topic whose `min.insync.replicas` equals its replication factor.",
+    why: "Every write needs all replicas, so one broker that is down or restarting blocks all producers of the topic.",
     example: "\
 topics: { clicks: { value: string, replication_factor: 3, config: { min.insync.replicas: 3 } } }
 producers: { web: { topics: [clicks] } }
@@ -67,8 +66,8 @@ consumers: { log: { topics: [clicks] } }
 const SINGLE_REPLICA: Rule = Rule {
     code: "topic::single-replica",
     severity: Severity::Warning,
-    summary: "A topic with one replica in an environment of several brokers, or of a cluster that somebody else runs.",
-    why: "When its broker stops, the topic can be neither written nor read; when its disk is lost, so are the records.",
+    summary: "A topic with one replica in a multi-broker or external cluster.",
+    why: "The topic is unavailable while its broker is down, and its records are lost if the broker's disk fails.",
     example: "\
 topics: { clicks: { value: string, replication_factor: 1 } }
 producers: { web: { topics: [clicks] } }
@@ -153,7 +152,7 @@ fn too_many(topology: &Topology, location: Location, replicas: u32, topics: &[&T
 fn origin(topic: &Topic) -> String {
     let replicas = topic.replication_factor.value.get();
     let noun = if replicas == 1 { "replica" } else { "replicas" };
-    let reason = if is_default(topic) { "by default" } else { "asked for here" };
+    let reason = if is_default(topic) { "by default" } else { "set here" };
     format!("{replicas} {noun} {reason}")
 }
 
@@ -166,9 +165,9 @@ fn single(topology: &Topology, location: Location, topics: &[&Topic]) -> Option<
     Some(
         SINGLE_REPLICA
             .finding(format!("{} {} one replica", subject(topics), verb(topics, "has", "have")))
-            .label(location, "one replica asked for here")
-            .label(environment.declared, "this cluster can hold more")
-            .note("When the broker that has it stops, the topic can be neither written nor read.")
+            .label(location, "the replication factor is 1")
+            .label(environment.declared, "this cluster can hold more replicas")
+            .note("The topic is unavailable while the broker with its only replica is down.")
             .help("write `replication_factor: 3`"),
     )
 }
@@ -191,20 +190,20 @@ fn min_isr_finding(topics: &[&Topic]) -> Option<Diagnostic> {
     let finding = if minimum > replicas {
         MIN_ISR_ABOVE_REPLICAS
             .finding(format!(
-                "a write to {} waits for {minimum} replicas but there {} {replicas}",
+                "a write to {} needs {minimum} in-sync replicas, but there {} only {replicas}",
                 subject(topics),
                 if replicas == 1 { "is" } else { "are" }
             ))
-            .label(*location, "writes wait for this many")
+            .label(*location, "the minimum number of in-sync replicas")
             .label(first.replication_factor.location, origin(first))
             .note("Older brokers reject every write with `acks=all`; Kafka 4 waits for all replicas.")
             .help(format!("write `min.insync.replicas: {}`", replicas.saturating_sub(1).max(1)))
     } else if minimum == replicas && replicas > 1 {
         MIN_ISR_EQUALS_REPLICAS
-            .finding(format!("one broker that is down stops all writes to {}", subject(topics)))
-            .label(*location, format!("writes wait for {minimum} replicas"))
-            .label(first.replication_factor.location, "which are all of them")
-            .note("A broker is down for a moment at every restart and every update.")
+            .finding(format!("a single broker outage blocks all writes to {}", subject(topics)))
+            .label(*location, format!("writes need {minimum} in-sync replicas"))
+            .label(first.replication_factor.location, "equal to the replication factor")
+            .note("Every restart and every upgrade takes a broker down briefly.")
             .help(format!("write `min.insync.replicas: {}`", minimum - 1))
     } else {
         return None;

@@ -31,9 +31,9 @@ macro_rules! stores {
 const FUNCTION: Rule = Rule {
     code: "flow::not-retractable",
     severity: Severity::Error,
-    summary: "A function over the rows of a table that cannot be rid of one.",
-    why: "When a row changes, its old value counts no more. What was the smallest before the smallest one went, only a list of all \
-          values knows. A `fold` can do without a row if its `remove` says how.",
+    summary: "An aggregate function over a table that does not support retraction.",
+    why: "When a row is updated or deleted, its old value must be retracted from the result. A function such as `min` \
+          cannot do that without storing all values. A `fold` supports retraction if it has a `remove` expression.",
     example: stores!("table", "aggregate: min(event)"),
     fix: stores!("table", "aggregate: sum(event)"),
 };
@@ -41,8 +41,8 @@ const FUNCTION: Rule = Rule {
 const WINDOW: Rule = Rule {
     code: "flow::window-of-rows",
     severity: Severity::Error,
-    summary: "Windows over the rows of a table.",
-    why: "A row is there until another one takes its place, and not at one time.",
+    summary: "A windowed aggregation over a table.",
+    why: "A row is valid until it is replaced, so it has no single timestamp that assigns it to a window.",
     example: stores!("table", "window: { tumbling: 1h }, aggregate: sum(event)"),
     fix: stores!("source", "window: { tumbling: 1h }, aggregate: sum(event)"),
 };
@@ -62,9 +62,9 @@ macro_rules! prices {
 const SEVERAL: Rule = Rule {
     code: "flow::table-of-several",
     severity: Severity::Warning,
-    summary: "A `to_table` of rows that have got new keys, or of windows that are still open.",
-    why: "A key can have several of these at a time, and a table has one row for it: whichever has changed last. A row that goes to \
-          another key, or is deleted, leaves its last value behind.",
+    summary: "A `to_table` over a re-keyed table, or over windows that are still open.",
+    why: "A key can have several rows or windows at once, but the table stores only the one that changed last. A row \
+          that moves to another key or is deleted leaves a stale value.",
     example: prices!("by-price: { from: prices, key_by: event }", "last: { to_table: by-price }"),
     fix: prices!(
         "by-price: { from: prices, key_by: event }",
@@ -95,22 +95,22 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
 
 fn of_groups(stage: &Stage, from: &Stage) -> Diagnostic {
     SEVERAL
-        .finding(format!("stage `{}` keeps one of the rows that a key has in `{}`", stage.name, from.name))
+        .finding(format!("stage `{}` stores only one of the rows that share a key in `{}`", stage.name, from.name))
         .label(stage.declared, "one row for each key")
         .label(from.declared, "several rows can have the same key here")
-        .note("A row that goes to another key, or is deleted, leaves its last value behind.")
-        .help("put the rows of a key together with an `aggregate` first")
+        .note("A row that moves to another key or is deleted leaves a stale value.")
+        .help("aggregate the rows of each key with an `aggregate` first")
 }
 
 fn of_windows(processor: &Processor, stage: &Stage) -> Option<Diagnostic> {
     let (_, window) = processor.windows_before(stage).filter(|(_, window)| window.emit == Emit::Eager)?;
     Some(
         SEVERAL
-            .finding(format!("stage `{}` keeps whichever window of a key has changed last", stage.name))
+            .finding(format!("stage `{}` stores only the most recently updated window of each key", stage.name))
             .label(stage.declared, "one row for each key")
             .label(window.declared, "but a key has a value in each window")
-            .note("A record for an earlier window takes the place of what a later one has come to.")
-            .help("write `emit: final` to keep the last window that is over, or put the window into the key with a `key_by`"),
+            .note("An out-of-order record for an earlier window overwrites the result of a later window.")
+            .help("write `emit: final` to store the last closed window, or add the window to the key with a `key_by`"),
     )
 }
 
@@ -118,11 +118,11 @@ fn window(stage: &Stage, aggregate: &Aggregate, from: &Stage) -> Option<Diagnost
     let window = aggregate.window.as_ref()?;
     Some(
         WINDOW
-            .finding(format!("stage `{}` has windows over the rows of a table", stage.name))
-            .label(window.declared, "over which time")
-            .label(from.declared, "rows of a table, not records of a stream")
-            .note("A row is there until another one takes its place.")
-            .help("read the topic with `source` if each record counts at its time, or remove `window`"),
+            .finding(format!("stage `{}` applies a window to a table", stage.name))
+            .label(window.declared, "the window")
+            .label(from.declared, "this is a table, not a stream")
+            .note("A row is valid until it is replaced, so it does not belong to one window.")
+            .help("read the topic with `source` to count each record at its timestamp, or remove `window`"),
     )
 }
 
@@ -136,13 +136,18 @@ fn function(stage: &Stage, aggregate: &Aggregate, from: &Stage) -> Option<Diagno
     let forgetting = Function::ALL.into_iter().filter(|(_, function)| function.can_forget());
     let names: Vec<String> = forgetting.map(|(name, _)| format!("`{name}`")).collect();
     let finding = FUNCTION
-        .finding(format!("`{}` of stage `{}` cannot be rid of a row", function.name(), stage.name))
-        .label(place.unwrap_or(stage.declared), "over the rows of a table")
-        .label(from.declared, "they change and go away")
-        .note("When a row changes, its old value counts no more.");
+        .finding(format!("`{}` of stage `{}` does not support retraction", function.name(), stage.name))
+        .label(place.unwrap_or(stage.declared), "this aggregates a table")
+        .label(from.declared, "its rows are updated and deleted")
+        .note("When a row is updated or deleted, its old value must be retracted from the result.");
     Some(if function == Function::Fold {
-        finding.help("add `remove = ...`: what `before`, the result so far, is without a row, such as `remove = before - amount`")
+        finding.help(
+            "add `remove = ...` to retract a row from the current result `before`, such as `remove = before - amount`",
+        )
     } else {
-        finding.help(format!("use one of {}; `collect` and a `map` behind it can do the others", names.join(", ")))
+        finding.help(format!(
+            "use one of {}, or compute the result from a `collect` in a downstream `map`",
+            names.join(", ")
+        ))
     })
 }

@@ -12,8 +12,8 @@ const IDLE_INSTANCES: Rule = Rule {
     code: "service::idle-instances",
     severity: Severity::Warning,
     summary: "A consumer or processor with more instances than its topics have partitions.",
-    why: "Kafka gives each partition to one instance of a group. The instances beyond that wait for another to stop and do \
-          nothing else.",
+    why: "Kafka assigns each partition to one instance of a consumer group. Additional instances stay idle until \
+          another instance stops.",
     example: "\
 topics: { clicks: { value: string, partitions: 2 } }
 producers: { web: { topics: [clicks] } }
@@ -29,9 +29,9 @@ consumers: { log: { topics: [clicks], instances: 3 } }
 const SHARED_GROUP: Rule = Rule {
     code: "service::shared-group",
     severity: Severity::Error,
-    summary: "Two services with one consumer group.",
-    why: "Kafka divides the partitions of a group among all of its members. Each of the two services would get a part of the \
-          records, and nobody all of them.",
+    summary: "Two services with the same consumer group.",
+    why: "Kafka divides the partitions among all members of a group, so each service would receive only some of the \
+          records.",
     example: "\
 topics: { clicks: { value: string, partitions: 2 } }
 producers: { web: { topics: [clicks] } }
@@ -47,8 +47,9 @@ consumers: { log: { topics: [clicks] }, count: { topics: [clicks] } }
 const BRIEF_RETENTION: Rule = Rule {
     code: "service::retries-outlast-retention",
     severity: Severity::Warning,
-    summary: "A service whose retries of one record can take longer than its topic keeps records.",
-    why: "While a service retries a record, those behind it grow old. What is older than the retention is deleted unread.",
+    summary: "A service that can retry one record for longer than the retention of its topic.",
+    why: "Retries block the partition. Later records that exceed the retention in the meantime are deleted before \
+          they are consumed.",
     example: "\
 topics: { clicks: { value: string, retention: 1m } }
 producers: { web: { topics: [clicks] } }
@@ -64,10 +65,10 @@ consumers: { log: { topics: [clicks], on_error: { retries: 10, backoff: 30s..60s
 const FAILURE_TOPIC: Rule = Rule {
     code: "service::failure-topic",
     severity: Severity::Error,
-    summary: "A service whose topics for failed records cannot have their names.",
-    why: "A service with `retry_topics` or `then: dead_letter` keeps topics of its own, which are called after its group: \
-          `<group>-retry`, `<group>-retry-10m`, `<group>-dead-letters`. Another topic cannot have such a name, and names \
-          of topics have at most 249 characters.",
+    summary: "A retry or dead-letter topic whose name is taken or too long.",
+    why: "A service with `retry_topics` or `then: dead_letter` has internal topics that are named after its group: \
+          `<group>-retry`, `<group>-retry-10m`, `<group>-dead-letters`. No other topic can have these names, and a \
+          topic name has at most 249 characters.",
     example: "\
 topics: { clicks: { value: string }, log-dead-letters: { value: string } }
 producers: { web: { topics: [clicks, log-dead-letters] } }
@@ -83,10 +84,10 @@ consumers: { reader: { topics: [clicks, refused], group: log, on_error: { then: 
 const EXACTLY_ONCE: Rule = Rule {
     code: "service::exactly-once",
     severity: Severity::Error,
-    summary: "A consumer that cannot keep its promise of `exactly_once`.",
-    why: "`exactly_once` commits a record and what its handler writes to `produces` in one transaction, in the order of the \
-          partition. A handler that writes nothing has nothing to commit with the record, and what it does elsewhere can \
-          happen twice all the same. With `concurrency` records are done with out of order.",
+    summary: "A consumer that cannot provide `exactly_once`.",
+    why: "`exactly_once` commits the offset of a record and the handler's output to `produces` in one transaction, in \
+          partition order. A handler without output topics has nothing to commit with the offset, and its external \
+          side effects can still happen twice. With `concurrency`, records complete out of order.",
     example: "\
 topics: { clicks: { value: string } }
 producers: { web: { topics: [clicks] } }
@@ -102,9 +103,10 @@ consumers: { log: { topics: [clicks], produces: [seen], guarantee: exactly_once 
 const DOWNTIME: Rule = Rule {
     code: "service::downtime-outlasts-retention",
     severity: Severity::Warning,
-    summary: "A service whose `downtime` is longer than one of its topics keeps records, or deletions.",
-    why: "What is written while a service is down has to be there when it is back. A topic that does not say how long it keeps it is \
-          taken to have Kafka's defaults: records for a week, and deletions of a compacted topic for a day.",
+    summary: "A service whose `downtime` exceeds the retention of records or tombstones in one of its topics.",
+    why: "Records written while a service is down must still exist when it restarts. A topic without explicit \
+          retention is assumed to have Kafka's defaults: one week for records, and one day for the tombstones of a \
+          compacted topic.",
     example: "\
 topics: { clicks: { value: string, retention: 1d } }
 producers: { web: { topics: [clicks] } }
@@ -166,13 +168,13 @@ fn idle_instances(topology: &Topology, reader: &Reader<'_>) -> Option<Diagnostic
     Some(
         IDLE_INSTANCES
             .finding(format!(
-                "{idle} of the {instances} instances of {} `{}` have nothing to do",
+                "{idle} of the {instances} instances of {} `{}` would be idle",
                 reader.service.noun(),
                 reader.service.name
             ))
             .label(reader.service.declared, format!("{instances} instances"))
             .label(widest.partitions.location, format!("topic `{}` has {partitions} {noun}", widest.name))
-            .note("Kafka gives each partition to one instance of a group.")
+            .note("Kafka assigns each partition to one instance of a consumer group.")
             .help(format!("write `instances: {most}`, or give the topic more partitions")),
     )
 }
@@ -188,10 +190,12 @@ fn shared_group(first: &Service, reader: &Reader<'_>) -> Diagnostic {
             second.name,
             reader.reading.group
         ))
-        .label(second.declared, "this service takes partitions away")
-        .label(first.declared, "from this one")
-        .note("Kafka divides the partitions of a group among its members, so that neither would see all records.")
-        .help("remove `group` or `was` from one of the two; the default group is its own")
+        .label(second.declared, "this service joins the same group")
+        .label(first.declared, "as this service")
+        .note(
+            "Kafka divides the partitions among the members of a group, so neither service would receive all records.",
+        )
+        .help("remove `group` or `was` from one of the services; by default each service has its own group")
 }
 
 /// The topics of others that have the name of one for failed records.
@@ -201,13 +205,13 @@ fn taken_names(topology: &Topology, reader: &Reader<'_>) -> Vec<Diagnostic> {
     let finding = |topic: &Topic| {
         FAILURE_TOPIC
             .finding(format!(
-                "topic `{}` has the name of one that {} `{}` keeps for failed records",
+                "topic `{}` has the name of a retry or dead-letter topic of {} `{}`",
                 topic.name,
                 reader.service.noun(),
                 reader.service.name
             ))
             .label(topic.declared, "this topic")
-            .label(reader.service.declared, "this service makes its own")
+            .label(reader.service.declared, "this service creates a topic with the same name")
             .help("rename the topic, or give the service another `group`")
     };
     taken.map(finding).collect()
@@ -218,9 +222,12 @@ fn long_group(reader: &Reader<'_>) -> Option<Diagnostic> {
     let longest = reader.reading.failure_suffixes().map(|suffix| group.len() + suffix.len()).max()?;
     (longest > LONGEST_NAME).then(|| {
         FAILURE_TOPIC
-            .finding(format!("the group of {} `{}` is too long", reader.service.noun(), reader.service.name))
-            .label(reader.service.declared, format!("its topics for failed records would have {longest} characters"))
-            .note(format!("Names of topics have at most {LONGEST_NAME} characters."))
+            .finding(format!("the group name of {} `{}` is too long", reader.service.noun(), reader.service.name))
+            .label(
+                reader.service.declared,
+                format!("a retry or dead-letter topic name would have {longest} characters"),
+            )
+            .note(format!("A topic name has at most {LONGEST_NAME} characters."))
             .help("write a shorter `group`")
     })
 }
@@ -228,17 +235,17 @@ fn long_group(reader: &Reader<'_>) -> Option<Diagnostic> {
 fn exactly_once(service: &Service) -> Option<Diagnostic> {
     let ServiceKind::Consumer(consumer) = &service.kind else { return None };
     let finding = |what: &str, help: &str| {
-        let message = format!("consumer `{}` cannot handle records exactly once: {what}", service.name);
+        let message = format!("consumer `{}` cannot process records exactly once: {what}", service.name);
         EXACTLY_ONCE.finding(message).label(service.declared, "this consumer").help(help)
     };
     match consumer {
         _ if consumer.reading.guarantee == Guarantee::AtLeastOnce => None,
         Consumer { concurrency: Some(_), .. } => {
-            Some(finding("its `concurrency` is done out of order", "leave one of the two out"))
+            Some(finding("`concurrency` completes records out of order", "remove `concurrency` or `guarantee`"))
         }
         _ if consumer.produces.is_empty() => Some(finding(
-            "it writes no topic",
-            "name what it writes under `produces`, or leave `guarantee` out and make the handler idempotent",
+            "it produces to no topic",
+            "list its output topics under `produces`, or remove `guarantee` and make the handler idempotent",
         )),
         _ => None,
     }
@@ -265,7 +272,7 @@ fn missed_while_down(reader: &Reader<'_>, topic: &Topic) -> Option<Diagnostic> {
     let limits = [
         deletes.then_some(("records", "retention.ms", "a `retention`", 7 * DAY_MS, "a week")),
         topic.tombstones.then_some((
-            "deletions",
+            "tombstones",
             "delete.retention.ms",
             "a `delete.retention.ms` in `config`",
             DAY_MS,
@@ -275,21 +282,24 @@ fn missed_while_down(reader: &Reader<'_>, topic: &Topic) -> Option<Diagnostic> {
     limits.into_iter().flatten().find_map(|(what, name, key, default_ms, default)| {
         // What is kept for ever is -1.
         let (kept_ms, place, label) = match topic.config.get(name) {
-            Some(setting) => (setting.value.parse().ok()?, setting.location, format!("{what} are kept for so long")),
+            Some(setting) => (setting.value.parse().ok()?, setting.location, format!("the retention of {what}")),
             None => (
                 default_ms,
                 topic.declared,
-                format!("{what} are kept for {default}, unless the cluster says otherwise"),
+                format!("{what} are retained for {default}, unless the cluster has another default"),
             ),
         };
         let (noun, service) = (reader.service.noun(), &reader.service.name);
         (kept_ms < downtime.value.as_millis()).then(|| {
             DOWNTIME
-                .finding(format!("{noun} `{service}` may be down for longer than topic `{}` keeps {what}", topic.name))
-                .label(downtime.location, "the longest time without it")
+                .finding(format!(
+                    "{noun} `{service}` may be down for longer than topic `{}` retains {what}",
+                    topic.name
+                ))
+                .label(downtime.location, "the longest expected downtime")
                 .label(place, label)
-                .note(format!("It would never see the {what} that are older when it is back."))
-                .help(format!("give the topic {key} of at least that length"))
+                .note(format!("After such an outage, the service would miss the {what} that have expired."))
+                .help(format!("give the topic {key} at least as long as the downtime"))
         })
     })
 }
@@ -305,14 +315,14 @@ fn brief_retention(reader: &Reader<'_>) -> Option<Diagnostic> {
     Some(
         BRIEF_RETENTION
             .finding(format!(
-                "{} `{}` can retry one record for longer than topic `{}` keeps records",
+                "{} `{}` can retry one record for longer than topic `{}` retains records",
                 reader.service.noun(),
                 reader.service.name,
                 topic.name
             ))
             .label(reader.service.declared, format!("its retries take up to {seconds} s"))
             .label(setting.location, "the retention")
-            .note("Records that grow older than the retention meanwhile are deleted unread.")
-            .help("retry for a shorter time, or keep the records longer"),
+            .note("Records that exceed the retention in the meantime are deleted before they are consumed.")
+            .help("shorten the retries, or increase the retention"),
     )
 }

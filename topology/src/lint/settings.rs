@@ -7,9 +7,9 @@ use crate::ir::{EnvironmentSetting, Service, Topology};
 const UNKNOWN_SETTING: Rule = Rule {
     code: "environment::unknown-setting",
     severity: Severity::Error,
-    summary: "An environment gives a value to a setting that no service has, or one that does not fit.",
-    why: "A service is told its own settings only. A value with a misspelt name would never reach it, and it would run with \
-          its default.",
+    summary: "An environment that sets an undeclared setting, or a value of the wrong type.",
+    why: "A service receives only the settings that it declares. A value with a misspelled name would be ignored, and \
+          the service would use its default.",
     example: "\
 environments: { local: { cluster: { provider: embedded }, settings: { log: { rte: 5 } } } }
 topics: { clicks: { value: string } }
@@ -28,9 +28,9 @@ const SHARED_VARIABLE: Rule = Rule {
     code: "service::shared-variable",
     severity: Severity::Warning,
     summary: "Two settings of a service that read the same environment variable.",
-    why: "A service reads the setting `rate` from `TOPOLOGY_SETTING_RATE`, or from the file that `TOPOLOGY_SETTING_RATE_FILE` \
-          names. That variable is also the one of a setting `rate_file`: whoever sets it gives both a value, and one of them \
-          a wrong one.",
+    why: "A service reads the setting `rate` from `TOPOLOGY_SETTING_RATE`, or from the file that \
+          `TOPOLOGY_SETTING_RATE_FILE` names. A setting `rate_file` is read from that second variable too, so the \
+          variable would set both, one of them incorrectly.",
     example: "\
 topics: { clicks: { value: string } }
 producers: { web: { topics: [clicks] } }
@@ -62,8 +62,8 @@ fn shared_variables(service: &Service) -> impl Iterator<Item = Diagnostic> {
                 .finding(format!("settings `{}` and `{named}` of {noun} `{name}` share a variable", setting.name))
                 .label(setting.declared, format!("read from `{variable}`"))
                 .label(other.declared, "read from the file that the same variable names")
-                .note("Whoever sets the variable gives both a value, and one of them a wrong one.")
-                .help("give one of the two another name"),
+                .note("The variable would set both settings, one of them incorrectly.")
+                .help("rename one of the settings"),
         )
     })
 }
@@ -71,12 +71,16 @@ fn shared_variables(service: &Service) -> impl Iterator<Item = Diagnostic> {
 fn fault(topology: &Topology, given: &EnvironmentSetting) -> Option<Diagnostic> {
     let EnvironmentSetting { service, setting, value, declared } = given;
     let Some(node) = topology.services.iter().find(|node| node.name.as_str() == service) else {
-        let finding = UNKNOWN_SETTING.finding(format!("there is no service `{service}` to have settings"));
+        let finding = UNKNOWN_SETTING.finding(format!("settings are given for `{service}`, which is not a service"));
         return Some(finding.label(*declared, "for this setting").help("write the name of a service"));
     };
     let Some(known) = node.settings.iter().find(|known| known.name.as_str() == setting) else {
         let names: Vec<String> = node.settings.iter().map(|known| format!("`{}`", known.name)).collect();
-        let has = if names.is_empty() { "it has none".to_owned() } else { format!("it has {}", names.join(", ")) };
+        let has = if names.is_empty() {
+            "the service has no settings".to_owned()
+        } else {
+            format!("the service has {}", names.join(", "))
+        };
         let finding = UNKNOWN_SETTING.finding(format!("{} `{service}` has no setting `{setting}`", node.noun()));
         return Some(
             finding
@@ -89,7 +93,7 @@ fn fault(topology: &Topology, given: &EnvironmentSetting) -> Option<Diagnostic> 
     let text = value.fill(|_| None).ok()?;
     (!known.kind.takes(&text)).then(|| {
         let kind = known.kind.as_str();
-        let finding = UNKNOWN_SETTING.finding(format!("setting `{setting}` of `{service}` is a {kind}"));
+        let finding = UNKNOWN_SETTING.finding(format!("setting `{setting}` of `{service}` must be a {kind}"));
         finding
             .label(value.location(), format!("not a {kind}"))
             .label(known.declared, "declared here")

@@ -34,8 +34,8 @@ macro_rules! amounts {
 const UNLISTED: Rule = Rule {
     code: "flow::unlisted-topic",
     severity: Severity::Error,
-    summary: "A `choose` that names a topic which its sink does not list.",
-    why: "Types, rights and the graph follow from the list. A record for any other topic fails.",
+    summary: "A `choose` that returns a topic that its sink does not list.",
+    why: "Types, ACLs and the graph are derived from the list. A record that is routed to any other topic fails.",
     example: amounts!("big\" }", "", ""),
     fix: amounts!("large\" }", "", ""),
 };
@@ -43,9 +43,9 @@ const UNLISTED: Rule = Rule {
 const COMPACTED: Rule = Rule {
     code: "flow::partition-of-rows",
     severity: Severity::Error,
-    summary: "A sink with `partition` that writes a compacted topic.",
-    why: "A value takes the place of another only in the same partition, and a deletion has no value to say where that is. Old rows \
-          would stay for ever.",
+    summary: "A sink with `partition` that writes to a compacted topic.",
+    why: "Compaction replaces a value only within one partition, and a tombstone has no value to compute the \
+          partition from. Stale rows would never be removed.",
     example: amounts!("large\" }\n        partition: event", ", cleanup: compact", ""),
     fix: amounts!("large\" }", ", cleanup: compact", ""),
 };
@@ -53,9 +53,9 @@ const COMPACTED: Rule = Rule {
 const APART: Rule = Rule {
     code: "flow::partitioners-differ",
     severity: Severity::Warning,
-    summary: "A stage that needs the records of a key together, over a topic that a sink with `partition` writes.",
-    why: "Joins, aggregates and queries look for a key in the partition that its bytes lead to. Records that were put elsewhere do not \
-          meet those of other topics, and one key can be counted in several places.",
+    summary: "A stage that needs its input partitioned by key, but reads a topic that a sink writes with `partition`.",
+    why: "Joins, aggregations and queries expect a key in the partition that its hash selects. Records in other \
+          partitions miss their join partners, and one key can be aggregated in several partitions.",
     example: amounts!(
         "large\" }\n        partition: event",
         "",
@@ -89,10 +89,10 @@ fn unlisted(topology: &Topology, stage: &Stage, sink: &Sink) -> Option<Diagnosti
     let name = texts(&syntax).into_iter().find(|text| !is_listed(&text.value()))?;
     Some(
         UNLISTED
-            .finding(format!("stage `{}` chooses `{}`, which is none of its topics", stage.name, name.value()))
+            .finding(format!("stage `{}` chooses topic `{}`, which its sink does not list", stage.name, name.value()))
             .label(choice.locate(name.span().byte_range()), "this name")
-            .label(sink.topics[0].location, "the topics")
-            .note("A record for which it is chosen would fail.")
+            .label(sink.topics[0].location, "the listed topics")
+            .note("A record that is routed to this topic would fail.")
             .help("correct the name, or add the topic to the list"),
     )
 }
@@ -117,10 +117,13 @@ fn texts(expression: &Expr) -> Vec<&LitStr> {
 fn compacted(stage: &Stage, partition: &Expression, topic: &Topic) -> Option<Diagnostic> {
     topic.tombstones.then(|| {
         COMPACTED
-            .finding(format!("stage `{}` chooses partitions of the compacted topic `{}`", stage.name, topic.name))
+            .finding(format!(
+                "stage `{}` uses custom partitioning for the compacted topic `{}`",
+                stage.name, topic.name
+            ))
             .label(partition.location, "a key can go to several partitions")
-            .label(topic.declared, "it keeps the last value of each key, in each partition")
-            .note("Old rows would stay for ever, also those that were deleted.")
+            .label(topic.declared, "compaction retains the last value of each key in each partition")
+            .note("Stale and deleted rows would never be removed.")
             .help("remove `partition`")
     })
 }
@@ -129,14 +132,11 @@ fn apart(topology: &Topology, partition: &Expression, topic: TopicId) -> Option<
     let stage = topology.processors().find_map(|(_, processor)| needs_keys_of(processor, topic))?;
     Some(
         APART
-            .finding(format!(
-                "stage `{}` looks for keys of `{}` where they are not written",
-                stage.name, topology[topic].name
-            ))
-            .label(stage.declared, "this stage needs each key in its own partition")
-            .label(partition.location, "records are put here")
-            .note("Records that belong together would not meet.")
-            .help("read the topic with `source` and a `key_by: key` behind it, or remove `partition`"),
+            .finding(format!("stage `{}` needs topic `{}` to be partitioned by key", stage.name, topology[topic].name))
+            .label(stage.declared, "this stage expects the default partitioning")
+            .label(partition.location, "custom partitioning is set here")
+            .note("Records with the same key could be processed by different tasks.")
+            .help("read the topic with `source` and repartition it with `key_by: key`, or remove `partition`"),
     )
 }
 

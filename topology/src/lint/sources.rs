@@ -30,8 +30,8 @@ const EXPIRING: Rule = Rule {
     code: "flow::table-expires",
     severity: Severity::Warning,
     summary: "A `table` or a `global` over a topic that deletes old records.",
-    why: "A row is gone from the topic when it has not changed for a while. A global table lacks it from the next start on, and \
-          any other when it is made anew.",
+    why: "Retention deletes a row that has not been updated recently. A global table loses the row at the next start, \
+          and any other table when its state is rebuilt.",
     example: flow!("", "", "      counts: { table: clicks }\n"),
     fix: flow!(", retention: forever", "", "      counts: { table: clicks }\n"),
 };
@@ -39,8 +39,8 @@ const EXPIRING: Rule = Rule {
 const UNREACHABLE: Rule = Rule {
     code: "flow::unreachable-branch",
     severity: Severity::Warning,
-    summary: "A `filter` that no record can pass, because one before it has taken all that would.",
-    why: "A record takes the first branch that fits. This one is mostly a copy whose condition was not changed.",
+    summary: "A `filter` that no record can pass, because an earlier branch takes every matching record.",
+    why: "A record takes the first branch that matches. The filter is usually a copy whose condition was not updated.",
     example: flow!(
         "",
         "",
@@ -56,9 +56,9 @@ const UNREACHABLE: Rule = Rule {
 const ENRICHES_LATE: Rule = Rule {
     code: "flow::enrich-too-late",
     severity: Severity::Error,
-    summary: "An `enrich` behind something other than a `source` and its filters.",
-    why: "Calls are made ahead, for many records at a time, while the other stages take one record after the other. So what is asked \
-          about has to be known as soon as a record is read.",
+    summary: "An `enrich` downstream of a stage other than a `source` and its filters.",
+    why: "`enrich` makes its calls ahead of time and concurrently, while other stages process one record at a time. \
+          Its input must therefore be known as soon as a record is consumed.",
     example: flow!(
         "",
         "",
@@ -70,9 +70,9 @@ const ENRICHES_LATE: Rule = Rule {
 const HEAVY_REPARTITION: Rule = Rule {
     code: "flow::heavy-repartition",
     severity: Severity::Advice,
-    summary: "A `key_by` behind which a megabyte a second or more is written to Kafka once more.",
-    why: "Records of one key have to be in one partition, so the flow hands them on through a topic of its own. Brokers store, \
-          replicate and send all of that again.",
+    summary: "A `key_by` that repartitions one megabyte per second or more.",
+    why: "All records of a key must be in one partition, so the flow writes them to a repartition topic. Brokers \
+          store, replicate and serve all of that data again.",
     example: flow!(
         ", traffic: { rate: 10000/s, size: 500B }",
         "",
@@ -88,9 +88,10 @@ const HEAVY_REPARTITION: Rule = Rule {
 const WEAK: Rule = Rule {
     code: "flow::once-on-one-broker",
     severity: Severity::Warning,
-    summary: "A processor that is exactly once, on a cluster of somebody else, with a topic whose writes one broker can acknowledge.",
-    why: "When that broker is lost, a part of a committed transaction is lost with it: results are missing, or state is behind \
-          them. Kafka's advice is three replicas, and `min.insync.replicas` of two.",
+    summary: "An exactly-once processor on an external cluster that writes to a topic where one broker alone can \
+              acknowledge a write.",
+    why: "If that broker is lost, part of a committed transaction is lost too: results are missing, or state lags \
+          behind them. Kafka recommends three replicas with `min.insync.replicas` of two.",
     example: "\
 environments: { prod: { cluster: { provider: external, bootstrap_servers: [\"kafka.example.com:9092\"] } } }
 topics: { clicks: { value: long }, copies: { value: long, replication_factor: 3, config: { min.insync.replicas: 1 } } }
@@ -134,10 +135,10 @@ fn expiring(stage: &Stage, topic: &Topic) -> Option<Diagnostic> {
     // Who asks for both has thought of it.
     (!topic.tombstones && !is_for_ever).then(|| {
         EXPIRING
-            .finding(format!("topic `{}` deletes rows that stage `{}` should keep", topic.name, stage.name))
+            .finding(format!("topic `{}` deletes rows that stage `{}` needs", topic.name, stage.name))
             .label(stage.declared, format!("read as a `{}` here", stage.operation.word()))
             .label(topic.declared, "not compacted")
-            .note("A row that has not changed for as long as the topic keeps records is missing when the table is read again.")
+            .note("A row that is not updated within the retention period is missing when the table is read again.")
             .help("give the topic `cleanup: compact`")
     })
 }
@@ -154,9 +155,9 @@ fn unreachable(processor: &Processor, stage: &Stage, predicate: &Expression) -> 
     Some(
         UNREACHABLE
             .finding(format!("no record can pass stage `{}`", stage.name))
-            .label(predicate.location, "nothing is left that this holds for")
-            .label(earlier.location, "all of that has gone this way")
-            .note("A record takes the first branch that fits.")
+            .label(predicate.location, "no remaining record matches this condition")
+            .label(earlier.location, "this branch takes all matching records")
+            .note("A record takes the first branch that matches.")
             .help("change one of the two conditions"),
     )
 }
@@ -165,12 +166,13 @@ fn enriches_late(processor: &Processor, stage: &Stage) -> Option<Diagnostic> {
     let before = processor.chosen_from(stage).filter(|before| !matches!(before.operation, Operation::Source { .. }))?;
     Some(
         ENRICHES_LATE
-            .finding(format!("stage `{}` cannot ask about what a `{}` passes on", stage.name, before.operation.word()))
-            .label(stage.declared, "this stage asks ahead")
-            .label(before.declared, "and this one has not seen the records by then")
-            .note("An `enrich` reads a `source`, with nothing but `filter`, `else` and `peek` between.")
+            .finding(format!("stage `{}` cannot enrich the output of a `{}`", stage.name, before.operation.word()))
+            .label(stage.declared, "this stage makes its calls as soon as records are consumed")
+            .label(before.declared, "this stage has not processed the records by then")
+            .note("Only `filter`, `else` and `peek` can be between a `source` and an `enrich`.")
             .help(format!(
-                "put it before `{}`, or write that to a topic and read it with another `source`",
+                "move the `enrich` upstream of `{}`, or write that stage to a topic and read the topic with another \
+                 `source`",
                 before.name
             )),
     )
@@ -183,11 +185,11 @@ fn heavy(topology: &Topology, processor: &Processor, stage: &Stage) -> Option<Di
     let bytes = traffic.rate * f64::from(traffic.size.unwrap_or(Traffic::SIZE));
     (bytes >= HEAVY).then(|| {
         HEAVY_REPARTITION
-            .finding(format!("records of stage `{}` are written to Kafka once more", stage.name))
-            .label(stage.declared, "they go to the partitions of their new keys")
-            .label(traffic.declared, format!("about {:.0} MB a second are read", bytes / 1e6))
-            .note("Brokers store, replicate and send again whatever comes to this stage.")
-            .help("filter and shrink records before the `key_by`, or let the producer write them with this key")
+            .finding(format!("stage `{}` repartitions a large volume of data", stage.name))
+            .label(stage.declared, "records are repartitioned by their new key")
+            .label(traffic.declared, format!("the input is about {:.0} MB per second", bytes / 1e6))
+            .note("Brokers store, replicate and serve every record that reaches this stage again.")
+            .help("filter and shrink records before the `key_by`, or have the producer write them with this key")
     })
 }
 
@@ -198,17 +200,19 @@ fn weak(topology: &Topology, service: &Service, processor: &Processor) -> Option
     let mut written =
         service.writes().map(|topic| &topology[topic.value]).filter(|topic| topic.replication_factor.value.get() > 1);
     let (topic, place, label) = written.find_map(|topic| match topic.config.get("min.insync.replicas") {
-        Some(least) if least.value == "1" => Some((topic, least.location, "one replica is enough for a write")),
-        None if topic.replication_factor.value.get() == 2 => {
-            Some((topic, topic.replication_factor.location, "while one of the two is away, the other is alone"))
-        }
+        Some(least) if least.value == "1" => Some((topic, least.location, "one replica can acknowledge a write")),
+        None if topic.replication_factor.value.get() == 2 => Some((
+            topic,
+            topic.replication_factor.location,
+            "while one replica is down, the other acknowledges writes alone",
+        )),
         _ => None,
     })?;
     Some(
-        WEAK.finding(format!("transactions of `{}` can lose what they have written to `{}`", service.name, topic.name))
+        WEAK.finding(format!("committed transactions of `{}` can lose their writes to `{}`", service.name, topic.name))
             .label(place, label)
-            .label(service.declared, "this is exactly once")
-            .note("When the broker is lost that has acknowledged a write alone, a part of a committed transaction is lost with it.")
+            .label(service.declared, "this processor is exactly-once")
+            .note("If the only broker that acknowledged a write is lost, part of a committed transaction is lost too.")
             .help("write `replication_factor: 3` and `config: { min.insync.replicas: 2 }`"),
     )
 }

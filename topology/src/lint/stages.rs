@@ -8,8 +8,8 @@ use crate::source::Spanned;
 const SINK_MISMATCH: Rule = Rule {
     code: "flow::sink-mismatch",
     severity: Severity::Error,
-    summary: "A sink whose topic has other keys or values than the stage that it reads.",
-    why: "Every reader of the topic decodes its records by what the topic declares.",
+    summary: "A sink whose input has a different key or value type than its topic.",
+    why: "Consumers deserialize records with the types that the topic declares.",
     example: "\
 topics: { clicks: { value: string }, counts: { value: long } }
 producers: { web: { topics: [clicks] } }
@@ -28,7 +28,7 @@ const UNUSED_STAGE: Rule = Rule {
     code: "flow::unused-stage",
     severity: Severity::Warning,
     summary: "A stage that no other stage reads and that is not a sink.",
-    why: "Its records are made and dropped.",
+    why: "Its output is computed and then discarded.",
     example: "\
 topics: { clicks: { value: string }, copies: { value: string } }
 producers: { web: { topics: [clicks] } }
@@ -56,8 +56,8 @@ consumers: { log: { topics: [copies] } }
 const NO_SINK: Rule = Rule {
     code: "flow::no-sink",
     severity: Severity::Warning,
-    summary: "A processor whose flow has no sink, and keeps nothing that one can ask for.",
-    why: "It reads, and nothing comes of it. A service that acts on records without writing others is a consumer.",
+    summary: "A processor with neither a sink nor queryable state.",
+    why: "The processor consumes records but has no output. A service that only acts on records should be a consumer.",
     example: "\
 topics: { clicks: { value: string } }
 producers: { web: { topics: [clicks] } }
@@ -97,8 +97,8 @@ macro_rules! late {
 const LATE: Rule = Rule {
     code: "flow::never-late",
     severity: Severity::Error,
-    summary: "A `late` stage that names another stage than an aggregate with windows.",
-    why: "Records come too late where windows have an end. Every other stage takes them whenever they come.",
+    summary: "A `late` stage whose input is not a windowed aggregate.",
+    why: "Only a windowed aggregate has late records: those that arrive after their window has closed.",
     example: late!("clicks"),
     fix: late!("minutes"),
 };
@@ -127,8 +127,8 @@ macro_rules! orders {
 const ELSE: Rule = Rule {
     code: "flow::else-without-filter",
     severity: Severity::Error,
-    summary: "An `else` stage that names another stage than a filter.",
-    why: "`else` passes on what a filter leaves out. Every other stage passes on all that it reads, or something else.",
+    summary: "An `else` stage whose input is not a filter.",
+    why: "`else` emits the records that a filter rejects, and no other stage has such records.",
     example: orders!("totals"),
     fix: orders!("large"),
 };
@@ -158,9 +158,9 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
 fn never_late(read: &Stage, stage: &Stage) -> Option<Diagnostic> {
     let has_windows = matches!(&read.operation, Operation::Aggregate(aggregate) if aggregate.window.is_some());
     (!has_windows).then(|| {
-        LATE.finding(format!("nothing comes too late for stage `{}`", read.name))
-            .label(stage.declared, "this stage passes on what does")
-            .label(read.declared, "no aggregate with a `window`")
+        LATE.finding(format!("stage `{}` has no late records", read.name))
+            .label(stage.declared, "this stage emits late records")
+            .label(read.declared, "not an aggregate with a `window`")
             .help("name an aggregate that has a `window`")
     })
 }
@@ -171,14 +171,15 @@ fn no_filter(processor: &Processor, read: &Stage, stage: &Stage) -> Option<Diagn
         return None;
     }
     let finding = ELSE
-        .finding(format!("stage `{}` is no filter that leaves something out", read.name))
-        .label(stage.declared, "this stage passes on what a filter leaves out")
-        .label(read.declared, format!("`{}`, and no `filter`", read.operation.word()));
+        .finding(format!("stage `{}` is not a filter, so `else` cannot read it", read.name))
+        .label(stage.declared, "this stage emits the records that a filter rejects")
+        .label(read.declared, format!("this is `{}`, not `filter`", read.operation.word()));
     let filter = processor.inputs(read).next().filter(|_| matches!(read.operation, Operation::Else));
     Some(match filter {
-        Some(filter) => {
-            finding.help(format!("what `{}` leaves out is in `{}`: read that with `from`", read.name, filter.name))
-        }
+        Some(filter) => finding.help(format!(
+            "the records that `{}` rejects are in stage `{}`; read that stage with `from`",
+            read.name, filter.name
+        )),
         None => finding.help("name a stage with `filter`"),
     })
 }
@@ -194,7 +195,7 @@ fn mismatch(topology: &Topology, source: &Stage, topic: &Spanned<TopicId>) -> Op
         return None;
     };
     let finding = SINK_MISMATCH
-        .finding(format!("{what} of stage `{}` do not fit topic `{}`", source.name, target.name))
+        .finding(format!("{what} of stage `{}` do not match topic `{}`", source.name, target.name))
         .label(topic.location, format!("{what} here are {}", describe(topology, made)))
         .label(declared.location, format!("the topic has {}", describe(topology, declared.value)))
         .label(source.declared, "the stage");
@@ -212,10 +213,11 @@ fn help(
         Payload::Schema(id) if what == "values" => {
             finding.help(format!("put a `map` with `into: {}` before the sink", topology[id].name))
         }
-        _ if what == "keys" => finding
-            .note("Keys are passed on as they are, unless a `key_by` makes others.")
-            .help(format!("put a `key_by` before the sink, or give topic `{}` the keys of this stage", target.name)),
-        _ => finding.help("put a `map` before the sink whose `into` is the value of the topic"),
+        _ if what == "keys" => finding.note("Keys are unchanged unless a `key_by` replaces them.").help(format!(
+            "put a `key_by` before the sink, or give topic `{}` the key type of this stage",
+            target.name
+        )),
+        _ => finding.help("put a `map` before the sink, with the topic's value type as its `into`"),
     }
 }
 
@@ -260,10 +262,13 @@ fn unused_stages(service: &Service, processor: &Processor, findings: &mut Vec<Di
         if !is_used && !stage.operation.is_an_end() {
             findings.push(
                 UNUSED_STAGE
-                    .finding(format!("stage `{}` of processor `{}` goes nowhere", stage.name, service.name))
+                    .finding(format!(
+                        "the output of stage `{}` of processor `{}` is not used",
+                        stage.name, service.name
+                    ))
                     .label(stage.declared, "no stage reads it")
-                    .note("Its records are made and dropped.")
-                    .help("remove it, or read it with `from` in another stage"),
+                    .note("Its output is computed and then discarded.")
+                    .help("remove the stage, or read it with `from` in another stage"),
             );
         }
     }
@@ -273,6 +278,6 @@ fn no_sink(service: &Service) -> Diagnostic {
     NO_SINK
         .finding(format!("processor `{}` writes no topic", service.name))
         .label(service.declared, "its flow has no sink")
-        .note("It reads, and nothing comes of it.")
-        .help("add a stage with `sink`, or make it a consumer")
+        .note("The processor consumes records but has no output.")
+        .help("add a stage with `sink`, or declare the service as a consumer")
 }

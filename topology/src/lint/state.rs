@@ -34,7 +34,7 @@ const NO_KEY: Rule = Rule {
     code: "flow::no-key",
     severity: Severity::Error,
     summary: "An `aggregate`, a `dedupe`, a `suppress`, a `process` or a `to_table` over records without a key.",
-    why: "They keep something for each key.",
+    why: "These stages store their state per key.",
     example: clicks!("none", "      counts: { from: clicks, aggregate: count(), into: long }\n", ""),
     fix: clicks!(
         "none",
@@ -46,8 +46,8 @@ const NO_KEY: Rule = Rule {
 const GAPS: Rule = Rule {
     code: "flow::gaps-between-windows",
     severity: Severity::Warning,
-    summary: "Hopping windows that begin later than the last one ended.",
-    why: "Records between two windows are in none, and nobody counts them.",
+    summary: "Hopping windows that advance by more than their size.",
+    why: "Records in the gap between two windows are not aggregated.",
     example: clicks!(
         "string",
         "      counts: { from: clicks, window: { hopping: 1m, every: 5m }, aggregate: count(), into: long }\n",
@@ -63,9 +63,9 @@ const GAPS: Rule = Rule {
 const SUPPRESSED: Rule = Rule {
     code: "flow::suppressed-windows",
     severity: Severity::Error,
-    summary: "A second `suppress` behind an aggregate over windows.",
-    why: "It keeps one value for each key, and a key has one in each window: only that of the last window would be left. The first \
-          one knows the windows.",
+    summary: "A second `suppress` downstream of a windowed aggregate.",
+    why: "Only the first `suppress` distinguishes windows. The second buffers one value per key, so only the result \
+          of the last window would be emitted.",
     example: clicks!(
         "string",
         "      minutes: { from: clicks, window: { tumbling: 1m }, aggregate: count(), into: long }\n      few: { from: minutes, suppress: 5s }\n      counts: { from: few, suppress: 5s }\n",
@@ -81,8 +81,8 @@ const SUPPRESSED: Rule = Rule {
 const TRIED_LATER: Rule = Rule {
     code: "flow::state-out-of-order",
     severity: Severity::Error,
-    summary: "`retry_topics` of a processor that keeps state.",
-    why: "A record that is tried again after others would change state as if it had come after them.",
+    summary: "`retry_topics` on a stateful processor.",
+    why: "A retry topic delivers a record after later records, so state would be updated out of order.",
     example: clicks!(
         "string",
         "      counts: { from: clicks, aggregate: count(), into: long }\n",
@@ -94,8 +94,8 @@ const TRIED_LATER: Rule = Rule {
 const OWN_TOPIC: Rule = Rule {
     code: "flow::own-topic",
     severity: Severity::Error,
-    summary: "A topic that a flow keeps for itself, whose name is too long or another topic's.",
-    why: "A processor writes what it keeps to topics that are called after its group and the stage.",
+    summary: "An internal topic of a flow whose name is taken or too long.",
+    why: "Changelog and repartition topics are named after the processor's group and the stage.",
     example: "\
 topics: { clicks: { key: string, value: string }, t-count-counts-changelog: { key: string, value: long } }
 producers: { web: { topics: [clicks] } }
@@ -114,8 +114,10 @@ consumers: { log: { topics: [t-count-counts-changelog] } }
 const NOT_ON_DISK: Rule = Rule {
     code: "flow::nothing-on-disk",
     severity: Severity::Warning,
-    summary: "`store: disk` of a processor that has nothing to put there.",
-    why: "On disk are tables, and aggregates without windows. What only lasts a while is always in memory.",
+    summary: "`store: disk` on a processor that has no state that can be stored on disk.",
+    why: "`store: disk` applies only to the values of unversioned tables, unwindowed aggregations and foreign-key \
+          joins. All other state stays in memory, including `process` state and foreign-key indexes, which do not \
+          expire.",
     example: clicks!(
         "string",
         "      counts: { from: clicks, window: { tumbling: 1m }, aggregate: count(), into: long }\n",
@@ -127,13 +129,15 @@ const NOT_ON_DISK: Rule = Rule {
 const STANDBY_WITHOUT_STATE: Rule = Rule {
     code: "flow::standby-without-state",
     severity: Severity::Warning,
-    summary: "`standby: true` of a processor that keeps nothing.",
-    why: "Every instance then has a copy of what the others keep, so that it can go on at once where one of them ends.",
+    summary: "`standby: true` on a stateless processor.",
+    why: "Standby replicas copy state to other instances for fast failover. A stateless processor has no state to \
+          copy.",
     example: clicks!("string", "      counts: { from: clicks, into: long, map: \"1\" }\n", "    standby: true\n"),
     fix: clicks!("string", "      counts: { from: clicks, aggregate: count(), into: long }\n", "    standby: true\n"),
 };
 
-pub(super) const RULES: &[Rule] = &[NO_KEY, GAPS, SUPPRESSED, TRIED_LATER, OWN_TOPIC, NOT_ON_DISK, STANDBY_WITHOUT_STATE];
+pub(super) const RULES: &[Rule] =
+    &[NO_KEY, GAPS, SUPPRESSED, TRIED_LATER, OWN_TOPIC, NOT_ON_DISK, STANDBY_WITHOUT_STATE];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     shared_topics(topology, findings);
@@ -169,9 +173,16 @@ fn not_on_disk(service: &Service, processor: &Processor) -> Option<Diagnostic> {
     let fits = processor.flow.iter().any(|stage| stage.operation.fits_on_disk());
     (!fits).then(|| {
         NOT_ON_DISK
-            .finding(format!("processor `{}` has nothing to put on disk", service.name))
-            .label(state.location, "no stage follows this")
-            .note("On disk are tables, and aggregates without windows. What only lasts a while is always in memory.")
+            .finding(format!(
+                "`store: disk` has no effect: processor `{}` has no state that can be stored on disk",
+                service.name
+            ))
+            .label(state.location, "no stage uses this setting")
+            .note(
+                "`store: disk` applies only to the values of unversioned tables, unwindowed aggregations and \
+                 foreign-key joins. All other state stays in memory, including `process` state and foreign-key \
+                 indexes, which do not expire.",
+            )
             .help("remove `store`")
     })
 }
@@ -180,9 +191,9 @@ fn standby_without_state(service: &Service, processor: &Processor) -> Option<Dia
     let standby = processor.standby.filter(|_| !processor.has_state())?;
     Some(
         STANDBY_WITHOUT_STATE
-            .finding(format!("processor `{}` keeps nothing that there could be copies of", service.name))
-            .label(standby, "no stage follows this")
-            .note("It is ready at once on any instance as it is.")
+            .finding(format!("`standby` has no effect: processor `{}` is stateless", service.name))
+            .label(standby, "no stage uses this setting")
+            .note("A stateless processor fails over without restoring state.")
             .help("remove `standby`"),
     )
 }
@@ -191,10 +202,10 @@ fn no_key(processor: &Processor, stage: &Stage) -> Option<Diagnostic> {
     let from = processor.inputs(stage).next().filter(|from| from.key == Payload::Nothing)?;
     Some(
         NO_KEY
-            .finding(format!("records of stage `{}` have no key to be told apart by", from.name))
+            .finding(format!("stage `{}` has no keys, but a stateful stage reads it", from.name))
             .label(stage.declared, "this stage needs keys")
-            .label(from.declared, "nothing is a key here")
-            .help(format!("put a stage before it such as `keyed: {{ from: {}, key_by: ... }}`", from.name)),
+            .label(from.declared, "these records have no key")
+            .help(format!("add an upstream stage such as `keyed: {{ from: {}, key_by: ... }}`", from.name)),
     )
 }
 
@@ -203,9 +214,9 @@ fn gaps(stage: &Stage, aggregate: &Aggregate) -> Option<Diagnostic> {
     let WindowShape::Regular { size, every } = window.shape else { return None };
     (every > size).then(|| {
         GAPS.finding(format!("windows of stage `{}` leave gaps", stage.name))
-            .label(window.declared, format!("{size:?} long, every {every:?}"))
-            .note("Records between two windows are in none.")
-            .help("let a window begin at least as often as one is long")
+            .label(window.declared, format!("size {size:?}, advancing every {every:?}"))
+            .note("Records in the gap between two windows are not aggregated.")
+            .help("make `every` no longer than the window size")
     })
 }
 
@@ -215,21 +226,21 @@ fn suppressed(processor: &Processor, stage: &Stage) -> Option<Diagnostic> {
         processor.windows_before(first).filter(|_| matches!(first.operation, Operation::Suppress { .. }))?;
     Some(
         SUPPRESSED
-            .finding(format!("stage `{}` would leave out windows", stage.name))
+            .finding(format!("stage `{}` would drop window results", stage.name))
             .label(stage.declared, "one value for each key")
             .label(window.declared, "but a key has one in each window")
-            .note("Of several windows only the value of the last one would be left.")
-            .help(format!("remove the stage, and let `{}` wait for longer", first.name)),
+            .note("Only the result of the last window of each key would be emitted.")
+            .help(format!("remove the stage, and increase the duration of `{}`", first.name)),
     )
 }
 
 fn tried_later(service: &Service, reading: &Reading) -> Option<Diagnostic> {
     (!reading.on_error.retry_topics.is_empty()).then(|| {
         TRIED_LATER
-            .finding(format!("processor `{}` keeps state and cannot try records again later", service.name))
+            .finding(format!("processor `{}` is stateful and cannot use retry topics", service.name))
             .label(service.declared, "this processor has `retry_topics`")
-            .note("A record that comes after others would change state as if it had been written after them.")
-            .help("leave `retry_topics` out; `retries` try a record again before the next one")
+            .note("A retry topic delivers a record after later records, so state would be updated out of order.")
+            .help("remove `retry_topics`; `retries` retries a record in place and preserves the order")
     })
 }
 
@@ -242,11 +253,14 @@ fn shared_topics(topology: &Topology, findings: &mut Vec<Diagnostic>) {
             let Some(first) = owners.insert(own.name, stage) else { continue };
             findings.push(
                 OWN_TOPIC
-                    .finding(format!("stages `{}` and `{}` would both have the topic `{name}`", first.name, stage.name))
+                    .finding(format!(
+                        "stages `{}` and `{}` would share the internal topic `{name}`",
+                        first.name, stage.name
+                    ))
                     .label(first.declared, "this stage")
                     .label(stage.was.as_ref().map_or(stage.declared, |was| was.location), "and this one")
-                    .note("Topics of a stage are called after the group, and after the stage or what it `was`.")
-                    .help("give one of the two another name, or its processor another `group`"),
+                    .note("Internal topics are named after the group and the stage, or the stage's `was`.")
+                    .help("rename one of the stages, or give its processor another `group`"),
             );
         }
     }
@@ -257,19 +271,22 @@ fn own_topics(topology: &Topology, service: &Service, processor: &Processor, fin
     if let Some(name) = longest.filter(|name| name.len() > LONGEST_NAME) {
         findings.push(
             OWN_TOPIC
-                .finding(format!("names of processor `{}` and its stages are too long", service.name))
-                .label(service.declared, format!("a topic of its own would have {} characters", name.len()))
-                .note(format!("Names of topics have at most {LONGEST_NAME} characters."))
-                .help("write a shorter `group`, or shorter names of stages"),
+                .finding(format!("internal topic names of processor `{}` are too long", service.name))
+                .label(service.declared, format!("an internal topic name would have {} characters", name.len()))
+                .note(format!("A topic name has at most {LONGEST_NAME} characters."))
+                .help("use a shorter `group` or shorter stage names"),
         );
     }
     for own in topology.flow_topics(service) {
         let taken = topology.topics.iter().find(|topic| topic.name == own.name);
         findings.extend(taken.map(|topic| {
             OWN_TOPIC
-                .finding(format!("topic `{}` has the name of one that processor `{}` keeps", topic.name, service.name))
+                .finding(format!(
+                    "topic `{}` has the name of an internal topic of processor `{}`",
+                    topic.name, service.name
+                ))
                 .label(topic.declared, "this topic")
-                .label(service.declared, "this processor makes its own")
+                .label(service.declared, "this processor creates a topic with the same name")
                 .help("rename the topic, or give the processor another `group`")
         }));
     }

@@ -29,8 +29,9 @@ macro_rules! windows {
 const UNEVEN: Rule = Rule {
     code: "flow::uneven-windows",
     severity: Severity::Warning,
-    summary: "Hopping windows whose length is no multiple of `every`.",
-    why: "Some records are in one window more than others, by when they come: totals of several windows count them unevenly.",
+    summary: "Hopping windows whose size is not a multiple of `every`.",
+    why: "Depending on their timestamp, some records fall into one more window than others, so totals across windows \
+          weight them unevenly.",
     example: windows!("hopping: 5m, every: 2m", ""),
     fix: windows!("hopping: 6m, every: 2m", ""),
 };
@@ -38,9 +39,9 @@ const UNEVEN: Rule = Rule {
 const LONG_GRACE: Rule = Rule {
     code: "flow::grace-longer-than-window",
     severity: Severity::Warning,
-    summary: "Windows that take late records for longer than they last.",
-    why: "The two are easily mistaken for each other. All windows within the grace are open at once, and in memory, and \
-          `emit: final` waits for all of it.",
+    summary: "A window whose grace period is longer than its size.",
+    why: "The two values are easily swapped. All windows within the grace period are open and in memory at once, and \
+          `emit: final` waits for the whole grace period.",
     example: windows!("tumbling: 10s, grace: 1m", ""),
     fix: windows!("tumbling: 1m, grace: 10s", ""),
 };
@@ -48,8 +49,9 @@ const LONG_GRACE: Rule = Rule {
 const NO_LETTERS: Rule = Rule {
     code: "flow::late-without-dlq",
     severity: Severity::Error,
-    summary: "`late: dead_letter` in a processor that has no dead letters, or beside a stage that reads what is late.",
-    why: "A late record fails then. It would stop the service or be skipped, and no stage gets what has failed.",
+    summary: "`late: dead_letter` in a processor without a dead-letter topic, or together with a `late` stage.",
+    why: "With `late: dead_letter`, a late record fails. Without a dead-letter topic it stops the service or is \
+          skipped, and a `late` stage never receives failed records.",
     example: windows!("tumbling: 1m, late: dead_letter", ""),
     fix: windows!("tumbling: 1m, late: dead_letter", "    on_error: { then: dead_letter }\n"),
 };
@@ -57,9 +59,9 @@ const NO_LETTERS: Rule = Rule {
 const WAITS: Rule = Rule {
     code: "flow::waits-for-records",
     severity: Severity::Advice,
-    summary: "A stage that waits for time to pass, in a processor without `idle`.",
-    why: "Time is that of the records. While none comes to a partition, its last window does not end, what is held back stays, and \
-          no timer rings.",
+    summary: "A stage that waits for stream time to advance, in a processor without `idle`.",
+    why: "Stream time (the watermark) advances only when records arrive. On an idle partition the last window stays \
+          open, suppressed results are not emitted, and timers do not fire.",
     example: windows!("tumbling: 1m, emit: final", ""),
     fix: windows!("tumbling: 1m, emit: final", "    idle: 30s\n"),
 };
@@ -67,9 +69,9 @@ const WAITS: Rule = Rule {
 const NEEDLESS_IDLE: Rule = Rule {
     code: "flow::nothing-waits",
     severity: Severity::Warning,
-    summary: "`idle` of a processor in which no stage waits for time to pass.",
-    why: "It lets windows with `emit: final` end, `suppress` and joins of streams pass on what has waited, and timers ring. Other \
-          stages pass on at once.",
+    summary: "`idle` on a processor in which no stage waits for stream time to advance.",
+    why: "The idle timeout closes windows with `emit: final`, releases records buffered by `suppress` and \
+          stream-stream joins, and fires timers. All other stages emit immediately.",
     example: windows!("tumbling: 1m", "    idle: 30s\n"),
     fix: windows!("tumbling: 1m, emit: final", "    idle: 30s\n"),
 };
@@ -77,9 +79,9 @@ const NEEDLESS_IDLE: Rule = Rule {
 const APPEND_TIME: Rule = Rule {
     code: "flow::append-time",
     severity: Severity::Warning,
-    summary: "Windows or joins by time over a topic whose brokers set the time of each record.",
-    why: "With `LogAppendTime`, a record has the time at which it arrived. One that was on its way for long, or is written again, \
-          counts in another window than the one in which it happened.",
+    summary: "A window or time-based join over a topic with broker-assigned timestamps.",
+    why: "With `LogAppendTime`, a record's timestamp is its ingestion time, not its event time. A delayed or \
+          rewritten record is then assigned to the wrong window.",
     example: "\
 topics:
   clicks: { key: string, value: long, config: { message.timestamp.type: LogAppendTime } }
@@ -111,9 +113,9 @@ consumers: { log: { topics: [counts] } }
 const FORGOTTEN: Rule = Rule {
     code: "flow::window-outlasts-topic",
     severity: Severity::Warning,
-    summary: "Windows or joins that last longer, with their grace, than the topic keeps records.",
-    why: "What is kept of them does not depend on the topic. But `replay` and `processors reset` make it anew from there, and would \
-          not find all records of even one window.",
+    summary: "A window or join whose duration, including grace, exceeds the retention of its source topic.",
+    why: "Existing state does not depend on the source topic. But `replay` and `processors reset` rebuild state from \
+          that topic, which would not hold all records of even one window.",
     example: "\
 topics: { clicks: { key: string, value: string, retention: 1d }, counts: { key: string, value: long } }
 producers: { web: { topics: [clicks] } }
@@ -168,15 +170,17 @@ fn no_letters(processor: &Processor, stage: &Stage, window: &Window) -> Option<D
         matches!(other.operation, Operation::Late) && processor.inputs(other).any(|read| read.name == stage.name)
     };
     if let Some(reader) = processor.flow.iter().find(reads_late) {
-        let finding = finding(format!("stage `{}` gets none of the late records of `{}`", reader.name, stage.name));
+        let finding = finding(format!("stage `{}` never receives the late records of `{}`", reader.name, stage.name));
         return Some(
-            finding.label(reader.declared, "so none comes here").help("remove this stage, or `late` of the window"),
+            finding
+                .label(reader.declared, "so none reaches this stage")
+                .help("remove this stage, or remove `late` from the window"),
         );
     }
     (processor.reading.on_error.then != Then::DeadLetter).then(|| {
-        finding(format!("late records of stage `{}` cannot become dead letters", stage.name))
-            .note("What becomes of a record that fails is up to `on_error` of its processor.")
-            .help("write `on_error: { then: dead_letter }` beside `flow`")
+        finding(format!("late records of stage `{}` cannot be dead-lettered", stage.name))
+            .note("The processor's `on_error` determines what happens to a failed record.")
+            .help("add `on_error: { then: dead_letter }` to the processor")
     })
 }
 
@@ -204,10 +208,10 @@ fn uneven(stage: &Stage, window: &Window) -> Option<Diagnostic> {
     let fewest = size.as_millis().checked_div(every.as_millis())?;
     (every < size && !size.as_millis().is_multiple_of(every.as_millis())).then(|| {
         UNEVEN
-            .finding(format!("records are in {fewest} or in {} windows of stage `{}`", fewest + 1, stage.name))
-            .label(window.declared, format!("{size:?} long, every {every:?}"))
-            .note("Totals of several windows count them unevenly.")
-            .help("make the length a multiple of `every`")
+            .finding(format!("records fall into either {fewest} or {} windows of stage `{}`", fewest + 1, stage.name))
+            .label(window.declared, format!("size {size:?}, advancing every {every:?}"))
+            .note("Totals across windows weight records unevenly.")
+            .help("make the window size a multiple of `every`")
     })
 }
 
@@ -215,10 +219,10 @@ fn long_grace(stage: &Stage, window: &Window) -> Option<Diagnostic> {
     let (length, grace) = (window.length(), window.grace);
     (grace > length).then(|| {
         LONG_GRACE
-            .finding(format!("windows of stage `{}` are shorter than their grace", stage.name))
-            .label(window.declared, format!("{length:?} long, and open for {grace:?} more"))
-            .note("All windows within the grace are open at once, and in memory.")
-            .help(format!("if records do come so late, say so with `allow: {{ {}: REASON }}`", LONG_GRACE.code))
+            .finding(format!("windows of stage `{}` are shorter than their grace period", stage.name))
+            .label(window.declared, format!("size {length:?}, grace period {grace:?}"))
+            .note("All windows within the grace period are open and in memory at once.")
+            .help(format!("if records do arrive this late, add `allow: {{ {}: REASON }}`", LONG_GRACE.code))
     })
 }
 
@@ -229,19 +233,25 @@ fn idleness(service: &Service, processor: &Processor) -> Option<Diagnostic> {
     match &processor.idle {
         None => processor.flow.iter().find(surely_waits).map(|stage| {
             WAITS
-                .finding(format!("stage `{}` passes on nothing while no records come", stage.name))
-                .label(stage.declared, "it waits for a later record")
-                .note("Time is that of the records, so the last results of a quiet partition wait with it.")
+                .finding(format!("stage `{}` emits nothing while its input is idle", stage.name))
+                .label(stage.declared, "this stage waits for stream time to advance")
+                .note(
+                    "Stream time advances only when records arrive, so the last results of an idle partition are \
+                     delayed.",
+                )
                 .help(format!(
-                    "add `idle: 1m` to processor `{}`, to let time pass after a minute without records",
+                    "add `idle: 1m` to processor `{}` to advance stream time after a minute without records",
                     service.name
                 ))
         }),
         Some(idle) => processor.flow.iter().find(holds_back).is_none().then(|| {
             NEEDLESS_IDLE
-                .finding(format!("nothing in processor `{}` waits for time to pass", service.name))
-                .label(idle.location, "no stage follows this")
-                .note("Windows pass on every change at once, unless they have `emit: final`.")
+                .finding(format!(
+                    "`idle` has no effect: no stage of processor `{}` waits for stream time",
+                    service.name
+                ))
+                .label(idle.location, "no stage uses this setting")
+                .note("Windows emit every update immediately, unless they have `emit: final`.")
                 .help("remove `idle`")
         }),
     }
@@ -252,11 +262,14 @@ fn append_time(topology: &Topology, stage: &Stage, source: &Stage) -> Option<Dia
     let kind = topic.config.get("message.timestamp.type").filter(|kind| kind.value == "LogAppendTime")?;
     Some(
         APPEND_TIME
-            .finding(format!("stage `{}` goes by when records have arrived in `{}`", stage.name, topic.name))
-            .label(stage.declared, "this stage goes by time")
-            .label(kind.location, "brokers replace the time of each record")
-            .note("A record that was on its way for long counts in another window than the one in which it happened.")
-            .help(format!("give stage `{}` the time of the event, such as `time: created_at`", source.name)),
+            .finding(format!(
+                "stage `{}` uses the ingestion time of topic `{}` instead of event time",
+                stage.name, topic.name
+            ))
+            .label(stage.declared, "this stage depends on timestamps")
+            .label(kind.location, "brokers overwrite the timestamp of each record")
+            .note("A delayed record is assigned to a window by its arrival time, not by its event time.")
+            .help(format!("set the event time on stage `{}`, such as `time: created_at`", source.name)),
     )
 }
 
@@ -266,10 +279,10 @@ fn forgotten(topology: &Topology, (stage, span): (&Stage, Duration), source: &St
     let kept = Duration::from_millis(retention.value.parse().ok()?);
     (kept < span).then(|| {
         FORGOTTEN
-            .finding(format!("stage `{}` goes over more time than topic `{}` keeps", stage.name, topic.name))
-            .label(stage.declared, format!("{span:?}, with the grace"))
+            .finding(format!("stage `{}` spans more time than topic `{}` retains", stage.name, topic.name))
+            .label(stage.declared, format!("{span:?}, including the grace period"))
             .label(retention.location, format!("{kept:?}"))
             .note("`replay` and `processors reset` would not find all records of even one window.")
-            .help("let the topic keep its records for longer")
+            .help("increase the retention of the topic")
     })
 }

@@ -11,8 +11,9 @@ use crate::source::Location;
 const NAME_COLLISION: Rule = Rule {
     code: "topic::name-collision",
     severity: Severity::Error,
-    summary: "Two topics whose names differ in `.` and `_` only.",
-    why: "Kafka writes `.` as `_` in the names of metrics, so the two would be one there; it refuses to create the second.",
+    summary: "Two topics whose names differ only in `.` and `_`.",
+    why: "Kafka replaces `.` with `_` in metric names, so the two names collide and Kafka refuses to create the \
+          second topic.",
     example: "\
 topics: { shop.orders: { value: string }, shop_orders: { value: string } }
 producers: { web: { topics: [shop.orders, shop_orders] } }
@@ -28,9 +29,9 @@ consumers: { log: { topics: [shop.orders, shop.baskets] } }
 const INTERNAL_NAME: Rule = Rule {
     code: "topic::internal-name",
     severity: Severity::Error,
-    summary: "A topic with the name of one that Kafka or the schema registry keeps for itself.",
-    why: "Kafka keeps offsets, transactions and shares in topics of these names, and the registry its schemas. A record of \
-          another kind in them breaks whoever reads them.",
+    summary: "A topic with the name of an internal topic of Kafka or the schema registry.",
+    why: "Kafka stores offsets, transaction state and share-group state in these topics, and the registry stores its \
+          schemas. Any other record in them breaks the component that reads them.",
     example: "\
 topics: { _schemas: { value: string } }
 producers: { web: { topics: [_schemas] } }
@@ -47,8 +48,8 @@ const TOO_MANY_PARTITIONS: Rule = Rule {
     code: "topic::too-many-partitions",
     severity: Severity::Warning,
     summary: "A topic with more than 1000 partitions.",
-    why: "Each partition costs file handles and memory on every replica, and longer elections when a broker stops. The \
-          number can grow later, and can never shrink.",
+    why: "Each partition uses file handles and memory on every replica, and prolongs leader election when a broker \
+          stops. The partition count can be increased later, but never decreased.",
     example: "\
 topics: { clicks: { value: string, partitions: 5000 } }
 producers: { web: { topics: [clicks] } }
@@ -65,7 +66,7 @@ const COMPACTED_WITHOUT_KEY: Rule = Rule {
     code: "topic::compacted-without-key",
     severity: Severity::Error,
     summary: "A compacted topic without keys.",
-    why: "Compaction keeps the last record of each key. Kafka refuses records without a key on a compacted topic.",
+    why: "Compaction retains the last record of each key, so Kafka rejects records without a key on a compacted topic.",
     example: "\
 topics: { customers: { value: string, cleanup: compact } }
 producers: { web: { topics: [customers] } }
@@ -81,9 +82,9 @@ consumers: { log: { topics: [customers] } }
 const UNUSED_RETENTION: Rule = Rule {
     code: "topic::unused-retention",
     severity: Severity::Warning,
-    summary: "A retention on a topic whose cleanup never deletes.",
-    why: "With `cleanup: compact` the last record of each key stays for ever; `retention.ms` and `retention.bytes` have an \
-          effect with `delete` only. Data that must go after a time stays.",
+    summary: "A retention on a topic whose cleanup policy does not include `delete`.",
+    why: "With `cleanup: compact`, the last record of each key is retained forever; `retention.ms` and \
+          `retention.bytes` apply only with `delete`. Data that is supposed to expire does not.",
     example: "\
 topics: { customers: { key: string, value: string, cleanup: compact, retention: 7d } }
 producers: { web: { topics: [customers] } }
@@ -99,9 +100,9 @@ consumers: { log: { topics: [customers] } }
 const UNCLEAN_ELECTION: Rule = Rule {
     code: "topic::unclean-election",
     severity: Severity::Warning,
-    summary: "A topic that lets a replica become leader that has not all records.",
-    why: "With `unclean.leader.election.enable` a partition stays available when all of its up-to-date replicas are gone, and \
-          every record that the new leader lacks is lost, although its producer was told that it was written.",
+    summary: "A topic that allows an out-of-sync replica to become leader.",
+    why: "With `unclean.leader.election.enable`, a partition stays available when all in-sync replicas are down, but \
+          every acknowledged record that the new leader lacks is lost.",
     example: "\
 topics: { clicks: { value: string, config: { unclean.leader.election.enable: true } } }
 producers: { web: { topics: [clicks] } }
@@ -139,10 +140,10 @@ fn name_collisions(topology: &Topology, findings: &mut Vec<Diagnostic>) {
         if other.declared != topic.declared {
             findings.push(
                 NAME_COLLISION
-                    .finding(format!("topics `{}` and `{}` have one name in Kafka's metrics", other.name, topic.name))
-                    .label(topic.declared, "Kafka refuses to create this one")
-                    .label(other.declared, "because of this one")
-                    .note("Kafka writes `.` as `_` in the names of metrics.")
+                    .finding(format!("topics `{}` and `{}` collide in Kafka's metric names", other.name, topic.name))
+                    .label(topic.declared, "Kafka refuses to create this topic")
+                    .label(other.declared, "it collides with this topic")
+                    .note("Kafka replaces `.` with `_` in metric names.")
                     .help("use either `.` or `_` in the names of all topics"),
             );
         }
@@ -158,9 +159,9 @@ fn internal_name(topic: &Topic) -> Option<Diagnostic> {
     let owner = if topic.name.as_str() == "_schemas" { "the schema registry" } else { "Kafka" };
     is_internal(topic.name.as_str()).then(|| {
         INTERNAL_NAME
-            .finding(format!("topic `{}` has the name of a topic of {owner}", topic.name))
+            .finding(format!("topic `{}` has the name of an internal topic of {owner}", topic.name))
             .label(topic.declared, "this name")
-            .note("Records of another kind in it break whoever reads them.")
+            .note("Any other record in that topic breaks the component that reads it.")
             .help("choose another name")
     })
 }
@@ -170,15 +171,15 @@ fn compacted_without_key(topic: &Topic) -> Option<Diagnostic> {
         return None;
     }
     let finding = COMPACTED_WITHOUT_KEY
-        .finding(format!("topic `{}` is compacted and has no keys", topic.name))
+        .finding(format!("topic `{}` is compacted but has no key", topic.name))
         .label(topic.key.location, "no key");
     let finding = match topic.config.get("cleanup.policy") {
-        Some(policy) => finding.label(policy.location, "compaction is asked for here"),
+        Some(policy) => finding.label(policy.location, "compaction is enabled here"),
         None => finding,
     };
     Some(
         finding
-            .note("Compaction keeps the last record of each key; Kafka refuses a record without one.")
+            .note("Compaction retains the last record of each key, so Kafka rejects a record without a key.")
             .help("add `key: string`, or remove the compaction"),
     )
 }
@@ -193,8 +194,8 @@ fn unused_retention(topic: &Topic) -> Option<Diagnostic> {
         UNUSED_RETENTION
             .finding(format!("retention of topic `{}` has no effect", topic.name))
             .label(retention.location, "never applied")
-            .label(policy.location, "because nothing is deleted")
-            .note("With `compact` alone the last record of each key stays for ever.")
+            .label(policy.location, "this policy never deletes by age or size")
+            .note("With `compact` alone, the last record of each key is retained forever.")
             .help("write `cleanup: [compact, delete]`, or remove the retention"),
     )
 }
@@ -206,9 +207,12 @@ fn too_many_partitions(topology: &Topology, findings: &mut Vec<Diagnostic>) {
         findings.push(
             TOO_MANY_PARTITIONS
                 .finding(format!("{} {} {partitions} partitions", subject(&topics), verb(&topics, "has", "have")))
-                .label(partitions.location, "asked for here")
-                .note("Each costs memory and file handles on every replica; their number can never shrink.")
-                .help("take a small multiple of the instances that will read it"),
+                .label(partitions.location, "set here")
+                .note(
+                    "Each partition uses memory and file handles on every replica, and the count can never be \
+                     decreased.",
+                )
+                .help("use a small multiple of the number of consumer instances"),
         );
     }
 }
@@ -222,8 +226,8 @@ fn unclean_election(topology: &Topology, findings: &mut Vec<Diagnostic>) {
         findings.push(
             UNCLEAN_ELECTION
                 .finding(format!("{} may lose acknowledged records", subject(&topics)))
-                .label(location, "a replica that lacks records may become leader")
-                .help("remove the setting, unless being available matters more than the records"),
+                .label(location, "an out-of-sync replica may become leader")
+                .help("remove the setting, unless availability matters more than durability"),
         );
     }
 }

@@ -14,7 +14,7 @@ const UNUSED_SCHEMA: Rule = Rule {
     code: "schema::unused",
     severity: Severity::Warning,
     summary: "A schema that no topic, no `into` and no other schema uses.",
-    why: "It is read, generated and compiled for nobody. Often a topic still names an older schema.",
+    why: "The schema is parsed, generated and compiled needlessly. Often a topic still refers to an older schema.",
     example: "schemas: { order: schemas/order.avsc }\n",
     fix: "\
 schemas: { order: schemas/order.avsc }
@@ -27,9 +27,9 @@ consumers: { billing: { topics: [orders] } }
 const NO_CONSUMER: Rule = Rule {
     code: "topic::no-consumer",
     severity: Severity::Warning,
-    summary: "A topic that is written and that no consumer and no processor reads.",
-    why: "Its records are stored, replicated and paid for, and nothing comes of them. If another system reads it, this \
-          is fine.",
+    summary: "A topic that is written, but that no consumer or processor reads.",
+    why: "Its records are stored, replicated and paid for, but never used. This is fine if another system reads the \
+          topic.",
     example: "\
 topics: { clicks: { value: string } }
 producers: { web: { topics: [clicks] } }
@@ -44,8 +44,8 @@ consumers: { counter: { topics: [clicks] } }
 const NO_PRODUCER: Rule = Rule {
     code: "topic::no-producer",
     severity: Severity::Warning,
-    summary: "A topic that is read and that no producer and no processor writes.",
-    why: "Its readers wait for ever. If another system writes it, this is fine.",
+    summary: "A topic that is read, but that no producer or processor writes.",
+    why: "Its consumers never receive a record. This is fine if another system writes the topic.",
     example: "\
 topics: { clicks: { value: string } }
 consumers: { counter: { topics: [clicks] } }
@@ -60,8 +60,8 @@ consumers: { counter: { topics: [clicks] } }
 const UNUSED_TOPIC: Rule = Rule {
     code: "topic::unused",
     severity: Severity::Warning,
-    summary: "A topic that nobody writes and nobody reads.",
-    why: "Its partitions cost memory and file handles on every replica. Often a service still names an older topic.",
+    summary: "A topic that no service writes or reads.",
+    why: "Its partitions use memory and file handles on every replica. Often a service still refers to an older topic.",
     example: "topics: { clicks: { value: string } }\n",
     fix: "\
 topics: { clicks: { value: string } }
@@ -159,12 +159,12 @@ fn unused_topics(topology: &Topology, flows: &Flows, findings: &mut Vec<Diagnost
             (false, true) => NO_PRODUCER
                 .finding(format!("topic `{name}` has no producer"))
                 .label(topic.declared, "read, but never written")
-                .note("Its readers wait for ever.")
+                .note("Its consumers never receive a record.")
                 .help("add a producer or a processor that writes it, unless another system does"),
             (false, false) => UNUSED_TOPIC
                 .finding(format!("topic `{name}` is not used"))
-                .label(topic.declared, "nobody writes it and nobody reads it")
-                .help("remove it, or name it in a producer and a consumer"),
+                .label(topic.declared, "no service writes or reads it")
+                .help("remove the topic, or add it to a producer and a consumer"),
         };
         findings.push(finding);
     }

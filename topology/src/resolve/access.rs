@@ -101,16 +101,16 @@ fn beginning<N: std::str::FromStr, T>(
     if let Some(start) = text.value.strip_suffix('*').filter(|start| start.parse::<N>().is_ok()) {
         return Some(Spanned::new(Granted::Beginning(start.to_owned()), text.location));
     }
-    let message = format!("`{}` is no pattern that brokers know", Shortened(text.value));
+    let message = format!("`{}` is not a pattern that a grant supports", Shortened(text.value));
     let finding = Diagnostic::error("access::pattern", message);
     findings.push(
         field
-            .point(finding, "neither a name nor the beginning of names")
+            .point(finding, "neither a name nor a prefix")
             .note(
-                "Kafka grants rights to one name, or to all names with a common beginning. To everything would be to the \
-                 cluster's own topics and groups too.",
+                "A grant matches a literal name or a prefix. A grant for every name would also cover the cluster's \
+                 internal topics and groups.",
             )
-            .help(format!("name each {noun}, or write how their names begin, such as `orders-*`")),
+            .help(format!("list each {noun}, or write a prefix such as `orders-*`")),
     );
     None
 }

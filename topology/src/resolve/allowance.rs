@@ -81,7 +81,7 @@ fn read(field: Option<Field<'_>>, scope: Location, found: &mut Vec<Allowance>, f
 /// Why a code cannot be allowed.
 fn refusal(code: &Spanned<String>, findings: &mut Findings) -> Option<Diagnostic> {
     let Some(rule) = explain::explain(&code.value) else {
-        let message = format!("there is no finding with the code `{}`", Shortened(&code.value));
+        let message = format!("`{}` is not a known lint code", Shortened(&code.value));
         let finding = Diagnostic::error("allow::unknown-code", message).label(code.location, "no such code");
         let nearest = findings.nearest(&code.value, explain::rules().map(|rule| rule.code));
         return Some(match nearest {
@@ -92,14 +92,14 @@ fn refusal(code: &Spanned<String>, findings: &mut Findings) -> Option<Diagnostic
     (rule.severity == Severity::Error).then(|| {
         Diagnostic::error("allow::error", format!("`{code}` is an error, which cannot be allowed"))
             .label(code.location, "this code")
-            .note("What has an error cannot run.")
-            .help(format!("mend it; `topology explain {code}` shows how"))
+            .note("A topology with an error cannot run.")
+            .help(format!("fix the error; `topology explain {code}` shows how"))
     })
 }
 
 fn no_reason(code: &Spanned<String>) -> Diagnostic {
     Diagnostic::error("allow::no-reason", format!("`{code}` is allowed without a reason"))
-        .label(code.location, "why?")
-        .note("Whoever reads the manifest later must see whether the reason still holds.")
+        .label(code.location, "no reason given")
+        .note("The reason lets a later reader check whether the exception still applies.")
         .help(format!("write `{code}: REASON`"))
 }

@@ -86,8 +86,10 @@ impl<'t, Id: Copy> Declared<'t, Id> {
         let (section, count) = (self.section, self.names.len());
         let names: Vec<_> = words.iter().copied().chain(self.names.keys().copied()).take(SHOWN).collect();
         match count {
-            0 if words.is_empty() => format!("declare it under `{section}`, which declares nothing yet"),
-            _ if words.len() + count > SHOWN => format!("declare it under `{section}`, which declares {count} others"),
+            0 if words.is_empty() => format!("declare it under `{section}`, which is empty"),
+            _ if words.len() + count > SHOWN => {
+                format!("declare it under `{section}`, which has {count} other entries")
+            }
             _ => format!("declare it under `{section}`, or write {}", either(&names)),
         }
     }

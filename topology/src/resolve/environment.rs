@@ -173,15 +173,18 @@ fn kafka(fields: &Fields<'_>, findings: &mut Findings) -> KafkaCluster {
 }
 
 fn version(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<String>> {
-    const VERSION_RULE: &str = "Each of the numbers is at most 65535 and has no zeros before it.";
+    const VERSION_RULE: &str = "Each number is at most 65535 and has no leading zeros.";
     let text = field.text("a version such as \"4.3.1\"", findings)?;
     let is_number = |part: &str| part.parse::<u16>().is_ok_and(|number| number.to_string() == part);
     if text.value.split('.').count() == 3 && text.value.split('.').all(is_number) {
         return Some(Spanned::new(text.value.to_owned(), text.location));
     }
-    let finding = Diagnostic::error("cluster::version", format!("`{}` is not a version of Kafka", text.value));
+    let finding = Diagnostic::error("cluster::version", format!("`{}` is not a Kafka version", text.value));
     findings.push(
-        field.point(finding, "three numbers with dots are expected").note(VERSION_RULE).help("write such as \"4.3.1\""),
+        field
+            .point(finding, "expected three numbers separated by dots")
+            .note(VERSION_RULE)
+            .help("write a version such as \"4.3.1\""),
     );
     None
 }
@@ -192,9 +195,9 @@ fn check_coordination(cluster: &KafkaCluster, findings: &mut Findings) {
         findings.push(
             Diagnostic::error(
                 "cluster::no-zookeeper",
-                format!("Kafka {} does not know ZooKeeper", cluster.version.value),
+                format!("Kafka {} does not support ZooKeeper", cluster.version.value),
             )
-            .label(cluster.coordination.location, "ZooKeeper asked for here")
+            .label(cluster.coordination.location, "ZooKeeper is selected here")
             .label(cluster.version.location, "the version")
             .note("Kafka 4.0 removed ZooKeeper; 3.9 is the last line that runs on it.")
             .help("write `coordination: kraft`, or `version: \"3.9.1\"`"),
@@ -248,7 +251,7 @@ fn report_server(server: &str, item: &Field<'_>, findings: &mut Findings) {
     let finding = Diagnostic::error("cluster::bootstrap-server", format!("`{server}` is not `host:port`"));
     findings.push(
         item.point(finding, "this address")
-            .note("Clients find a cluster through the address of at least one broker; its port is often 9092.")
+            .note("Clients need the address of at least one broker; the port is often 9092.")
             .help("write it as `host:port`"),
     );
 }
@@ -293,7 +296,7 @@ fn refuse_sasl(fields: &Fields<'_>, findings: &mut Findings) {
         findings.push(
             Diagnostic::error("cluster::unused-credentials", message)
                 .label(field.key.location(), "never sent")
-                .note("Credentials are sent with the protocols `sasl_plaintext` and `sasl_ssl` only.")
+                .note("Credentials are sent only with the protocols `sasl_plaintext` and `sasl_ssl`.")
                 .help("write `protocol: sasl_ssl`, or remove this key"),
         );
     }
@@ -301,12 +304,13 @@ fn refuse_sasl(fields: &Fields<'_>, findings: &mut Findings) {
 
 /// A text with `${VARIABLE}`s.
 fn template(field: &Field<'_>, findings: &mut Findings) -> Option<Template> {
-    let text = field.verbatim("a text", findings)?;
+    let text = field.verbatim("a string", findings)?;
     let is_open = |rest: &str| rest.split_once('}').is_none_or(|(name, _)| name.is_empty());
     if text.value.split("${").skip(1).any(is_open) {
-        let message = format!("`{}` of {} has a `${{` without a name and `}}`", field.key_name(), field.subject);
+        let message =
+            format!("`{}` of {} has a `${{` that is not followed by a name and `}}`", field.key_name(), field.subject);
         let finding = Diagnostic::error("manifest::open-variable", message);
-        findings.push(field.point(finding, "here").help("write a variable of the environment as `${NAME}`"));
+        findings.push(field.point(finding, "here").help("write an environment variable as `${NAME}`"));
         return None;
     }
     Some(Template::new(text.value, text.location))
@@ -334,13 +338,13 @@ fn check_local_registry(field: &Field<'_>, cluster: &ExternalCluster, findings: 
     if !is_written || cluster.security.protocol == SecurityProtocol::Plaintext {
         return;
     }
-    let message = format!("{} has a local registry over a cluster with security", field.subject);
+    let message = format!("{} has a local registry on a secured cluster", field.subject);
     findings.push(
         field
-            .point(Diagnostic::error("registry::secured-cluster", message), "started by `up` over this cluster")
+            .point(Diagnostic::error("registry::secured-cluster", message), "`up` would start this registry")
             .label(cluster.bootstrap_servers.location, "the cluster, whose `security` is not `plaintext`")
             .note("The registry that `up` starts cannot connect with TLS or SASL in this version.")
-            .help("name a registry by its address: `registry: { url: \"https://HOST\" }`"),
+            .help("use an external registry: `registry: { url: \"https://HOST\" }`"),
     );
 }
 
@@ -362,7 +366,7 @@ fn url_of(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<String>>
     let text = field.text("a URL", findings)?;
     let host = text.value.strip_prefix("https://").or_else(|| text.value.strip_prefix("http://"));
     if host.is_none_or(|host| host.is_empty() || host.starts_with('/')) {
-        let message = format!("`{}` of {} is not an HTTP address", field.key_name(), field.subject);
+        let message = format!("`{}` of {} is not an HTTP URL", field.key_name(), field.subject);
         let finding = Diagnostic::error("registry::url", message);
         findings.push(field.point(finding, "this address").help("write it as `https://HOST` or `http://HOST:PORT`"));
         return None;

@@ -33,12 +33,13 @@ const ELSEWHERE: [(&str, &str, &str); 2] = [
     (
         "the cluster of environment",
         "profile",
-        "write it beside `cluster`, such as `prod: { profile: msk, cluster: { ... } }`",
+        "move it next to `cluster`, such as `prod: { profile: msk, cluster: { ... } }`",
     ),
     (
         "stage",
         "branch",
-        "write a `filter`, and an `else` for the rest, such as `large: { from: orders, filter: total > 1000 }` and `rest: { else: large }`",
+        "write a `filter`, and an `else` for the rest, such as `large: { from: orders, filter: total > 1000 }` and \
+         `rest: { else: large }`",
     ),
 ];
 
@@ -46,8 +47,8 @@ const ELSEWHERE: [(&str, &str, &str); 2] = [
 const NEEDLESS: [(&str, &str, &str); 1] = [(
     "aggregate",
     "snapshot",
-    "What an aggregate has become is written with every commit. So an instance that starts reads the last state of each and none of its \
-     events, as if there were a snapshot after every command.",
+    "The state of an aggregate is written with every commit, as if a snapshot were taken after every command. A \
+     starting instance restores the latest state and replays no events.",
 )];
 
 /// The thing that a mapping describes, for messages: ``topic `orders` ``, or `the manifest` where it has no name.
@@ -165,9 +166,9 @@ impl<'t> Fields<'t> {
                 continue;
             }
             if let Some((.., why)) = NEEDLESS.iter().find(|(noun, key, _)| (*noun, *key) == (shape.noun, text)) {
-                let message = format!("{} needs no `{text}`", self.subject);
+                let message = format!("{} does not need `{text}`", self.subject);
                 let finding = Diagnostic::warning("manifest::needless-key", message);
-                findings.push(finding.label(key.location(), "it changes nothing").note(*why).help("remove it"));
+                findings.push(finding.label(key.location(), "this key has no effect").note(*why).help("remove it"));
                 continue;
             }
             let finding = Diagnostic::error(
@@ -175,7 +176,7 @@ impl<'t> Fields<'t> {
                 format!("{} has the unknown key `{}`", self.subject, Shortened(text)),
             )
             .label(key.location(), "no such key")
-            .note(format!("The possible keys are {}.", list(shape.keys)));
+            .note(format!("The valid keys are {}.", list(shape.keys)));
             let elsewhere = ELSEWHERE.iter().find(|(noun, key, _)| (*noun, *key) == (shape.noun, text));
             if let Some((.., instead)) = elsewhere {
                 findings.push(finding.help(*instead));
@@ -186,7 +187,7 @@ impl<'t> Fields<'t> {
                 Some(nearest) => {
                     finding.help(format!("did you mean `{nearest}`?")).fix(key.location(), nearest.to_owned())
                 }
-                None => finding.help("remove it, or write one of the keys above"),
+                None => finding.help("remove the key, or use one of the valid keys"),
             });
         }
     }
@@ -261,15 +262,15 @@ impl<'t> Field<'t> {
         if !text.contains("${") {
             return true;
         }
-        let message = format!("`{}` of {} has a variable, which is not filled in here", self.key_name(), self.subject);
+        let message = format!("`{}` of {} does not support variables", self.key_name(), self.subject);
         let finding = Diagnostic::error("manifest::misplaced-variable", message);
         findings.push(
-            self.point(finding, "taken as it is written")
+            self.point(finding, "this would be used literally")
                 .note(
-                    "Only `username` and `password`, of `security` and of `registry`, the `settings` of environments, and the \
-                     `password` of users are filled in.",
+                    "Variables are substituted only in `username` and `password` of `security` and `registry`, in the \
+                     `settings` of an environment, and in the `password` of a user.",
                 )
-                .help("write the value itself; for values that differ, write several `environments`"),
+                .help("write a literal value; if it varies, declare several `environments`"),
         );
         false
     }
@@ -284,21 +285,21 @@ impl<'t> Field<'t> {
 
     /// A text for people.
     pub(super) fn prose(&self, findings: &mut Findings) -> Option<String> {
-        self.verbatim("a text", findings).map(|text| text.value.trim_end().to_owned())
+        self.verbatim("a string", findings).map(|text| text.value.trim_end().to_owned())
     }
 
     /// A whole number in a range.
     pub(super) fn number(&self, range: RangeInclusive<u32>, findings: &mut Findings) -> Option<Spanned<u32>> {
-        self.text("a whole number", findings)?;
+        self.text("an integer", findings)?;
         let Kind::Scalar(scalar) = self.value.kind() else { return None };
         let text = unit::whole(&scalar.text).unwrap_or_else(|| scalar.text.to_string());
         let digits = text.strip_prefix(['-', '+']).unwrap_or(&text);
         if digits.is_empty() || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
-            return self.mismatch("a whole number", findings);
+            return self.mismatch("an integer", findings);
         }
         if !scalar.is_plain {
             let what = format!("`{}` of {}", self.key_name(), self.subject);
-            let finding = self.mismatch_finding(&what, "a whole number", "a text in quotes");
+            let finding = self.mismatch_finding(&what, "an integer", "a quoted string");
             findings.push(finding.help("remove the quotes").fix(self.location(), scalar.text.to_string()));
             return None;
         }
@@ -328,9 +329,9 @@ impl<'t> Field<'t> {
     fn out_of_range<N: fmt::Display>(&self, text: &str, range: RangeInclusive<N>) -> Diagnostic {
         let (least, most) = range.into_inner();
         let (key, text) = (self.key_name(), Shortened(text));
-        let message = format!("`{key}` of {} is {text}; {least} to {most} is possible", self.subject);
+        let message = format!("`{key}` of {} is {text}, but must be from {least} to {most}", self.subject);
         let finding = Diagnostic::error("manifest::out-of-range", message);
-        let finding = self.point(finding, format!("not from {least} to {most}"));
+        let finding = self.point(finding, format!("outside the range {least} to {most}"));
         finding.help(format!("write a number from {least} to {most}"))
     }
 
@@ -362,7 +363,7 @@ impl<'t> Field<'t> {
         if W::LATER.contains(&text.value) {
             let what = format!("`{}: {}` of {}", self.key_name(), text.value, self.subject);
             let finding = later(&what, text.location);
-            findings.push(finding.help(format!("this version has {}", list(&words))));
+            findings.push(finding.help(format!("this version supports {}", list(&words))));
             return None;
         }
         let finding = self.point(
@@ -376,7 +377,7 @@ impl<'t> Field<'t> {
                     W::NOUN
                 ),
             )
-            .note(format!("It can be {}.", either(&words))),
+            .note(format!("Expected {}.", either(&words))),
             format!("not {}", W::NOUN),
         );
         let nearest = findings.nearest(text.value, words.iter().copied());
@@ -440,11 +441,11 @@ impl<'t> Field<'t> {
             Kind::Mapping(_) => "a mapping",
             Kind::Sequence(items) if items.is_empty() => "an empty list",
             Kind::Sequence(_) => "a list",
-            Kind::Scalar(scalar) if !scalar.is_plain => "a text",
+            Kind::Scalar(scalar) if !scalar.is_plain => "a string",
             Kind::Scalar(scalar) => match &*scalar.text {
                 "true" | "True" | "TRUE" | "false" | "False" | "FALSE" => "true or false",
                 text if text.parse::<f64>().is_ok_and(f64::is_finite) => "a number",
-                _ => "a text",
+                _ => "a string",
             },
         };
         findings.push(self.mismatch_finding(what, expected, found));
@@ -486,28 +487,32 @@ where
 fn name_rule(noun: &str) -> &'static str {
     match noun {
         "topic" => "Kafka allows 1 to 249 letters, digits, `.`, `_` and `-` in the name of a topic.",
-        "group" => "A consumer group's id is made of 1 to 249 letters, digits, `.`, `_` and `-`.",
+        "group" => "A consumer group id has 1 to 249 letters, digits, `.`, `_` and `-`.",
         "principal" => {
-            "Brokers know a client as a principal: `User:` and a name without quotes and line breaks. A right of `User:*` would be one of everybody."
+            "A principal is `User:` followed by a name without quotes or line breaks. `User:*` would grant access to \
+             every client."
         }
         "user" => {
-            "Brokers know whoever logs in as a principal: `User:` and this name, without quotes and line breaks. `*` would be everybody."
+            "The principal of a user is `User:` followed by this name, without quotes or line breaks. `*` would match \
+             every client."
         }
-        "schema" => "The name of a schema is made of 1 to 249 letters, digits, `.`, `_` and `-`.",
+        "schema" => "A schema name has 1 to 249 letters, digits, `.`, `_` and `-`.",
         "stage" => {
-            "The name of a stage becomes a Rust function: a lower-case letter, then lower-case letters, digits, `_` and `-`."
+            "A stage name becomes a Rust function name: a lower-case letter, then lower-case letters, digits, `_` and \
+             `-`."
         }
         _ => {
-            "This name becomes crates and processes: a lower-case letter, then at most 63 lower-case letters, digits and `-`."
+            "This name is used for crates and processes: a lower-case letter, then at most 63 lower-case letters, \
+             digits and `-`."
         }
     }
 }
 
 /// The finding about something that DESIGN has and this version has not.
 pub(super) fn later(what: &str, location: Location) -> Diagnostic {
-    Diagnostic::error("manifest::later-version", format!("{what} is not in this version yet"))
+    Diagnostic::error("manifest::later-version", format!("{what} is not supported yet"))
         .label(location, "planned for a later version")
-        .note("Nothing would act on it, so it is refused rather than ignored.")
+        .note("It would have no effect, so it is rejected rather than ignored.")
         .help("remove it for now")
 }
 

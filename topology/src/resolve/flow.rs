@@ -157,7 +157,7 @@ fn flow_of<'t>(field: &Field<'t>, scope: &Scope<'_, 't>, findings: &mut Findings
 }
 
 fn same_function(second: Value<'_>, first: Value<'_>) -> Diagnostic {
-    let message = format!("stages `{}` and `{}` become the same Rust function", first.text(), second.text());
+    let message = format!("stages `{}` and `{}` map to the same Rust function name", first.text(), second.text());
     Diagnostic::error("name::taken", message)
         .label(second.location(), "this stage")
         .label(first.location(), "the other stage")

@@ -38,14 +38,14 @@ fn item(entry: &Field<'_>, findings: &mut Findings) -> Option<String> {
     if ITEMS.iter().any(|(item, _)| *item == text) {
         return Some(text.to_owned());
     }
-    let message = format!("nothing that is estimated is called `{}`", Shortened(text));
+    let message = format!("`{}` is not a known price item", Shortened(text));
     let finding = Diagnostic::error("manifest::unknown-key", message)
         .label(entry.key.location(), "no such item")
         .note("The price would never be used.");
     let nearest = findings.nearest(text, ITEMS.iter().map(|(item, _)| *item));
     findings.push(match nearest {
         Some(nearest) => finding.help(format!("did you mean `{nearest}`?")).fix(entry.key.location(), nearest),
-        None => finding.help("take a name that `topology cost --list-prices` shows"),
+        None => finding.help("use a name that `topology cost --list-prices` shows"),
     });
     None
 }
@@ -73,14 +73,14 @@ fn range(field: &Field<'_>, findings: &mut Findings) -> Option<(f64, Option<f64>
         Some((least, most)) => dollars(least).zip(dollars(most)).map(|(least, most)| (least, Some(most))),
     };
     let Some((least, most)) = range else {
-        let message = format!("`price` of {} is `{}`, which is no price", field.subject, Shortened(text));
-        let finding = field.point(Diagnostic::error("manifest::wrong-type", message), "not a number of dollars");
+        let message = format!("`price` of {} is `{}`, which is not a price", field.subject, Shortened(text));
+        let finding = field.point(Diagnostic::error("manifest::wrong-type", message), "not an amount in dollars");
         findings.push(finding.help(format!("write {EXPECTED}")));
         return None;
     };
     if most.is_some_and(|most| most < least) {
-        let message = format!("`price` of {} ends before it begins", field.subject);
-        let finding = field.point(Diagnostic::error("manifest::empty-range", message), "no price is in it");
+        let message = format!("`price` of {} is a range that ends before it starts", field.subject);
+        let finding = field.point(Diagnostic::error("manifest::empty-range", message), "an empty range");
         findings.push(finding.help("write the lower price first"));
         return None;
     }
@@ -99,8 +99,10 @@ fn date(field: &Field<'_>, findings: &mut Findings) -> Option<String> {
     if unit::moment(&format!("{text}{rest}T00:00:00Z")).is_some() {
         return Some(text.to_owned());
     }
-    let message = format!("`date` of {} is `{}`, which is no date", field.subject, Shortened(text));
+    let message = format!("`date` of {} is `{}`, which is not a date", field.subject, Shortened(text));
     let finding = field.point(Diagnostic::error("manifest::wrong-type", message), "not a date");
-    findings.push(finding.help("write when the price was published, such as `2026-06-23`, `2026-06` or `2026`"));
+    findings.push(
+        finding.help("write the date on which the price was published, such as `2026-06-23`, `2026-06` or `2026`"),
+    );
     None
 }

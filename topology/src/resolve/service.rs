@@ -78,7 +78,7 @@ impl<'t> ServiceNames<'t> {
                 Diagnostic::error("name::taken", format!("{noun} `{text}` has the name of a {other}"))
                     .label(location, "this name")
                     .label(*place, format!("the {other} is declared here"))
-                    .note("Each service is a crate and a process of its name.")
+                    .note("The name of a service is also the name of its crate and its process, so it must be unique.")
                     .help("rename one of the two"),
             );
             return None;
@@ -97,7 +97,7 @@ impl<'t> ServiceNames<'t> {
             findings.push(
                 Diagnostic::error("name::reserved", format!("a {noun} cannot be named `{text}`"))
                     .label(location, "this name")
-                    .note("A process of every local environment has this name.")
+                    .note("Every local environment has a process with this name.")
                     .help("choose another name"),
             );
             return None;
@@ -263,7 +263,9 @@ pub(super) fn deadline(field: &Field<'_>, findings: &mut Findings) -> Option<Dur
     match unit::duration(text) {
         Ok(Duration::ZERO) => {
             let finding = Diagnostic::error("manifest::empty-range", format!("`deadline` of {} is 0", field.subject));
-            findings.push(field.point(finding, "no handler is done by then").help("leave `deadline` out for none"));
+            findings.push(
+                field.point(finding, "every handler would time out").help("remove `deadline` to disable the timeout"),
+            );
             None
         }
         Ok(deadline) => Some(deadline),
@@ -318,7 +320,7 @@ fn on_error(fields: &Fields<'_>, findings: &mut Findings) -> OnError {
 
 /// The times after which a record is tried once more, each longer than the one before.
 fn delays(field: &Field<'_>, findings: &mut Findings) -> Option<Vec<Duration>> {
-    const HELP: &str = "write such as `[1m, 10m, 1h]`: first the shortest, none twice";
+    const HELP: &str = "write increasing delays without duplicates, such as `[1m, 10m, 1h]`";
     let mut delays: Vec<Duration> = Vec::new();
     for value in field.items("a list of durations such as `[1m, 10m, 1h]`", findings)?.iter() {
         let item = Field { value, ..*field };
@@ -326,9 +328,9 @@ fn delays(field: &Field<'_>, findings: &mut Findings) -> Option<Vec<Duration>> {
         match unit::duration(text) {
             Ok(delay) if delay > delays.last().copied().unwrap_or_default() => delays.push(delay),
             Ok(_) => {
-                let message = format!("`{text}` is not longer than the time before it");
+                let message = format!("`{text}` is not longer than the previous delay");
                 let finding = Diagnostic::error("manifest::empty-range", message);
-                findings.push(item.point(finding, "each try comes later than the last").help(HELP));
+                findings.push(item.point(finding, "retry delays must increase").help(HELP));
                 return None;
             }
             Err(error) => {
@@ -342,15 +344,15 @@ fn delays(field: &Field<'_>, findings: &mut Findings) -> Option<Vec<Duration>> {
 
 /// A pause or a range of pauses.
 fn backoff(field: &Field<'_>, findings: &mut Findings) -> Option<(Duration, Duration)> {
-    const HELP: &str = "write such as `200ms..30s`, or one pause for all retries";
+    const HELP: &str = "write a range such as `200ms..30s`, or one duration for all retries";
     let text = field.text("a range of durations such as `200ms..30s`", findings)?.value;
     let (min, max) = text.split_once("..").unwrap_or((text, text));
     match (unit::duration(min), unit::duration(max)) {
         (Ok(min), Ok(max)) if min <= max => Some((min, max)),
         (Ok(_), Ok(_)) => {
-            let message = format!("`backoff` of {} ends before it begins", field.subject);
+            let message = format!("`backoff` of {} is a range that ends before it starts", field.subject);
             let finding = Diagnostic::error("manifest::empty-range", message);
-            findings.push(field.point(finding, "the shorter pause comes first").help(HELP));
+            findings.push(field.point(finding, "the shorter delay must come first").help(HELP));
             None
         }
         (Err(error), _) | (_, Err(error)) => {

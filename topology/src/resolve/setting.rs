@@ -44,11 +44,13 @@ fn check_default(kind: SettingKind, text: &str, field: &Field<'_>, findings: &mu
         );
         findings.push(
             field
-                .point(finding, "everybody who reads the manifest knows it")
-                .help("leave `default` out; say `${VARIABLE}` under `settings` of an environment"),
+                .point(finding, "visible to anyone who can read the manifest")
+                .help("remove `default`, and set `${VARIABLE}` under `settings` of an environment"),
         );
     } else if !kind.takes(text) {
-        let finding = Diagnostic::error("manifest::wrong-type", format!("`default` of {} is no {word}", field.subject));
-        findings.push(field.point(finding, format!("not a {word}")).help(format!("write a {word}, or another `type`")));
+        let finding =
+            Diagnostic::error("manifest::wrong-type", format!("`default` of {} is not a {word}", field.subject));
+        findings
+            .push(field.point(finding, format!("not a {word}")).help(format!("write a {word}, or change the `type`")));
     }
 }

@@ -14,7 +14,9 @@ pub(super) fn duration(field: &Field<'_>, findings: &mut Findings) -> Option<Dur
     if length.is_zero() {
         let message = format!("`{}` of {} is 0", field.key_name(), field.subject);
         findings.push(
-            field.point(Diagnostic::error("manifest::empty-range", message), "no time").help("write such as `1m`"),
+            field
+                .point(Diagnostic::error("manifest::empty-range", message), "the duration must be positive")
+                .help("write a duration such as `1m`"),
         );
         return None;
     }

@@ -215,12 +215,12 @@ fn setting(entry: &Field<'_>, findings: &mut Findings) -> Option<Spanned<String>
         Kind::Sequence(items) => {
             let scalars: Option<Vec<_>> = items.iter().map(scalar_text).collect();
             let Some(scalars) = scalars else {
-                return entry.mismatch("a number, a text, or a list of them", findings);
+                return entry.mismatch("a number, a string, or a list of them", findings);
             };
             let text = scalars.join(",");
             entry.has_no_variable(&text, findings).then_some(text)?
         }
-        _ => entry.text("a number, a text, or a list of them", findings)?.value.to_owned(),
+        _ => entry.text("a number, a string, or a list of them", findings)?.value.to_owned(),
     };
     let converted = match entry.key.text().rsplit_once('.') {
         Some((_, "ms")) => {
@@ -248,7 +248,8 @@ fn retention_ms(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<St
     match unit::duration(text.value) {
         Ok(duration) => Some(Spanned::new(duration.as_millis().to_string(), text.location)),
         Err(error) => {
-            findings.push(no_duration(field, text.value, &error).help("write such as `7d`, `12h` or `forever`"));
+            findings
+                .push(no_duration(field, text.value, &error).help("write a value such as `7d`, `12h` or `forever`"));
             None
         }
     }
@@ -257,9 +258,9 @@ fn retention_ms(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<St
 /// The finding about a text that is no duration, without help.
 pub(super) fn no_duration(field: &Field<'_>, text: &str, error: &UnitError) -> Diagnostic {
     let message = format!("`{}` of {} is `{}`, which {error}", field.key_name(), field.subject, Shortened(text));
-    field
-        .point(Diagnostic::error("manifest::unit", message), "not a duration")
-        .note("A duration is a number and a unit, `ms`, `s`, `m`, `h`, `d` or `w`, or several such as `1h30m`.")
+    field.point(Diagnostic::error("manifest::unit", message), "not a duration").note(
+        "A duration is a number and a unit (`ms`, `s`, `m`, `h`, `d` or `w`), or a sequence of them such as `1h30m`.",
+    )
 }
 
 fn policy(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<String>> {

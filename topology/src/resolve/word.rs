@@ -39,7 +39,7 @@ pub(super) enum Cleanup {
 pub(super) struct Grammar;
 
 impl Word for Provider {
-    const NOUN: &'static str = "a provider of clusters";
+    const NOUN: &'static str = "a cluster provider";
     const WORDS: &'static [(&'static str, Self)] =
         &[("embedded", Self::Embedded), ("kafka", Self::Kafka), ("external", Self::External)];
     const LATER: &'static [&'static str] = &["docker"];
@@ -63,7 +63,7 @@ impl Word for Cleanup {
 }
 
 impl Word for crate::cost::Provider {
-    const NOUN: &'static str = "a provider whose prices are known";
+    const NOUN: &'static str = "a provider with known prices";
     const WORDS: &'static [(&'static str, Self)] = &[
         ("aws-msk", Self::AwsMsk),
         ("aws-msk-express", Self::AwsMskExpress),
@@ -77,12 +77,12 @@ impl Word for crate::cost::Provider {
 }
 
 impl Word for Grammar {
-    const NOUN: &'static str = "a version of the manifest's grammar";
+    const NOUN: &'static str = "a manifest version";
     const WORDS: &'static [(&'static str, Self)] = &[("1", Self)];
 }
 
 impl Word for Coordination {
-    const NOUN: &'static str = "a kind of coordination";
+    const NOUN: &'static str = "a coordination mode";
     const WORDS: &'static [(&'static str, Self)] = &[("kraft", Self::Kraft), ("zookeeper", Self::Zookeeper)];
 }
 
@@ -106,7 +106,7 @@ impl Word for Policy {
 }
 
 impl Word for Mode {
-    const NOUN: &'static str = "a mode of a subject";
+    const NOUN: &'static str = "a subject mode";
     const WORDS: &'static [(&'static str, Self)] =
         &[("readwrite", Self::ReadWrite), ("readonly", Self::ReadOnly), ("import", Self::Import)];
 }
@@ -118,12 +118,12 @@ impl Word for Format {
 }
 
 impl Word for RuleKind {
-    const NOUN: &'static str = "a kind of rule";
+    const NOUN: &'static str = "a rule kind";
     const WORDS: &'static [(&'static str, Self)] = &[("condition", Self::Condition), ("transform", Self::Transform)];
 }
 
 impl Word for RuleMode {
-    const NOUN: &'static str = "a mode of a rule";
+    const NOUN: &'static str = "a rule mode";
     const WORDS: &'static [(&'static str, Self)] = &[
         ("write", Self::Write),
         ("read", Self::Read),
@@ -158,17 +158,17 @@ impl Word for SaslMechanism {
 }
 
 impl Word for ScramMechanism {
-    const NOUN: &'static str = "a mechanism for passwords";
+    const NOUN: &'static str = "a SCRAM mechanism";
     const WORDS: &'static [(&'static str, Self)] = &[("scram-sha-256", Self::Sha256), ("scram-sha-512", Self::Sha512)];
 }
 
 impl Word for Start {
-    const NOUN: &'static str = "a place to start";
+    const NOUN: &'static str = "a start position";
     const WORDS: &'static [(&'static str, Self)] = &[("earliest", Self::Earliest), ("latest", Self::Latest)];
 }
 
 impl Word for SettingKind {
-    const NOUN: &'static str = "a type of settings";
+    const NOUN: &'static str = "a setting type";
     const WORDS: &'static [(&'static str, Self)] = &[
         ("string", Self::String),
         ("int", Self::Int),
@@ -180,39 +180,39 @@ impl Word for SettingKind {
 }
 
 impl Word for Guarantee {
-    const NOUN: &'static str = "a guarantee";
+    const NOUN: &'static str = "a processing guarantee";
     const WORDS: &'static [(&'static str, Self)] =
         &[("at_least_once", Self::AtLeastOnce), ("exactly_once", Self::ExactlyOnce)];
 }
 
 impl Word for Database {
-    const NOUN: &'static str = "a database for an outbox";
+    const NOUN: &'static str = "an outbox database";
     const WORDS: &'static [(&'static str, Self)] = &[("postgres", Self::Postgres), ("sqlite", Self::Sqlite)];
 }
 
 impl Word for Medium {
-    const NOUN: &'static str = "a place for state";
+    const NOUN: &'static str = "a state store type";
     const WORDS: &'static [(&'static str, Self)] = &[("memory", Self::Memory), ("disk", Self::Disk)];
 }
 
 impl Word for Emit {
-    const NOUN: &'static str = "a time to pass values on";
+    const NOUN: &'static str = "an emit strategy";
     const WORDS: &'static [(&'static str, Self)] = &[("eager", Self::Eager), ("final", Self::Final)];
 }
 
 impl Word for Lateness {
-    const NOUN: &'static str = "an action on a late record";
+    const NOUN: &'static str = "an action for late records";
     const WORDS: &'static [(&'static str, Self)] = &[("drop", Self::Drop), ("dead_letter", Self::DeadLetter)];
 }
 
 impl Word for JoinKind {
-    const NOUN: &'static str = "a kind of join";
+    const NOUN: &'static str = "a join type";
     const WORDS: &'static [(&'static str, Self)] =
         &[("inner", Self::Inner), ("left", Self::Left), ("outer", Self::Outer)];
 }
 
 impl Word for Then {
-    const NOUN: &'static str = "an action on a failed record";
+    const NOUN: &'static str = "an action for failed records";
     const WORDS: &'static [(&'static str, Self)] =
         &[("stop", Self::Stop), ("skip", Self::Skip), ("dead_letter", Self::DeadLetter)];
 }

@@ -19,7 +19,7 @@ use crate::source::{FileId, Location};
 use read::Reader;
 
 /// Why branches are no enum.
-const AMBIGUOUS: &str = "the schema has branches that cannot be told apart by their members";
+const AMBIGUOUS: &str = "its branches cannot be distinguished by their properties";
 
 /// The number of a definition.
 pub type DefinitionId = usize;

@@ -55,9 +55,15 @@ pub(crate) fn within(scalar: &Scalar<'_>, location: Location) -> Option<Diagnost
 fn finding(letter: char, at: usize, file: FileId) -> Diagnostic {
     let name = name(letter).unwrap_or("a character that looks like a space");
     let location = Location { file, span: Span::from(at..at + letter.len_utf8()) };
-    Diagnostic::error("yaml::look-alike", format!("{name} (U+{:04X}) stands where YAML wants a space", u32::from(letter)))
-        .label(location, "here")
-        .note("YAML takes it for a letter, so it neither ends a key nor indents a line. Text copied from a page or a chat often has it.")
-        .help("replace it with a space, here and in the other lines of that text")
-        .fix(location, " ")
+    Diagnostic::error(
+        "yaml::look-alike",
+        format!("{name} (U+{:04X}) is used where YAML requires a space", u32::from(letter)),
+    )
+    .label(location, "here")
+    .note(
+        "YAML treats it as an ordinary character, so it neither ends a key nor indents a line. Text copied from a web \
+         page or a chat often contains it.",
+    )
+    .help("replace it with a space, here and in any other copied lines")
+    .fix(location, " ")
 }

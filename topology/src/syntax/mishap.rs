@@ -20,14 +20,14 @@ pub(super) fn of(error: &ScanError, file: FileId, text: &str, opened: Option<Loc
         place.span = tab_in_indentation(place.span.start as usize, text).unwrap_or(place.span);
     }
     let (what, help) = explain(error.kind());
-    let finding = Diagnostic::error("yaml::syntax", format!("the YAML breaks off: {what}"))
+    let finding = Diagnostic::error("yaml::syntax", format!("YAML syntax error: {what}"))
         .label(place, "here")
-        .note("Nothing after this place can be read; what stands before it has been checked.")
+        .note("The file was checked only up to this point.")
         .help(help);
     match opened.filter(|_| needs_opening(error.kind())) {
         Some(opened) => {
             let span = first_character(text, opened.span.start as usize);
-            finding.label(Location { span, ..opened }, "it is inside what begins here")
+            finding.label(Location { span, ..opened }, "inside the value that starts here")
         }
         None => finding,
     }
@@ -94,9 +94,9 @@ fn needs_opening(kind: &ErrorKind) -> bool {
 
 /// What the parser's error means to somebody who writes a manifest, and what to do.
 fn explain(kind: &ErrorKind) -> (String, &'static str) {
-    const INDENT: &str = "indent the line like its neighbours, with spaces";
+    const INDENT: &str = "indent the line with spaces to match the lines around it";
     const BRACKETS: &str = "close every `{` with `}` and every `[` with `]`, and separate entries with `,`";
-    const COLON: &str = "write `key: value`, with a space after the colon; quote a value that holds `: `";
+    const COLON: &str = "write `key: value`, with a space after the colon; quote a value that contains `: `";
     const QUOTES: &str = "close the quote; inside `\"...\"` write `\\\"`, inside `'...'` write `''`";
     let (what, help): (&str, _) = match kind {
         ErrorKind::UnclosedFlowCollection { open } => return (format!("this `{open}` is never closed"), BRACKETS),
@@ -107,7 +107,7 @@ fn explain(kind: &ErrorKind) -> (String, &'static str) {
             let what = format!("the character `{character}` cannot begin a value");
             return (what, "put the value in quotes");
         }
-        ErrorKind::MisplacedFlowCollectionEnd => ("a bracket is closed that was not opened", BRACKETS),
+        ErrorKind::MisplacedFlowCollectionEnd => ("a closing bracket has no opening bracket", BRACKETS),
         ErrorKind::ExpectedFlowMappingSeparator => ("a `,` or `}` is missing", BRACKETS),
         ErrorKind::ExpectedFlowSequenceSeparator => ("a `,` or `]` is missing", BRACKETS),
         ErrorKind::UnexpectedEofFlowMapping | ErrorKind::UnexpectedEofImplicitFlowMapping => {
@@ -115,99 +115,99 @@ fn explain(kind: &ErrorKind) -> (String, &'static str) {
         }
         ErrorKind::UnexpectedEofFlowSequence => ("the file ends inside `[`", BRACKETS),
         ErrorKind::UnclosedQuotedScalar => ("this quote is never closed", QUOTES),
-        ErrorKind::UnknownQuotedScalarEscape => ("this escape does not exist", "write `\\\\` for a backslash"),
+        ErrorKind::UnknownQuotedScalarEscape => ("this escape sequence is unknown", "write `\\\\` for a backslash"),
         ErrorKind::InvalidTrailingSingleQuotedScalar | ErrorKind::InvalidTrailingDoubleQuotedScalar => {
             ("there is more text after the closing quote", QUOTES)
         }
         tab if is_about_a_tab(tab) => {
-            ("a tab stands where only spaces may", "indent with spaces; YAML does not allow tabs there")
+            ("a tab is used where only spaces are allowed", "indent with spaces; YAML does not allow tabs there")
         }
         ErrorKind::SimpleKeyExpected | ErrorKind::InvalidSimpleKey => ("a key has no `:`", COLON),
         ErrorKind::MappingValueNotAllowed | ErrorKind::MappingKeyNotAllowed => {
-            ("a `key: value` stands where none may", COLON)
+            ("a `key: value` pair is not allowed here", COLON)
         }
         ErrorKind::ExpectedBlockMappingKey => ("a key was expected", INDENT),
         ErrorKind::ExpectedBlockSequenceEntry => ("an item with `- ` was expected", INDENT),
         ErrorKind::InvalidIndentation
         | ErrorKind::InvalidFlowScalarIndent
         | ErrorKind::InvalidQuotedScalarIndent
-        | ErrorKind::InvalidBlockScalarIndent => ("this line is not indented like its neighbours", INDENT),
+        | ErrorKind::InvalidBlockScalarIndent => ("this line is not indented like the lines around it", INDENT),
         ErrorKind::CommentNotSeparated => {
-            ("a comment follows without a space", "write a space before `#`, or quote the value that holds it")
+            ("a comment is not preceded by a space", "write a space before `#`, or quote the value that contains it")
         }
-        ErrorKind::BomInsideDocument => ("a byte-order mark stands inside the text", "delete it"),
+        ErrorKind::BomInsideDocument => ("a byte-order mark is in the middle of the file", "delete it"),
         other => return (other.to_string(), "correct the YAML at this place"),
     };
     (what.to_owned(), help)
 }
 
 pub(super) fn too_deep(location: Location) -> Diagnostic {
-    Diagnostic::error("yaml::depth-limit", format!("collections nest deeper than {} levels", limit::DEPTH))
+    Diagnostic::error("yaml::depth-limit", format!("collections are nested more than {} levels deep", limit::DEPTH))
         .label(location, format!("level {} begins here", limit::DEPTH + 1))
-        .note("The limit keeps a hostile file from exhausting the stack; no key of a manifest is that deep.")
+        .note("The limit protects the parser from a stack overflow; no manifest needs such deep nesting.")
         .help("remove the nesting")
 }
 
 pub(super) fn too_many_aliased(location: Location) -> Diagnostic {
     let limit = limit::ALIASED_NODES;
-    Diagnostic::error("yaml::alias-limit", format!("the aliases of this file stand for more than {limit} nodes"))
-        .label(location, "this alias passes the limit")
-        .note("Aliases of aliases multiply: a small file can stand for more than any memory holds.")
-        .help("write fewer aliases, or aliases of smaller values")
+    Diagnostic::error("yaml::alias-limit", format!("the aliases in this file expand to more than {limit} nodes"))
+        .label(location, "this alias exceeds the limit")
+        .note("Nested aliases multiply, so a small file can expand beyond the available memory.")
+        .help("use fewer aliases, or aliases of smaller values")
 }
 
 pub(super) fn unknown_alias(name: &str, location: Location) -> Diagnostic {
     let name = name.trim_start_matches('*');
     Diagnostic::error("yaml::unknown-alias", format!("alias `*{name}` has no anchor"))
         .label(location, "used here")
-        .note("An alias stands for the value of an anchor that comes before it in the file.")
-        .help(format!("write `&{name}` before the value that is meant, above this line"))
+        .note("An alias refers to an anchor that is defined earlier in the file.")
+        .help(format!("write `&{name}` before the intended value, above this line"))
 }
 
 pub(super) fn recursive_alias(location: Location, anchored: Location) -> Diagnostic {
-    Diagnostic::error("yaml::recursive-alias", "an alias stands for a value that contains it")
+    Diagnostic::error("yaml::recursive-alias", "an alias refers to a value that contains it")
         .label(location, "this alias")
-        .label(anchored, "the value with its anchor begins here")
-        .help("move the anchored value out of itself")
+        .label(anchored, "the anchored value starts here")
+        .help("move the alias out of the anchored value")
 }
 
 pub(super) fn duplicate_key(key: &str, first: Location, second: Location) -> Diagnostic {
-    Diagnostic::error("yaml::duplicate-key", format!("key `{key}` comes twice"))
+    Diagnostic::error("yaml::duplicate-key", format!("key `{key}` appears twice"))
         .label(second, "again here")
         .label(first, "first here")
-        .note("YAML allows each key once in a mapping; the second value has been left out of all checks.")
+        .note("YAML allows each key only once in a mapping; the second value was not checked.")
         .help("remove or rename one of them")
 }
 
 pub(super) fn key_without_text(location: Location) -> Diagnostic {
-    Diagnostic::error("yaml::key-type", "a key is not a text")
+    Diagnostic::error("yaml::key-type", "a key is not a string")
         .label(location, "this key")
-        .note("YAML allows any value as a key; a manifest has names and words only.")
-        .help("write a name; quote it if it holds brackets")
+        .note("YAML allows any value as a key, but a manifest allows only strings.")
+        .help("write a name; quote it if it contains brackets")
 }
 
 pub(super) fn merge_of_no_mapping(location: Location) -> Diagnostic {
-    Diagnostic::error("yaml::merge", "`<<` names something that is not a mapping")
+    Diagnostic::error("yaml::merge", "the value of `<<` is not a mapping")
         .label(location, "this value")
         .help("give `<<` an alias of a mapping, or a list of such aliases")
 }
 
 pub(super) fn unknown_tag(tag: &str, location: Location) -> Diagnostic {
-    Diagnostic::error("yaml::unknown-tag", format!("tag `{tag}` means nothing here"))
+    Diagnostic::error("yaml::unknown-tag", format!("tag `{tag}` is not supported"))
         .label(location, "the tagged value")
-        .note("A manifest uses the plain types of YAML only.")
-        .help("remove the tag, or quote a text that begins with `!`")
+        .note("A manifest uses only the standard YAML types.")
+        .help("remove the tag, or quote a string that starts with `!`")
 }
 
 pub(super) fn second_document(location: Location, first: Option<Location>) -> Diagnostic {
-    let finding = Diagnostic::error("yaml::second-document", "the file holds more than one document")
+    let finding = Diagnostic::error("yaml::second-document", "the file contains more than one document")
         .label(location, "the second document begins here")
-        .note("A manifest is one document; what follows this line has not been read.");
+        .note("A manifest is a single document; everything after this line was ignored.");
     let finding = match first {
         Some(first) => finding.label(first, "the first document begins here"),
         None => finding,
     };
-    finding.help("remove `---` to make one document of them, or move the second one to a file of its own")
+    finding.help("remove `---` to merge the documents, or move the second document to a separate file")
 }
 
 pub(super) fn empty(location: Location) -> Diagnostic {

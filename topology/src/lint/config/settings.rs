@@ -113,11 +113,11 @@ impl fmt::Display for Kind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Boolean => f.write_str("`true` or `false`"),
-            Self::Int(least, most) if *most == INT => write!(f, "a whole number of at least {least} in 32 bits"),
-            Self::Int(least, most) => write!(f, "a whole number from {least} to {most}"),
-            Self::IntOr(least, most, other) => write!(f, "a whole number from {least} to {most}, or {other}"),
-            Self::Long(i64::MIN) => f.write_str("a whole number"),
-            Self::Long(least) => write!(f, "a whole number of at least {least}"),
+            Self::Int(least, most) if *most == INT => write!(f, "a 32-bit integer of at least {least}"),
+            Self::Int(least, most) => write!(f, "an integer from {least} to {most}"),
+            Self::IntOr(least, most, other) => write!(f, "an integer from {least} to {most}, or {other}"),
+            Self::Long(i64::MIN) => f.write_str("an integer"),
+            Self::Long(least) => write!(f, "an integer of at least {least}"),
             Self::Fraction => f.write_str("a number from 0 to 1"),
             Self::Word(words) => write!(f, "one of `{}`", words.join("`, `")),
             Self::Words(words) => write!(f, "a list of `{}`", words.join("`, `")),

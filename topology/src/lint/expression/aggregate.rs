@@ -30,10 +30,12 @@ pub(super) fn format(stage: &Stage, aggregate: &Aggregate, types: &Types<'_>) ->
     let name = &types.topology[other].name;
     has_function.then(|| {
         AGGREGATE_TYPE
-            .finding(format!("aggregate of stage `{}` makes something else than an Avro record", stage.name))
-            .label(aggregate.into.location, format!("the schema `{name}` is not of Avro"))
-            .note("What functions make is kept as Avro has it, or as plain data.")
-            .help(format!("make an Avro record or plain data, and put a `map` with `into: {name}` behind it"))
+            .finding(format!("aggregate of stage `{}` cannot produce a schema that is not Avro", stage.name))
+            .label(aggregate.into.location, format!("`{name}` is not an Avro schema"))
+            .note("The results of aggregate functions are stored as Avro or as a primitive type.")
+            .help(format!(
+                "aggregate into an Avro record or a primitive type, then add a downstream `map` with `into: {name}`"
+            ))
     })
 }
 
@@ -46,11 +48,13 @@ pub(super) fn sessions(outcome: &Outcome, stage: &Stage, window: Option<&Window>
     };
     Some(
         FOLD_SESSIONS
-            .finding(format!("`fold` of stage `{}` goes over sessions and has no `merge`", stage.name))
-            .label(argument.location, "made of one record after the other")
-            .label(window.declared, "two sessions can become one")
-            .note("What becomes of the results of both, the expression does not say.")
-            .help("add `merge = ...`: what `before` and `other`, the two results, come to, such as `merge = before + other`"),
+            .finding(format!("`fold` of stage `{}` uses session windows but has no `merge`", stage.name))
+            .label(argument.location, "this adds one record at a time")
+            .label(window.declared, "two sessions can be merged")
+            .note("The fold does not define how to combine the results of two sessions.")
+            .help(
+                "add `merge = ...` to combine the two results `before` and `other`, such as `merge = before + other`",
+            ),
     )
 }
 
@@ -75,11 +79,11 @@ fn without_value(call: &Call<'_>, stage: &Stage, into: Payload, types: &Types<'_
     if let Some(field) = call.field.filter(|_| stage.is_cogroup()) {
         return Some(
             AGGREGATE_TYPE
-                .finding(format!("`{name}` of stage `{}` can have no value for field `{}`", stage.name, field.value))
-                .label(field.location, "there may be no record for this yet")
+                .finding(format!("`{name}` of stage `{}` may have no value for field `{}`", stage.name, field.value))
+                .label(field.location, "this input may have no record for the key yet")
                 .label(declared.unwrap_or(stage.declared), "the field cannot be null")
-                .note("A cogroup has a result as soon as one of its stages has had a record of the key.")
-                .help("make the type of the field a union of `null` and what it is now"),
+                .note("A cogroup emits a result as soon as any one input has a record for the key.")
+                .help("make the field nullable: a union of `null` and its current type"),
         );
     }
     let argument = call.argument.filter(|_| call.takes.as_ref().is_some_and(Made::is_nullable))?;
@@ -102,7 +106,7 @@ fn unstorable(wanted: &RustType, types: &Types<'_>, place: Location) -> Option<D
         RustType::Union(id) if types.rust.union(*id).null.is_some() => Some(
             AGGREGATE_TYPE
                 .finding("an aggregate cannot store a union of null and several other types")
-                .label(place, format!("this has `{}`", types.rust.display(wanted)))
+                .label(place, format!("this has type `{}`", types.rust.display(wanted)))
                 .help("wrap the union in a record, or aggregate the whole value with `last(event)` and `map` it"),
         ),
         _ => None,
@@ -127,15 +131,15 @@ fn unfit(function: Function, wanted: &RustType, types: &Types<'_>, place: Locati
         Function::Count | Function::CountDistinct | Function::Sum => (is_number(wanted), "a number"),
         Function::Average => (*wanted == RustType::F64, "a `double`"),
         Function::Collect => (matches!(wanted, RustType::Vec(_)), "a list"),
-        Function::Min | Function::Max => (has_order(wanted, types), "something that has an order"),
+        Function::Min | Function::Max => (has_order(wanted, types), "an ordered type"),
         Function::First | Function::Last | Function::Fold => (true, ""),
     };
     let display = types.rust.display(wanted);
     (!fits).then(|| {
         AGGREGATE_TYPE
-            .finding(format!("`{}` makes {makes}, not `{display}`", function.name()))
-            .label(place, format!("`{display}` is wanted here"))
-            .help("choose another function, or another type for what it makes")
+            .finding(format!("`{}` returns {makes}, not `{display}`", function.name()))
+            .label(place, format!("expected `{display}`"))
+            .help("choose another function, or change the result type")
     })
 }
 
@@ -155,23 +159,23 @@ fn takes_other(call: &Call<'_>, wanted: &RustType, types: &Types<'_>) -> Option<
         (Function::Average, Made::Whole | Made::Point) => return None,
         (Function::Average, Made::Rust(rust)) if is_number(rust) => return None,
         (Function::Average, _) => {
-            (format!("`{name}` takes a number"), "give it a number, such as with `as f64`".to_owned())
+            (format!("`{name}` takes a number"), "pass a number, for example by casting with `as f64`".to_owned())
         }
         (Function::CountDistinct, _) if has_floats(&value) => (
             format!("`{name}` cannot compare floating-point numbers"),
-            "give it an integer, such as the result of `to_bits()`".to_owned(),
+            "pass an integer, such as the result of `to_bits()`".to_owned(),
         ),
         (Function::Count | Function::CountDistinct, _) => return None,
         _ if !compares && converts(&value, wanted) != Some(false) => return None,
         _ => (
-            format!("`{name}` takes another type than it is to make"),
-            format!("give it an expression of type `{}`", types.rust.display(wanted)),
+            format!("the argument of `{name}` does not match its result type"),
+            format!("pass an expression of type `{}`", types.rust.display(wanted)),
         ),
     };
     Some(
         AGGREGATE_TYPE
             .finding(message)
-            .label(argument.location, format!("this makes {}", made.describe(types)))
+            .label(argument.location, format!("this evaluates to {}", made.describe(types)))
             .help(help),
     )
 }

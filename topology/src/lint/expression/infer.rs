@@ -128,12 +128,12 @@ impl Made {
     /// The type for messages, in backticks.
     pub(super) fn describe(&self, types: &Types<'_>) -> String {
         match self {
-            Self::Whole => "a whole number".to_owned(),
-            Self::Point => "a number with a point".to_owned(),
+            Self::Whole => "an integer".to_owned(),
+            Self::Point => "a floating-point number".to_owned(),
             Self::Size => "`usize`".to_owned(),
             Self::Nothing => "`None`".to_owned(),
             Self::Something(_) => "an `Option`".to_owned(),
-            Self::Rust(RustType::String) => "a text".to_owned(),
+            Self::Rust(RustType::String) => "a string".to_owned(),
             Self::Rust(rust) => format!("`{}`", types.rust.display(rust)),
         }
     }
@@ -149,7 +149,7 @@ impl Made {
             (Self::Whole | Self::Point | Self::Size, _) if is_number(wanted) => format!("write `(...) as {name}`"),
             (Self::Rust(made), _) if is_number(made) && is_number(wanted) => format!("write `(...) as {name}`"),
             (Self::Rust(RustType::Option(_, _)), _) => {
-                "say what an absent value becomes, such as with `unwrap_or_default()`".to_owned()
+                "provide a value for `None`, for example with `unwrap_or_default()`".to_owned()
             }
             (_, RustType::Option(_, _)) => "write `Some(...)`".to_owned(),
             (_, RustType::String) => "write `(...).to_string()`".to_owned(),

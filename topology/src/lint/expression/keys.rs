@@ -37,7 +37,7 @@ pub(super) fn check(
             (value.is_none_or(|value| is_key(&value, key, types)), "`key_by`", help)
         }
         Purpose::ForeignKey(key) => {
-            let help = format!("{}, as the keys of the table are", key_help(key, types));
+            let help = format!("{}, to match the key type of the table", key_help(key, types));
             (value.is_none_or(|value| is_key(&value, key, types)), "`on`", help)
         }
         Purpose::Header => {
@@ -45,13 +45,13 @@ pub(super) fn check(
             (is_displayed(made, types), "a header", help.to_owned())
         }
         Purpose::Time => {
-            let help = "write a timestamp, or milliseconds since 1970 as an `i64`";
+            let help = "write a timestamp, or epoch milliseconds as an `i64`";
             (value.is_none_or(|value| is_time(&value)), "`time`", help.to_owned())
         }
         Purpose::Partition => (is_integer(made), "`partition`", "write an integer that cannot be null".to_owned()),
         Purpose::Topic => {
             let is_string = matches!(made, Made::Rust(RustType::String));
-            (is_string, "`choose`", "write a string that is the name of a topic".to_owned())
+            (is_string, "`choose`", "write a string with the name of a topic".to_owned())
         }
     };
     if !suits {
@@ -60,7 +60,7 @@ pub(super) fn check(
         let wrong = made.not_null().filter(|_| takes_null).unwrap_or_else(|| made.clone());
         let finding = RESULT_TYPE
             .finding(format!("{what} of stage `{}` cannot be {}", stage.name, wrong.describe(types)))
-            .label(expression.location, format!("this makes {}", made.describe(types)))
+            .label(expression.location, format!("this evaluates to {}", made.describe(types)))
             .note("The generated crate would not compile.");
         return Some(finding.help(help));
     }
@@ -73,7 +73,8 @@ fn null_key(stage: &Stage, expression: &Expression) -> Diagnostic {
         .label(expression.location, "this may be null")
         .note("A record without a key belongs to no group and has no join partner, so no downstream stage receives it.")
         .help(format!(
-            "to group nulls as SQL does, use a key schema with a nullable field; to drop them, add `{}` to the `allow` of the stage",
+            "to group nulls as SQL does, use a key schema with a nullable field; to drop them, add `{}` to the \
+             `allow` of the stage",
             NULL_KEY.code
         ))
 }

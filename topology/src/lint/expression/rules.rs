@@ -87,8 +87,8 @@ macro_rules! sessions {
 pub(super) const SYNTAX: Rule = Rule {
     code: "expression::syntax",
     severity: Severity::Error,
-    summary: "An expression that is not Rust.",
-    why: "Expressions are compiled into the generated crate as they are written.",
+    summary: "An expression that is not valid Rust.",
+    why: "Expressions are compiled verbatim into the generated crate.",
     example: filter!("amount >"),
     fix: filter!("amount > 0.0"),
 };
@@ -96,8 +96,8 @@ pub(super) const SYNTAX: Rule = Rule {
 pub(super) const TOO_COMPLEX: Rule = Rule {
     code: "expression::too-complex",
     severity: Severity::Error,
-    summary: "An expression of more than 10,000 bytes, or with 200 operators or 64 brackets inside of each other.",
-    why: "An expression is a line of logic. What needs more is easier to read, and to test, as code of a service.",
+    summary: "An expression that exceeds the limits of 10,000 bytes, 200 nested operators or 64 nested brackets.",
+    why: "Expressions are meant to be short. Longer logic is easier to read and test as Rust code in a service.",
     example: filter!(
         "((((((((((((((((((((((((((((((((((((((((((((((((((((((((((((((((((true))))))))))))))))))))))))))))))))))))))))))))))))))))))))))))))))))"
     ),
@@ -107,9 +107,10 @@ pub(super) const TOO_COMPLEX: Rule = Rule {
 pub(super) const UNKNOWN_NAME: Rule = Rule {
     code: "expression::unknown-name",
     severity: Severity::Error,
-    summary: "A name in an expression that is no field of the value.",
-    why: "An expression sees the fields of the value by their Rust names (`createdAt` is `created_at`), the whole value as `event`, \
-          its key as `key`, and the types of the events crate.",
+    summary: "A name in an expression that is not in scope.",
+    why: "An expression can use the fields of the value by their Rust names (`createdAt` is `created_at`), the whole \
+          value as `event`, the key as `key`, and the types of the events crate. A `process` has `event`, `key`, \
+          `state` and `stage`.",
     example: filter!("amout > 0.0"),
     fix: filter!("amount > 0.0"),
 };
@@ -117,7 +118,7 @@ pub(super) const UNKNOWN_NAME: Rule = Rule {
 pub(super) const UNKNOWN_FIELD: Rule = Rule {
     code: "expression::unknown-field",
     severity: Severity::Error,
-    summary: "A field in an expression that its record does not have.",
+    summary: "An access to a field that the record does not have.",
     why: "The generated crate would not compile. Fields have their Rust names: `createdAt` is `created_at`.",
     example: filter!("event.amout > 0.0"),
     fix: filter!("event.amount > 0.0"),
@@ -126,8 +127,8 @@ pub(super) const UNKNOWN_FIELD: Rule = Rule {
 pub(super) const MISSING_FIELD: Rule = Rule {
     code: "expression::missing-field",
     severity: Severity::Error,
-    summary: "A record made in an expression without a value for each of its fields.",
-    why: "A record has a value for every field; a default in the schema is for readers of old records.",
+    summary: "A struct literal that omits a field.",
+    why: "Rust requires a value for every field. A default in the schema applies only when old records are read.",
     example: filter!("Line { sku: key.to_string(), quantity: 1 }.quantity == 1"),
     fix: filter!("Line { sku: key.to_string(), quantity: 1, price: 0.0 }.quantity == 1"),
 };
@@ -135,7 +136,7 @@ pub(super) const MISSING_FIELD: Rule = Rule {
 pub(super) const UNKNOWN_VARIANT: Rule = Rule {
     code: "expression::unknown-variant",
     severity: Severity::Error,
-    summary: "A variant in an expression that its enum does not have.",
+    summary: "An enum variant that does not exist.",
     why: "The generated crate would not compile. Variants have their Rust names: the symbol `PAID` is `Paid`.",
     example: filter!("status == Status::Payd"),
     fix: filter!("status == Status::Paid"),
@@ -145,7 +146,7 @@ pub(super) const ASSIGNMENT: Rule = Rule {
     code: "expression::assignment",
     severity: Severity::Error,
     summary: "An expression with `=` where `==` is meant.",
-    why: "`=` assigns, `==` compares. Values cannot be changed in an expression.",
+    why: "`=` assigns and `==` compares. An expression cannot modify the record.",
     example: filter!("status = Status::Paid"),
     fix: filter!("status == Status::Paid"),
 };
@@ -153,9 +154,9 @@ pub(super) const ASSIGNMENT: Rule = Rule {
 pub(super) const OPERAND_TYPE: Rule = Rule {
     code: "expression::operand-type",
     severity: Severity::Error,
-    summary: "Two operands of types that cannot be compared or calculated with each other.",
-    why: "Rust converts nothing by itself: a `double` is compared with `0.0` and not with `0`, an enum with its variants and not \
-          with their texts.",
+    summary: "An operator whose operands have incompatible types.",
+    why: "Rust has no implicit conversions: compare a `double` with `0.0` rather than `0`, and an enum with a variant \
+          rather than a string.",
     example: filter!("amount > 0"),
     fix: filter!("amount > 0.0"),
 };
@@ -163,8 +164,8 @@ pub(super) const OPERAND_TYPE: Rule = Rule {
 pub(super) const FILTER_TYPE: Rule = Rule {
     code: "flow::filter-type",
     severity: Severity::Error,
-    summary: "A filter that is not a condition.",
-    why: "A filter passes on the records for which its expression is `true`.",
+    summary: "A filter that is not a boolean expression.",
+    why: "A filter emits the records for which its expression is `true`.",
     example: filter!("amount * 2.0"),
     fix: filter!("amount * 2.0 > 10.0"),
 };
@@ -172,8 +173,9 @@ pub(super) const FILTER_TYPE: Rule = Rule {
 pub(super) const MAP_TYPE: Rule = Rule {
     code: "flow::map-type",
     severity: Severity::Error,
-    summary: "An expression of a map that has another type than its field, or than the record of `into`.",
-    why: "The generated crate would not compile. Rust converts nothing by itself, except that a text fits a `string` field.",
+    summary: "A map expression whose type does not match its field or the `into` type.",
+    why: "The generated crate would not compile. There are no implicit conversions, except that a `string` field \
+          accepts any Rust string.",
     example: map!("lines.len()"),
     fix: map!("lines.len() as f64"),
 };
@@ -181,9 +183,10 @@ pub(super) const MAP_TYPE: Rule = Rule {
 pub(super) const AGGREGATE_TYPE: Rule = Rule {
     code: "flow::aggregate-type",
     severity: Severity::Error,
-    summary: "A function over records whose result is not what its field holds.",
-    why: "`count` and `count_distinct` make whole numbers, `avg` makes a `double`, `sum` a number and `collect` a list. The others \
-          make what they are given. Where the argument may be null, `avg`, `min`, `max`, `first` and `last` need a nullable field.",
+    summary: "An aggregate function whose result type does not match its field.",
+    why: "`count` and `count_distinct` return an integer, `avg` a `double`, `sum` a number and `collect` a list. The \
+          other functions return the type of their argument. If the argument may be null, `avg`, `min`, `max`, \
+          `first` and `last` need a nullable field.",
     example: aggregate!("avg(event.len() as f64)"),
     fix: aggregate!("sum(event.len() as i64)"),
 };
@@ -191,9 +194,9 @@ pub(super) const AGGREGATE_TYPE: Rule = Rule {
 pub(super) const FOLD_SESSIONS: Rule = Rule {
     code: "flow::fold-of-sessions",
     severity: Severity::Error,
-    summary: "A `fold` over the records of sessions that does not say how two of them become one.",
-    why: "A record that comes late can make one session of two. A sum of each can be added up; what becomes of what an expression \
-          has made of each, only its `merge` knows.",
+    summary: "A `fold` over session windows without `merge`.",
+    why: "An out-of-order record can merge two sessions. Built-in functions such as `sum` can combine the two \
+          results, but a `fold` needs a `merge` expression to do so.",
     example: sessions!("fold(before.unwrap_or(0) + event.len() as i64)"),
     fix: sessions!("fold(before.unwrap_or(0) + event.len() as i64, merge = before + other)"),
 };
@@ -240,9 +243,9 @@ macro_rules! settings {
 pub(super) const RESULT_TYPE: Rule = Rule {
     code: "flow::expression-type",
     severity: Severity::Error,
-    summary: "An expression for a key, a header, a time, a partition or a topic whose type cannot be one.",
-    why: "The generated crate would not compile. A `string` key and a header take any type that can be printed; any other key takes \
-          its own type or a narrower number.",
+    summary: "An expression of the wrong type for a key, header, time, partition or topic.",
+    why: "The generated crate would not compile. A `string` key and a header take any type that can be printed; any \
+          other key takes its own type or a narrower number.",
     example: key_by!("lines"),
     fix: key_by!("lines.len()"),
 };
@@ -251,8 +254,9 @@ pub(super) const NULL_KEY: Rule = Rule {
     code: "flow::nullable-key",
     severity: Severity::Warning,
     summary: "A `key_by` whose expression may be null.",
-    why: "The stage drops a record whose new key is null, as Kafka Streams does when it groups or joins. `GROUP BY` in SQL puts nulls \
-          into a group of their own: for that, use a key schema with a nullable field, or replace null with a value.",
+    why: "The stage drops a record whose new key is null, as Kafka Streams does when it groups or joins. `GROUP BY` \
+          in SQL puts nulls into a group of their own: for that, use a key schema with a nullable field, or replace \
+          null with a value.",
     example: key_by!("note"),
     fix: key_by!("note.as_deref().unwrap_or(\"none\")"),
 };

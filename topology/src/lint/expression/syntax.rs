@@ -16,7 +16,7 @@ pub(super) fn parse(expression: &Expression) -> Result<syn::Expr, Box<Diagnostic
     }
     let tokens: TokenStream = text.parse().map_err(|error: proc_macro2::LexError| {
         let at = error.span().byte_range();
-        unparsable(expression, at, "this is not a token of Rust")
+        unparsable(expression, at, "this is not a valid Rust token")
     })?;
     syn::parse2(tokens).map_err(|error| {
         let message = error.to_string();
@@ -33,14 +33,14 @@ fn too_complex(expression: &Expression, label: String) -> Box<Diagnostic> {
     let finding = TOO_COMPLEX
         .finding("expression is too large")
         .label(expression.location, label)
-        .note("An expression is a line of logic; what needs more is easier to read, and to test, as code of a service.")
+        .note("Expressions are meant to be short. Longer logic is easier to read and test as Rust code in a service.")
         .help("split the stage into several, or write a service");
     Box::new(finding)
 }
 
 fn unparsable(expression: &Expression, at: Range<usize>, problem: &str) -> Box<Diagnostic> {
     let word = expression.text.get(at.clone()).unwrap_or_default();
-    let finding = SYNTAX.finding("expression is not Rust").label(expression.locate(at), problem);
+    let finding = SYNTAX.finding("expression is not valid Rust").label(expression.locate(at), problem);
     let is_word = !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_lowercase());
     Box::new(match word {
         "and" => finding.help("write `&&`"),

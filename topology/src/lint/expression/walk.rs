@@ -132,9 +132,9 @@ impl<'ast> Visit<'ast> for Walk<'_> {
         }
         let at = self.at(&assign.eq_token);
         let finding = ASSIGNMENT
-            .finding("expression assigns and does not compare")
+            .finding("expression uses an assignment instead of a comparison")
             .label(at, "`=` assigns")
-            .note("Values cannot be changed in an expression.")
+            .note("An expression cannot modify the record.")
             .help("write `==`")
             .fix(at, "==");
         self.findings.push(finding);
@@ -172,9 +172,12 @@ impl Walk<'_> {
         if name == "header" {
             self.findings.push(
                 finding
-                    .label(self.at(ident), "these records have no headers of their own")
-                    .note("What a flow keeps has none: rows of tables, aggregates, and what has waited for a join or a time.")
-                    .help("put the header into the value with a `map` before that"),
+                    .label(self.at(ident), "these records have no headers")
+                    .note(
+                        "State stores do not retain headers, so table rows, aggregation results and records buffered \
+                         by a join or until a later time have none.",
+                    )
+                    .help("copy the header into the value with an upstream `map`"),
             );
             return;
         }
@@ -191,8 +194,8 @@ impl Walk<'_> {
         if scope.also.contains(&"other") {
             self.findings.push(
                 finding
-                    .label(self.at(ident), "`merge` sees no record")
-                    .note("It makes one result of two: `before`, that of the earlier records, and `other`.")
+                    .label(self.at(ident), "`merge` has no access to a record")
+                    .note("`merge` combines two results: `before`, from the earlier records, and `other`.")
                     .help("write an expression over `before` and `other`, such as `before + other`"),
             );
             return;
@@ -201,9 +204,11 @@ impl Walk<'_> {
             let seen = if scope.also.is_empty() { "`key`" } else { "`key` and `window`" };
             self.findings.push(
                 finding
-                    .label(self.at(ident), "this is not the same for all records of a key")
-                    .note(format!("Beside one function over records, an aggregate sees only {seen}."))
-                    .help("write one function, such as `count()`, and calculate with its result in a `map` behind"),
+                    .label(self.at(ident), "this can differ between the records of a key")
+                    .note(format!("Outside an aggregate function, an expression can use only {seen}."))
+                    .help(
+                        "write a single function, such as `count()`, and compute from its result in a downstream `map`",
+                    ),
             );
             return;
         }
@@ -215,9 +220,9 @@ impl Walk<'_> {
         self.findings.push(match nearest(&name, candidates) {
             Some(near) => finding.help(format!("did you mean `{near}`?")).fix(self.at(ident), near),
             None if scope.is_optional => {
-                finding.help("the value is `event`, an `Option` because there may be none, and its key is `key`")
+                finding.help("use `event` for the value, which is an `Option` here, and `key` for the key")
             }
-            None if fields.is_empty() => finding.help("the value is `event`, and its key is `key`"),
+            None if fields.is_empty() => finding.help("use `event` for the value and `key` for the key"),
             None => finding.help(format!("the fields of the value are {}", listed(fields))),
         });
     }
@@ -256,7 +261,7 @@ impl Walk<'_> {
         let Some(path) = types.enum_with(name).filter(|path| !is_prelude && *path != name) else { return };
         let finding = UNKNOWN_NAME
             .finding(format!("`{name}` is not known in this expression"))
-            .label(self.at(ident), "a variant without its enum")
+            .label(self.at(ident), "this variant needs the name of its enum")
             .help(format!("write `{path}::{name}`"))
             .fix(self.at(ident), format!("{path}::{name}"));
         self.findings.push(finding);
@@ -311,9 +316,12 @@ impl Walk<'_> {
             let others = missing.len() - 1;
             let more = if others == 0 { String::new() } else { format!(" and {others} more") };
             let finding = MISSING_FIELD
-                .finding(format!("`{record} {{ ... }}` leaves out the field `{}`{more}", first.ident))
+                .finding(format!("`{record} {{ ... }}` is missing the field `{}`{more}", first.ident))
                 .label(self.at(&made.path), "this value")
-                .note("A record has a value for every field; a default in the schema is for readers of old records.")
+                .note(
+                    "Rust requires a value for every field. A default in the schema applies only when old records are \
+                     read.",
+                )
                 .help(format!("add `{}: ...`", first.ident));
             self.findings.push(finding);
         }
@@ -323,9 +331,9 @@ impl Walk<'_> {
         let Some(made) = self.infer.made(side) else { return };
         if fits(&made, &RustType::Bool) == Some(false) {
             let finding = OPERAND_TYPE
-                .finding("`&&` and `||` join conditions")
+                .finding("`&&` and `||` need boolean operands")
                 .label(self.at(side), format!("this is {}", made.describe(self.infer.scope.types)))
-                .help("compare it with something");
+                .help("write a comparison");
             self.findings.push(finding);
         }
     }
@@ -339,7 +347,11 @@ impl Walk<'_> {
         let types = self.infer.scope.types;
         let op = self.expression.text.get(binary.op.span().byte_range()).unwrap_or_default();
         let finding = OPERAND_TYPE
-            .finding(format!("operator `{op}` does not take {} and {}", left.describe(types), right.describe(types)))
+            .finding(format!(
+                "operator `{op}` cannot be applied to {} and {}",
+                left.describe(types),
+                right.describe(types)
+            ))
             .label(self.at(&binary.left), format!("this is {}", left.describe(types)))
             .label(self.at(&binary.right), format!("this is {}", right.describe(types)));
         let finding = match mend(&left, &right, &binary.right, types) {

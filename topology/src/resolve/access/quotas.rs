@@ -88,7 +88,7 @@ fn whom(
             Some(name.value.to_string())
         }
         Trait::ClientId if text.value.is_empty() || text.value.chars().any(char::is_control) => {
-            return field.mismatch("what clients call themselves", findings);
+            return field.mismatch("a client id", findings);
         }
         Trait::ClientId => Some(text.value.to_owned()),
     };
@@ -114,22 +114,25 @@ fn bytes(field: &Field<'_>, findings: &mut Findings) -> Option<f64> {
     let (code, what) = match unit::bytes(text.value) {
         #[expect(clippy::cast_precision_loss, reason = "Kafka keeps it as a double too")]
         Ok(bytes) if bytes > 0 => return Some(bytes as f64),
-        Ok(_) => ("manifest::out-of-range", "lets nobody do anything".to_owned()),
+        Ok(_) => ("manifest::out-of-range", "would block all traffic".to_owned()),
         Err(error) => ("manifest::unit", error.to_string()),
     };
     findings.push(
         field
             .point(Diagnostic::error(code, message(what)), "not a number of bytes")
-            .note("It is what these clients may send or read a second, at each broker: a whole number and a unit.")
-            .help("write such as `10MiB`"),
+            .note(
+                "The quota limits the bytes per second that these clients produce or consume on each broker. It is an \
+                 integer and a unit.",
+            )
+            .help("write a size such as `10MiB`"),
     );
     None
 }
 
 fn twice(quota: &Spanned<Quota>, first: Location) -> Diagnostic {
     Diagnostic::error("access::quota-twice", format!("{} has two quotas", quota.value.clients))
-        .label(quota.location, "here again")
-        .label(first, "the first one")
-        .note("Brokers keep one quota for the same clients.")
-        .help("write all limits into one of them")
+        .label(quota.location, "the second quota")
+        .label(first, "the first quota")
+        .note("Brokers store one quota per entity.")
+        .help("combine the limits in one quota")
 }

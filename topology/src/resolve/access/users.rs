@@ -67,10 +67,13 @@ fn password(fields: &Fields<'_>, findings: &mut Findings) -> Option<PasswordSour
     if let Some(password) = fields.get("password") {
         variable(&password, findings);
         findings.push(
-            Diagnostic::error("access::two-passwords", format!("{} has its password in two places", fields.subject))
-                .label(password.key.location(), "here")
-                .label(file.key.location(), "and here")
-                .help("keep one of the two"),
+            Diagnostic::error(
+                "access::two-passwords",
+                format!("{} has both `password` and `password_file`", fields.subject),
+            )
+            .label(password.key.location(), "here")
+            .label(file.key.location(), "and here")
+            .help("keep one of the two"),
         );
     }
     file.text("the path of a file", findings).map(|path| PasswordSource::File(path.value.to_owned()))
@@ -89,10 +92,10 @@ fn variable(field: &Field<'_>, findings: &mut Findings) -> Option<PasswordSource
     }
     findings.conceal(text.location);
     findings.push(
-        Diagnostic::error("access::written-password", format!("`password` of {} is no variable", field.subject))
-            .label(field.key.location(), "whoever can read the manifest has this password")
-            .note("Passwords are taken from the environment of `topology apply`, or from a file, when they are needed.")
-            .help("write the name of a variable, such as `password: \"${PASSWORD}\"`, or `password_file: PATH`"),
+        Diagnostic::error("access::written-password", format!("`password` of {} is not a variable", field.subject))
+            .label(field.key.location(), "anyone who can read the manifest has this password")
+            .note("`topology apply` reads a password from an environment variable or a file when it needs one.")
+            .help("use a variable, such as `password: \"${PASSWORD}\"`, or `password_file: PATH`"),
     );
     None
 }

@@ -179,8 +179,11 @@ impl Avro {
                             "schema::reference-name",
                             format!("file `{path}` does not define `{}`", reference.name),
                         )
-                        .label(reference.location, "no type of this full name there")
-                        .note("An Avro schema refers to another by the full name of a type that is defined there.")
+                        .label(reference.location, "the file has no type with this full name")
+                        .note(
+                            "An Avro schema references another schema by the full name of a type that the other \
+                             schema defines.",
+                        )
                         .help("write the full name of the type, with its namespace"),
                     );
                 }
@@ -199,10 +202,12 @@ fn unlisted(draft: &Draft<'_>, missing: FileId, avro: &Avro, texts: &Texts) -> D
     let path = &texts.files[&missing].path;
     let finding = Diagnostic::error(
         "schema::unlisted-reference",
-        format!("schema `{}` uses a type of `{path}`, which its `references` lack", draft.name),
+        format!("schema `{}` uses a type from `{path}`, which is missing from its `references`", draft.name),
     )
-    .label(draft.references[0].key.location(), "the list begins here")
-    .note("A schema with a list of references is registered as it is written, and knows only what the list names.");
+    .label(draft.references[0].key.location(), "the list starts here")
+    .note(
+        "A schema with explicit `references` is registered as written, and can use types only from the listed schemas.",
+    );
     match avro.root(missing) {
         Some(root) => {
             let name = &avro.schemas.get(root).name;
@@ -222,24 +227,24 @@ fn named(schema: &Type) -> Option<TypeId> {
 fn several(draft: &Draft<'_>, names: &[String]) -> Diagnostic {
     let choice: Vec<String> = names.iter().take(12).map(|name| format!("type: {name}")).collect();
     let choice: Vec<&str> = choice.iter().map(String::as_str).collect();
-    Diagnostic::error("schema::no-named-root", format!("file `{}` holds several types", draft.file))
+    Diagnostic::error("schema::no-named-root", format!("file `{}` defines several types", draft.file))
         .label(draft.file.location, "this file is a list")
-        .note("A schema is one type; the others of its file are known to it and to all other files.")
-        .help(format!("choose one with a key of `{}`: write {}", draft.name, either(&choice)))
+        .note("A schema is one type. The other types in its file remain available to all schema files.")
+        .help(format!("select a type in schema `{}`: write {}", draft.name, either(&choice)))
 }
 
 fn part_with_references(draft: &Draft<'_>) -> Diagnostic {
-    let message = format!("schema `{}` is a part of its file and has `references`", draft.name);
+    let message = format!("schema `{}` selects one type of its file and also has `references`", draft.name);
     Diagnostic::error("schema::no-named-root", message)
-        .label(draft.references[0].key.location(), "the list begins here")
-        .label(draft.file.location, "this file holds more than the one type")
-        .note("A schema with a list of references is registered as its file is written.")
-        .help("remove `references`, and the types are written into the schema; or put the type into a file of its own")
+        .label(draft.references[0].key.location(), "the list starts here")
+        .label(draft.file.location, "this file defines several types")
+        .note("A schema with explicit `references` is registered exactly as its file is written.")
+        .help("remove `references` to inline the referenced types, or move the type to a separate file")
 }
 
 fn no_named_root(draft: &Draft<'_>) -> Diagnostic {
-    Diagnostic::error("schema::no-named-root", format!("schema `{}` has no record as its root", draft.name))
+    Diagnostic::error("schema::no-named-root", format!("the root of schema `{}` is not a named type", draft.name))
         .label(draft.file.location, "the root of this file has no name")
-        .note("A schema becomes a Rust type of its own, and the name of its root is the name of that type.")
+        .note("A schema is generated as a Rust type that is named after the schema's root.")
         .help("wrap the type in a record with one field")
 }

@@ -98,12 +98,12 @@ fn linked_text(draft: &Draft<'_>, texts: &Texts, findings: &mut Findings) -> Opt
 }
 
 fn ambiguous(first: &Reference, second: &Reference) -> Diagnostic {
-    let message = format!("`{}` means two files", Shortened(&second.name));
+    let message = format!("`{}` resolves to two different files", Shortened(&second.name));
     Diagnostic::error("schema::ambiguous-import", message)
-        .label(second.location, "another file than")
-        .label(first.location, "the one meant here")
-        .note("A registry keeps one text for each name that a schema refers to, directly or through others.")
-        .help("write both names from the same folder")
+        .label(second.location, "it resolves to one file here")
+        .label(first.location, "and to another file here")
+        .note("A registry stores one schema for each name that a schema references, directly or transitively.")
+        .help("write both import paths relative to the same directory")
 }
 
 /// The message of a Protobuf file that records are.
@@ -125,8 +125,8 @@ fn message(draft: &Draft<'_>, document: &protobuf::Document, findings: &mut Find
         findings.push(
             Diagnostic::error("schema::no-message", format!("schema `{}` has no message", draft.name))
                 .label(draft.file.location, "this file declares no message")
-                .note("A record is a message; a file of enums or services alone can only be imported.")
-                .help("name a file with a message, and let it import this one"),
+                .note("A record is a Protobuf message. A file with only enums or services can only be imported.")
+                .help("use a file that declares a message and imports this file"),
         );
         return None;
     };

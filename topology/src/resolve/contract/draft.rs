@@ -90,21 +90,21 @@ pub(super) fn read<'t>(entry: &Field<'t>, files: &mut Files<'_, '_>, findings: &
 fn record(fields: &Fields<'_>, format: Format, findings: &mut Findings) -> Option<Spanned<String>> {
     let (field, message) = (fields.get("type"), fields.get("message"));
     let misplaced = match (&field, &message) {
-        (Some(_), Some(message)) => Some((message, "`type` says the same", "remove it")),
+        (Some(_), Some(message)) => Some((message, "`type` already selects the type", "remove it")),
         (None, Some(message)) if format == Format::Avro => {
-            Some((message, "the file is Avro, which has no messages", "write `type` in its place"))
+            Some((message, "the file is Avro, which has no messages", "use `type` instead"))
         }
         (Some(field), _) | (None, Some(field)) if format == Format::Json => {
-            Some((field, "the file is JSON Schema, which is one type", "remove it"))
+            Some((field, "the file is a JSON Schema, which defines one type", "remove it"))
         }
         _ => None,
     };
     if let Some((field, label, help)) = misplaced {
-        let message = format!("`{}` of {} has no meaning", field.key.text(), fields.subject);
+        let message = format!("`{}` of {} does not apply", field.key.text(), fields.subject);
         findings.push(
             Diagnostic::error("schema::misplaced-key", message)
                 .label(field.key.location(), label)
-                .note("`type` chooses one of several types that a file of Avro or Protobuf defines.")
+                .note("`type` selects one of the types that an Avro or Protobuf file defines.")
                 .help(help),
         );
     }
@@ -141,7 +141,7 @@ fn schema_name(key: Value<'_>, findings: &mut Findings) -> Option<SchemaName> {
         findings.push(
             Diagnostic::error("name::reserved", format!("a schema cannot be named `{text}`"))
                 .label(key.location(), "this name")
-                .note(format!("`{text}` as the key or value of a topic means plain data without a schema."))
+                .note(format!("As the key or value of a topic, `{text}` is a built-in type without a schema."))
                 .help("choose another name"),
         );
         return None;

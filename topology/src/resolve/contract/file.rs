@@ -93,8 +93,8 @@ pub(in crate::resolve) fn read_named(
             return None;
         }
         Err(error) => {
-            let finding = Diagnostic::error("schema::unreadable-file", format!("file `{shown}` cannot be read"));
-            findings.push(field.point(finding, "this file").note(format!("The system says: {error}.")));
+            let finding = Diagnostic::error("schema::unreadable-file", format!("cannot read file `{shown}`"));
+            findings.push(field.point(finding, "this file").note(format!("Cause: {error}.")));
             return None;
         }
     };
@@ -115,7 +115,10 @@ pub(in crate::resolve) fn path(file: &Spanned<&str>, field: &Field<'_>, findings
         findings.push(
             field
                 .point(Diagnostic::error("schema::outside-project", message), "this path")
-                .note("A manifest describes the same system on every machine, so its files lie beside or below it.")
+                .note(
+                    "A manifest must describe the same system on every machine, so its files must be in or below its \
+                     directory.",
+                )
                 .help("copy the file into the project and write its path relative to the manifest, with `/`"),
         );
     }

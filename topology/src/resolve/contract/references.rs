@@ -268,21 +268,21 @@ impl Texts {
 }
 
 fn other_format(name: &str, draft: &Draft<'_>, target: &Draft<'_>, location: Location) -> Diagnostic {
-    let message = format!("schema `{}` refers to a schema of another format as `{}`", draft.name, Shortened(name));
+    let message = format!("schema `{}` references `{}`, which has a different format", draft.name, Shortened(name));
     Diagnostic::error("schema::reference-format", message)
         .label(location, format!("`{}` is {}, `{}` is {}", target.name, target.format, draft.name, draft.format))
         .label(target.key.location(), "declared here")
-        .note("A schema is understood together with what it refers to, by the rules of one format.")
+        .note("A schema and its references are parsed together, so they must have the same format.")
         .help(format!("name a schema that is {}", draft.format))
 }
 
 fn unused(name: &str, draft: &Draft<'_>, location: Location) -> Diagnostic {
-    let message = format!("schema `{}` does not refer to anything as `{}`", draft.name, Shortened(name));
+    let message = format!("schema `{}` does not use the reference `{}`", draft.name, Shortened(name));
     let what = if draft.format == Format::Protobuf { "`import`" } else { "`$ref`" };
     Diagnostic::warning("schema::unused-reference", message)
         .label(location, format!("no {what} of this name in `{}`", draft.file))
-        .note("A reference that the text does not use is not registered.")
-        .help(format!("write the name as the {what} has it, or remove it"))
+        .note("A reference that the schema does not use is not registered.")
+        .help(format!("use the same name as the {what}, or remove the reference"))
 }
 
 fn not_found(file: &SchemaFile, import: &Import, location: Location) -> Diagnostic {
@@ -290,25 +290,25 @@ fn not_found(file: &SchemaFile, import: &Import, location: Location) -> Diagnost
     let tried = candidates(&file.path, &import.name);
     let finding = Diagnostic::error("schema::import-not-found", message).label(location, "no such file");
     let finding = match tried.as_slice() {
-        [] => finding.note("The path leads out of the project."),
-        tried => finding.note(format!("Looked for: {}.", tried.join(", "))),
+        [] => finding.note("The path is outside the project."),
+        tried => finding.note(format!("Searched: {}.", tried.join(", "))),
     };
-    finding.help("create the file, or list the schema that it is under `references` of the schema")
+    finding.help("create the file, or list its schema under `references`")
 }
 
 fn unreadable(import: &Import, location: Location, why: &str) -> Diagnostic {
-    let message = format!("import `{}` cannot be read", Shortened(&import.name));
+    let message = format!("cannot read import `{}`", Shortened(&import.name));
     Diagnostic::error("schema::unreadable-import", message)
         .label(location, "this file")
-        .note(format!("The system says: {why}."))
-        .help("make it a regular file that can be read")
+        .note(format!("Cause: {why}."))
+        .help("make sure that it is a regular, readable file")
 }
 
 fn circle(texts: &Texts, reference: &Reference, from: FileId) -> Diagnostic {
     let path = |file: FileId| texts.files.get(&file).map_or("", |file| &file.path);
     let message = format!("file `{}` imports itself through `{}`", path(reference.file), path(from));
     Diagnostic::error("schema::circular-import", message)
-        .label(reference.location, "this leads back to where it comes from")
-        .note("A registry stores each text after those that it refers to, so there is no order for these.")
-        .help("move what both need into a third file")
+        .label(reference.location, "this import closes the cycle")
+        .note("A schema must be registered after the schemas that it references, which is impossible in a cycle.")
+        .help("move the shared definitions to a third file")
 }

@@ -52,8 +52,8 @@ fn rule(item: &Field<'_>, names: &mut Vec<String>, findings: &mut Findings) -> O
                     "schema::duplicate-rule",
                     format!("rule `{}` is declared twice", Shortened(name.value)),
                 )
-                .label(name.location, "the second of this name")
-                .note("A rule is known by its name, in all lists of a schema.")
+                .label(name.location, "the name is already used")
+                .note("Rule names must be unique across all rule lists of a schema.")
                 .help("choose another name"),
             );
             return None;
@@ -65,7 +65,7 @@ fn rule(item: &Field<'_>, names: &mut Vec<String>, findings: &mut Findings) -> O
     let executor = fields.require("type", "CEL", findings);
     let executor = executor.and_then(|field| field.text("the type of a rule, such as `CEL`", findings));
     let text = |key: &str, findings: &mut Findings| {
-        fields.get(key).and_then(|field| Some(field.verbatim("a text", findings)?.value.trim_end().to_owned()))
+        fields.get(key).and_then(|field| Some(field.verbatim("a string", findings)?.value.trim_end().to_owned()))
     };
     Some(DataRule {
         doc: text("doc", findings),
@@ -91,7 +91,7 @@ fn rule(item: &Field<'_>, names: &mut Vec<String>, findings: &mut Findings) -> O
 fn parameters(fields: &Fields<'_>, findings: &mut Findings) -> std::collections::BTreeMap<String, String> {
     let entries = entries(fields.get("params"), findings);
     let pairs = entries.iter().filter_map(|entry| {
-        let value = entry.verbatim("a text", findings)?;
+        let value = entry.verbatim("a string", findings)?;
         Some((entry.key.text().to_owned(), value.value.to_owned()))
     });
     pairs.collect()

@@ -40,7 +40,7 @@ fn policy(field: &Field<'_>, format: Format, findings: &mut Findings) -> Option<
         findings.push(
             Diagnostic::warning("schema::misplaced-key", format!("`policy` of {} has no effect", field.subject))
                 .label(field.key.location(), format!("the file is {format}"))
-                .note("The policy says how JSON Schemas are compared; other formats have one way.")
+                .note("`policy` sets how JSON Schemas are checked for compatibility; other formats have no policies.")
                 .help("remove it"),
         );
     }
@@ -55,7 +55,7 @@ fn metadata(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<Metada
         metadata.tags.insert(tag.key.text().to_owned(), tags.into_iter().collect());
     }
     for property in entries(fields.get("properties"), findings) {
-        if let Some(text) = property.text("a text", findings) {
+        if let Some(text) = property.text("a string", findings) {
             metadata.properties.insert(property.key.text().to_owned(), text.value.to_owned());
         }
     }

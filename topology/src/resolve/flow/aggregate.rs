@@ -113,9 +113,9 @@ fn no_member(call: &Call<'_>, expression: &Expression, members: &[String]) -> Di
     let (name, place) = (call.name, expression.locate(call.stage.unwrap_or(call.name).span().byte_range()));
     let calls: Vec<String> = members.iter().map(|member| format!("{member}.{name}(..)")).collect();
     let calls: Vec<&str> = calls.iter().map(String::as_str).collect();
-    Diagnostic::error("flow::function-without-stage", format!("`{name}` names no stage of its `cogroup`"))
-        .label(place, "over whose records?")
-        .note("Each function of a cogroup goes over the records of one of its stages.")
+    Diagnostic::error("flow::function-without-stage", format!("`{name}` does not name an input of its `cogroup`"))
+        .label(place, "the input stage is missing")
+        .note("Each function of a cogroup aggregates the records of one input.")
         .help(format!("write {}", either(&calls)))
 }
 
@@ -142,7 +142,7 @@ fn called(
         };
         if beside[position].replace(part(value)).is_some() {
             let finding = Diagnostic::error(ARGUMENTS, format!("`fold` has the argument `{name}` twice"));
-            findings.push(finding.label(at, "once more").help("keep one of them"));
+            findings.push(finding.label(at, "repeated here").help("keep one of them"));
             return None;
         }
     }
@@ -166,8 +166,8 @@ fn wrong_count(function: Function, count: usize) -> Diagnostic {
             "`count()` for all records, or `count(discount)` for those where it is not null".to_owned(),
         ),
         Function::Fold => (
-            format!("`{name}` takes one expression without a name, not {count}"),
-            "such as `fold(amount, merge = before + other)`".to_owned(),
+            format!("`{name}` takes one positional argument, not {count}"),
+            "a call such as `fold(amount, merge = before + other)`".to_owned(),
         ),
         _ => (format!("`{name}` takes one expression, not {count} arguments"), format!("`{name}(amount)`")),
     };
@@ -177,7 +177,7 @@ fn wrong_count(function: Function, count: usize) -> Diagnostic {
 fn unknown_argument(name: &Ident, at: Location, nearest: Option<&'static str>) -> Diagnostic {
     let finding = Diagnostic::error(ARGUMENTS, format!("`fold` has no argument `{name}`"))
         .label(at, "no such argument")
-        .note("`merge` says what two results come to together, and `remove` what a result is without a record.");
+        .note("`merge` combines two results, and `remove` retracts a record from a result.");
     match nearest {
         Some(nearest) => finding.help(format!("did you mean `{nearest}`?")).fix(at, nearest),
         None => finding.help("remove it, or write `==` to compare"),
@@ -191,12 +191,12 @@ fn unknown_function(
     nearest: Option<&'static str>,
 ) -> Diagnostic {
     let names: Vec<&str> = Function::ALL.iter().map(|(name, _)| *name).collect();
-    let finding = Diagnostic::error("flow::unknown-function", format!("`{name}` is no function over records"))
+    let finding = Diagnostic::error("flow::unknown-function", format!("`{name}` is not an aggregate function"))
         .label(expression.locate(at.clone()), "no such function")
-        .note(format!("There is {}.", either(&names)));
+        .note(format!("Expected {}.", either(&names)));
     match nearest {
         Some(nearest) => finding.help(format!("did you mean `{nearest}`?")).fix(expression.locate(at), nearest),
-        None => finding.help("write one of these, and what else is to be done with the result in a `map` behind it"),
+        None => finding.help("use one of these functions, and compute anything else in a downstream `map`"),
     }
 }
 
@@ -208,7 +208,7 @@ fn window(field: &Field<'_>, findings: &mut Findings) -> Option<Window> {
         [first, second, ..] => {
             let (one, other) = (first.key_name(), second.key_name());
             let message = format!("{} is both `{one}` and `{other}`", fields.subject);
-            let finding = second.point(Diagnostic::error("flow::two-windows", message), "the second kind");
+            let finding = second.point(Diagnostic::error("flow::two-windows", message), "a second window type");
             findings.push(finding.help("keep one of them"));
             return None;
         }
@@ -220,9 +220,9 @@ fn window(field: &Field<'_>, findings: &mut Findings) -> Option<Window> {
     let (name, length) = (kind.key_name(), duration(&kind, findings));
     let every = fields.get("every");
     if let Some(every) = every.filter(|_| name != "hopping") {
-        let message = format!("`every` of {} does not go with `{name}`", fields.subject);
+        let message = format!("`every` of {} cannot be used with `{name}`", fields.subject);
         let finding = every.point(Diagnostic::error("flow::misplaced-key", message), "this key");
-        let finding = finding.note("It says how often a hopping window begins.");
+        let finding = finding.note("`every` is the advance interval of a hopping window.");
         findings.push(finding.help("write `hopping`, or remove `every`"));
     }
     let shape = match name {

@@ -31,10 +31,10 @@ pub(super) fn resolve(field: &Field<'_>, project: &mut Project<'_>, findings: &m
         Err(error) => {
             let place = Location { file: source, span: Span::from(error.span().byte_range()) };
             findings.push(
-                Diagnostic::error("flow::functions", format!("file `{path}` is not Rust"))
-                    .label(place, "the compiler would stop here")
+                Diagnostic::error("flow::functions", format!("file `{path}` is not valid Rust"))
+                    .label(place, "syntax error here")
                     .label(field.location(), "the file is named here")
-                    .help("mend it; `rustfmt` says more"),
+                    .help("fix the syntax error; `rustfmt` reports more details"),
             );
             None
         }

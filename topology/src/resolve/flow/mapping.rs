@@ -145,12 +145,15 @@ pub(super) fn by_field<'t, T>(
 ) -> Option<Vec<(Spanned<String>, T)>> {
     let entries = operation.named_entries(findings)?;
     let Payload::Schema(schema) = into.value else {
-        let message =
-            format!("`{}` of {} maps fields, and what it makes has none", operation.key_name(), operation.subject);
+        let message = format!(
+            "`{}` of {} maps fields, but its output type has no fields",
+            operation.key_name(),
+            operation.subject
+        );
         findings.push(
             Diagnostic::error("flow::no-fields", message)
-                .label(into.location, "plain data")
-                .help("write one expression that makes the whole value, or name a schema"),
+                .label(into.location, "a primitive type")
+                .help("write one expression for the whole value, or name a schema"),
         );
         return None;
     };
@@ -194,13 +197,13 @@ impl<'c> Target<'c> {
             fields.into_iter().map(at_home).collect()
         });
         if fields.is_none() && schema.avro_root().is_some() {
-            let message = format!("schema `{}` is not a record, so a map cannot make it", schema.name);
+            let message = format!("schema `{}` is not a record, so a map cannot produce it", schema.name);
             findings.push(
                 Diagnostic::error("flow::no-fields", message)
                     .label(named, "this schema")
                     .label(place, "the root of the file")
-                    .note("Values that flow through stages and topics are records, whose fields can grow later.")
-                    .help("name the schema of a record"),
+                    .note("The values of stages and topics must be records, which can evolve by adding fields.")
+                    .help("name a schema whose root is a record"),
             );
             return None;
         }
@@ -217,8 +220,11 @@ impl<'c> Target<'c> {
             Diagnostic::error("flow::no-fields", message)
                 .label(named, "this schema")
                 .label(self.schema.declared, "declared here")
-                .note("A JSON Schema has named fields where its root is an object with `properties` and without branches.")
-                .help("write one expression that makes the whole value"),
+                .note(
+                    "A JSON Schema has named fields only if its root is an object with `properties` and without \
+                     branches.",
+                )
+                .help("write one expression for the whole value"),
         );
         None
     }
@@ -248,7 +254,7 @@ impl<'c> Target<'c> {
         let finding = Diagnostic::error("flow::unknown-field", message).label(entry.key.location(), "no such field");
         match nearest {
             Some(field) => finding
-                .label(field.location.unwrap_or(self.place), "this field is near")
+                .label(field.location.unwrap_or(self.place), "this field has a similar name")
                 .help(format!("did you mean `{}`?", field.name))
                 .fix(entry.key.location(), &*field.name),
             None => finding.label(self.place, "the record").help("remove it, or add the field to the schema"),
@@ -262,13 +268,15 @@ impl<'c> Target<'c> {
             let Some(one_of) = self.get(entry.key.text()).and_then(|field| field.one_of.as_deref()) else { continue };
             let Some(first) = made.insert(one_of, entry) else { continue };
             let (first_name, second_name) = (first.key.text(), entry.key.text());
-            let message = format!("map makes both `{first_name}` and `{second_name}` of oneof `{one_of}`");
+            let message = format!("map sets both `{first_name}` and `{second_name}` of oneof `{one_of}`");
             findings.push(
                 Diagnostic::error("flow::two-of-oneof", message)
                     .label(entry.key.location(), "this field")
                     .label(first.key.location(), "the other field")
-                    .note("A message has one field of a `oneof`; setting the second would remove the first.")
-                    .help(format!("map one of them, or `{one_of}` to an expression that chooses")),
+                    .note(
+                        "A message holds at most one field of a `oneof`, so setting the second would clear the first.",
+                    )
+                    .help(format!("map only one of the fields, or map `{one_of}` to an expression that selects one")),
             );
         }
     }
@@ -285,18 +293,14 @@ impl<'c> Target<'c> {
         let missing: Vec<_> = fields.filter(|field| field.is_required && !mapped.contains(&*field.name)).collect();
         let Some(first) = missing.first() else { return };
         let names: Vec<_> = missing.iter().map(|field| &*field.name).collect();
-        let leaves_out = format!("`{}` of {} leaves out {}", operation.key_name(), operation.subject, list(&names));
+        let leaves_out = format!("`{}` of {} omits {}", operation.key_name(), operation.subject, list(&names));
         let message = format!("{leaves_out} of schema `{}`", self.schema.name);
         let why = match self.schema.format() {
             Format::Avro if first.has_default => {
-                "Its default in the schema has no value in Rust, so it has to be given."
+                "The field's default has no Rust representation, so the map must set the field."
             }
-            Format::Avro => {
-                "Only a field that has a default in the schema may be left out: a record gets that default."
-            }
-            Format::Protobuf | Format::Json => {
-                "The schema requires a value; only what it does not require may be left out."
-            }
+            Format::Avro => "A field can be omitted only if the schema gives it a default, which the record then gets.",
+            Format::Protobuf | Format::Json => "The schema requires this field; only optional fields can be omitted.",
         };
         findings.push_absence(
             Diagnostic::error("flow::missing-field", message)

@@ -172,14 +172,14 @@ impl<'s, 't> Order<'s, 't> {
         });
         let Some(other) = other else { return Some(()) };
         let stage = &self.stages[other.value.0];
-        let what = if stage.value == first.value { "keys" } else { "values" };
-        let message = format!("`merge` of stage `{}` joins stages with different {what}", draft.name);
+        let what = if stage.value == first.value { "key types" } else { "value types" };
+        let message = format!("`merge` of stage `{}` has inputs with different {what}", draft.name);
         self.findings.push(
             Diagnostic::error("flow::merge-mismatch", message)
-                .label(other.location, format!("`{}` has others", stage.name))
-                .label(inputs[0].location, format!("than `{}`", first.name))
-                .note("Who reads the merged records takes all of them for the same.")
-                .help("make them alike with a `map` or a `key_by` first"),
+                .label(other.location, format!("the type of `{}`", stage.name))
+                .label(inputs[0].location, format!("differs from the type of `{}`", first.name))
+                .note("Downstream stages need one key type and one value type.")
+                .help("convert the inputs to one type with a `map` or a `key_by` first"),
         );
         None
     }
@@ -192,9 +192,9 @@ impl<'s, 't> Order<'s, 't> {
         let stage = &self.stages[id.0];
         if let Operation::Sink(_) = stage.operation {
             let message = format!("stage `{}` reads `{}`, which is a sink", draft.name, stage.name);
-            let finding = input.point(Diagnostic::error("flow::reads-sink", message), "nothing comes out of a sink");
+            let finding = input.point(Diagnostic::error("flow::reads-sink", message), "a sink emits no records");
             let finding = finding.label(stage.declared, "the sink");
-            self.findings.push(finding.help("read the stage before the sink"));
+            self.findings.push(finding.help("read the sink's input stage instead"));
             return None;
         }
         Some(Spanned::new(id, input.location()))
@@ -207,11 +207,11 @@ impl<'s, 't> Order<'s, 't> {
         let names: Vec<_> = stages.iter().map(|(name, _)| **name).collect();
         let message = match names[..] {
             [only] => format!("stage `{only}` reads itself"),
-            _ => format!("stages {} read each other in a circle", list(&names[..names.len().min(SHOWN)])),
+            _ => format!("stages {} form a cycle", list(&names[..names.len().min(SHOWN)])),
         };
         let mut finding = Diagnostic::error("flow::cycle", message)
-            .note("Records flow from a source to a sink; in a circle none ever arrives.")
-            .help("let one of them read a source, or a stage that leads back to one");
+            .note("Records flow from sources to sinks, so no record would ever reach a stage in the cycle.")
+            .help("change one of the stages to read a source, or a stage downstream of a source");
         let next = names.iter().cycle().skip(1);
         for ((name, (_, draft)), next) in stages.iter().zip(next).take(SHOWN) {
             let inputs = draft.iter().flat_map(|draft| &draft.inputs);
@@ -228,7 +228,7 @@ impl<'s, 't> Order<'s, 't> {
         let nearest = self.findings.nearest(name, self.drafts.keys().copied());
         let finding = match nearest.and_then(|nearest| self.drafts.get(nearest)) {
             _ if self.scope.declared.place(name).is_some() => finding
-                .note("`from` names a stage of this flow; a topic enters a flow through a stage of its own.")
+                .note("`from` names a stage of this flow. To read a topic, add a `source` stage.")
                 .help(format!("add the stage `{name}: {{ source: {name} }}`")),
             Some((key, _)) => {
                 let finding = finding.label(key.location(), format!("`{}` is declared here", key.text()));

@@ -202,7 +202,7 @@ fn operation<'t>(
 
 /// The fields that name the stages of a list.
 fn several<'t>(operation: &Field<'t>, findings: &mut Findings) -> Option<Vec<Field<'t>>> {
-    const EXPECTED: &str = "a list of two stages or more";
+    const EXPECTED: &str = "a list of at least two stages";
     let items = operation.items(EXPECTED, findings)?;
     let inputs: Vec<Field<'t>> = items.iter().map(|value| Field { value, ..*operation }).collect();
     if inputs.len() < 2 {
@@ -212,7 +212,8 @@ fn several<'t>(operation: &Field<'t>, findings: &mut Findings) -> Option<Vec<Fie
 }
 
 fn report_operations(fields: &Fields<'_>, operations: &[Field<'_>], findings: &mut Findings) {
-    const NOTE: &str = "A stage is a `source`, or reads others (`from`, or `merge` for several) and does one thing with their records.";
+    const NOTE: &str =
+        "A stage is a `source`, or reads other stages (`from`, or `merge` for several) and applies one operation.";
     if operations.is_empty() {
         // A key that is reported as unknown may be the operation, misspelt.
         let mut may_be_one = |key: &str| {
@@ -223,7 +224,7 @@ fn report_operations(fields: &Fields<'_>, operations: &[Field<'_>], findings: &m
             return;
         }
         findings.push_absence(
-            Diagnostic::error("flow::no-operation", format!("{} does nothing", fields.subject))
+            Diagnostic::error("flow::no-operation", format!("{} has no operation", fields.subject))
                 .label(fields.place, "no operation here")
                 .note(NOTE)
                 .help(format!("add {}", either(&OPERATIONS))),
@@ -235,34 +236,40 @@ fn report_operations(fields: &Fields<'_>, operations: &[Field<'_>], findings: &m
     let finding = Diagnostic::error("flow::two-operations", message).note(NOTE);
     let place = |finding: Diagnostic, field: &Field<'_>| finding.label(field.key.location(), "an operation");
     let finding = operations.iter().fold(finding, place);
-    findings.push(finding.help("make a stage of each and join them with `from`"));
+    findings.push(finding.help("use one stage per operation, and connect the stages with `from`"));
 }
 
 fn misplaced(field: &Field<'_>, operation: &Field<'_>) -> Diagnostic {
     let (key, operation_key) = (field.key_name(), operation.key_name());
     let finding = Diagnostic::error(
         "flow::misplaced-key",
-        format!("`{key}` of {} does not go with `{operation_key}`", field.subject),
+        format!("`{key}` of {} cannot be used with `{operation_key}`", field.subject),
     )
     .label(field.key.location(), "this key")
     .label(operation.key.location(), "the operation of the stage");
     match alias::current_key(STAGE.noun, key) {
         "from" if NAMING.contains(&operation_key) => {
-            finding.note(format!("`{operation_key}` itself names what it reads.")).help("remove `from`")
+            finding.note(format!("`{operation_key}` already names the input of the stage.")).help("remove `from`")
         }
-        "from" => finding.note("A source reads a topic and no stage.").help("remove `from`"),
-        "history" => finding.note("It says for how long a table knows its old values.").help("remove `history`"),
-        "time" => finding.note("A record has its time from where it is read.").help("move `time` to the `source`"),
-        "headers" => finding.note("They are added where a record is written.").help("move `headers` to the `sink`"),
+        "from" => finding.note("A source reads a topic, not a stage.").help("remove `from`"),
+        "history" => {
+            finding.note("`history` sets how long a versioned table retains old values.").help("remove `history`")
+        }
+        "time" => finding
+            .note("The event time of a record is assigned where its topic is read.")
+            .help("move `time` to the `source`"),
+        "headers" => finding.note("Headers are added where a record is written.").help("move `headers` to the `sink`"),
         "choose" | "partition" => {
-            finding.note("It says where a record is written.").help(format!("move `{key}` to the `sink`"))
+            finding.note("This key selects where a sink writes a record.").help(format!("move `{key}` to the `sink`"))
         }
-        "cogroup" => {
-            finding.note("It names the stages of an `aggregate`.").help("write `from`, or `merge` the stages before")
-        }
-        "window" => finding.note("A window says over which time an `aggregate` goes.").help("remove `window`"),
+        "cogroup" => finding
+            .note("`cogroup` lists the inputs of an `aggregate`.")
+            .help("use `from`, or `merge` the stages upstream"),
+        "window" => finding.note("Only an `aggregate` can have a window.").help("remove `window`"),
         "state" => finding.note("`state` declares the state type of a `process`.").help(format!("remove `{key}`")),
-        "kind" | "on" | "within" => finding.note("It says how a `join` finds records.").help(format!("remove `{key}`")),
-        _ => finding.note("`into` says what a stage makes that changes its records.").help("remove `into`"),
+        "kind" | "on" | "within" => finding.note("This key configures a `join`.").help(format!("remove `{key}`")),
+        _ => finding
+            .note("`into` declares the output type of a stage that transforms its records.")
+            .help("remove `into`"),
     }
 }

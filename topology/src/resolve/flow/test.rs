@@ -37,12 +37,12 @@ const A_TIME: &str = "a time such as `90s` or `2026-01-01T00:01:30Z`";
 struct Crash;
 
 impl Word for Crash {
-    const NOUN: &'static str = "a step of a test";
+    const NOUN: &'static str = "a test step";
     const WORDS: &'static [(&'static str, Self)] = &[("crash", Self)];
 }
 
 impl Word for TestPartitions {
-    const NOUN: &'static str = "a partitioning of a test";
+    const NOUN: &'static str = "a test partitioning mode";
     const WORDS: &'static [(&'static str, Self)] = &[("1", Self::One), ("declared", Self::Declared)];
 }
 
@@ -102,7 +102,7 @@ impl<'t> Subject<'_, 't> {
         partitions: Option<TestPartitions>,
         findings: &mut Findings,
     ) -> Option<Vec<Spanned<Step>>> {
-        let items = field.items("a list of records and of `crash`", findings)?;
+        let items = field.items("a list of records and `crash` steps", findings)?;
         let mut setting = Setting { clock: Test::START, partitions };
         // Each is read, so that all mistakes are reported.
         let steps: Vec<_> = items.iter().map(|item| self.step(field, item, &mut setting, findings)).collect();
@@ -219,11 +219,11 @@ impl<'t> Subject<'_, 't> {
     fn dead_letters(&self, field: &Field<'t>, findings: &mut Findings) -> Option<Vec<DeadLetter>> {
         let items = field.items("a list of records", findings)?;
         if self.reading.on_error.then != Then::DeadLetter {
-            let message = format!("processor `{}` has no dead letters", self.processor);
+            let message = format!("processor `{}` has no dead-letter topic", self.processor);
             findings.push(
                 Diagnostic::error("test::no-dead-letters", message)
-                    .label(field.key.location(), "none can come")
-                    .note("A record that fails stops the service or is skipped, unless the manifest says otherwise.")
+                    .label(field.key.location(), "no record can be dead-lettered")
+                    .note("A failed record stops the service or is skipped, unless `on_error` has `then: dead_letter`.")
                     .help("add `on_error: { then: dead_letter }` to the processor, or remove `dead_letters`"),
             );
             return None;
@@ -244,11 +244,11 @@ impl<'t> Subject<'_, 't> {
     fn rejected(&self, field: &Field<'t>, findings: &mut Findings) -> Option<Vec<DeadLetter>> {
         let items = field.items("a list of commands", findings)?;
         let commands = self.commands().cloned().or_else(|| {
-            let message = format!("processor `{}` refuses nothing", self.processor);
+            let message = format!("processor `{}` is not an aggregate and cannot reject commands", self.processor);
             findings.push(
                 Diagnostic::error("test::no-commands", message)
-                    .label(field.key.location(), "no command can be")
-                    .note("Only aggregates decide about commands.")
+                    .label(field.key.location(), "no command can be rejected")
+                    .note("Only aggregates accept or reject commands.")
                     .help("remove `rejected`"),
             );
             None
@@ -270,7 +270,7 @@ impl<'t> Subject<'_, 't> {
     }
 
     fn given_up(&self, fields: &Fields<'t>, topic: Spanned<TopicId>, findings: &mut Findings) -> Option<DeadLetter> {
-        let error = fields.get("error").and_then(|field| field.verbatim("a part of the reason", findings));
+        let error = fields.get("error").and_then(|field| field.verbatim("a substring of the reason", findings));
         let error = error.map(|text| Spanned::new(text.value.to_owned(), text.location));
         Some(DeadLetter { record: self.expected_record(fields, topic.value, findings)?, topic, error })
     }
@@ -294,11 +294,12 @@ impl<'t> Subject<'_, 't> {
         let mut names: Vec<&str> = topics.iter().map(|topic| self.scope.topics[topic.index()].name.as_str()).collect();
         names.dedup();
         let message = format!("processor `{}` does not {verb} topic `{}`", self.processor, field.value.text());
-        let finding = field.point(Diagnostic::error(code, message), format!("it does not {verb} this"));
+        let finding =
+            field.point(Diagnostic::error(code, message), format!("the processor does not {verb} this topic"));
         if names.is_empty() {
-            return finding.help(format!("it does not {verb} any topic"));
+            return finding.help(format!("the processor does not {verb} any topic"));
         }
-        finding.help(format!("it {verb}s {}", list(&names)))
+        finding.help(format!("the processor {verb}s {}", list(&names)))
     }
 }
 
@@ -306,7 +307,7 @@ impl<'t> Subject<'_, 't> {
 fn headers(fields: &Fields<'_>, findings: &mut Findings) -> Vec<(String, String)> {
     let entries = fields.get("headers").and_then(|field| field.named_entries(findings)).unwrap_or_default();
     let header =
-        |entry: &Field<'_>| Some((entry.key.text().to_owned(), entry.verbatim("a text", findings)?.value.to_owned()));
+        |entry: &Field<'_>| Some((entry.key.text().to_owned(), entry.verbatim("a string", findings)?.value.to_owned()));
     entries.iter().filter_map(header).collect()
 }
 

@@ -94,12 +94,15 @@ impl<'t> Payloads<'_, 't> {
             NamedKind::Fixed { .. } => "a fixed",
         };
         let message = format!("`{}` of {} is `{name}`, which is {what}, not a record", field.key_name(), field.subject);
-        let finding = field.point(Diagnostic::error("topic::not-a-record", message), "a record is needed here");
+        let finding = field.point(Diagnostic::error("topic::not-a-record", message), "expected a record");
         let place = Location { file: schema.source, span: root.place.span };
         findings.push(
             finding
                 .label(place, format!("the root of this file is {what}"))
-                .note("A record can gain fields later; any other type can never change without breaking its readers.")
+                .note(
+                    "A record can evolve by adding fields. Any other type cannot change without breaking its \
+                     consumers.",
+                )
                 .help("wrap the type in a record with one field"),
         );
         None
@@ -132,13 +135,13 @@ pub(super) fn validate(field: &Field<'_>, findings: &mut Findings) -> Option<Loc
 fn plain_in_list(field: &Field<'_>, word: &str, location: Location) -> Diagnostic {
     let message = format!("`{}` of {} has `{word}` in a list of schemas", field.key_name(), field.subject);
     Diagnostic::error("topic::plain-in-list", message)
-        .label(location, "no schema")
-        .note("Records of several types are told apart by the id of their schema, which plain data does not carry.")
-        .help("give the plain data a topic of its own")
+        .label(location, "not a schema")
+        .note("Consumers distinguish record types by schema id, and a primitive value has no schema id.")
+        .help("use a separate topic for the primitive type")
 }
 
 fn twice(field: &Field<'_>, found: &Spanned<SchemaId>, contracts: &Contracts<'_>) -> Diagnostic {
     let name = &contracts.schemas[found.value.index()].name;
     let message = format!("`{}` of {} names schema `{name}` twice", field.key_name(), field.subject);
-    Diagnostic::error("topic::schema-twice", message).label(found.location, "the second time").help("remove it")
+    Diagnostic::error("topic::schema-twice", message).label(found.location, "listed again here").help("remove it")
 }

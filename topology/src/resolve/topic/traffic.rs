@@ -43,16 +43,17 @@ fn rate(field: &Field<'_>, findings: &mut Findings) -> Option<f64> {
         Ok(rate) if rate > 0.0 => Some(rate),
         Ok(_) => {
             let message = format!("`{}` of {} is 0", field.key_name(), field.subject);
-            let finding = field.point(Diagnostic::error("manifest::out-of-range", message), "no records");
-            let finding = finding.note("What a system costs follows from the records that it has to carry.");
-            findings.push(finding.help("write how many are expected, such as `10/m`, or leave `traffic` out"));
+            let finding =
+                field.point(Diagnostic::error("manifest::out-of-range", message), "the rate must be positive");
+            let finding = finding.note("Cost estimates are based on the record rate.");
+            findings.push(finding.help("write the expected rate, such as `10/m`, or remove `traffic`"));
             None
         }
         Err(error) => {
             findings.push(
                 quantity(field, text.value, &error, "not a rate")
-                    .note("A rate is a whole number, a `/` and a unit: `s`, `m`, `h` or `d`.")
-                    .help("write such as `500/s` or `20/m`"),
+                    .note("A rate is an integer, a `/` and a unit: `s`, `m`, `h` or `d`.")
+                    .help("write a rate such as `500/s` or `20/m`"),
             );
             None
         }
@@ -66,8 +67,8 @@ fn size(field: &Field<'_>, findings: &mut Findings) -> Option<u32> {
         Err(error) => {
             findings.push(
                 quantity(field, text.value, &error, "not a size")
-                    .note("A size is a whole number and a unit: `B`, `kB`, `MB`, or `KiB`, `MiB`.")
-                    .help("write such as `300B` or `2kB`"),
+                    .note("A size is an integer and a unit: `B`, `kB`, `MB`, `KiB` or `MiB`.")
+                    .help("write a size such as `300B` or `2kB`"),
             );
             return None;
         }
@@ -75,9 +76,8 @@ fn size(field: &Field<'_>, findings: &mut Findings) -> Option<u32> {
     let size = u32::try_from(bytes).ok().filter(|size| (1..=LARGEST_RECORD).contains(size));
     if size.is_none() {
         let message = format!("`{}` of {} is `{}`", field.key_name(), field.subject, Shortened(text.value));
-        let finding = field.point(Diagnostic::error("manifest::out-of-range", message), "no record has this size");
-        let finding =
-            finding.note("Kafka has records of 1 byte to 2 GiB, and takes 1 MiB unless it is told otherwise.");
+        let finding = field.point(Diagnostic::error("manifest::out-of-range", message), "not a possible record size");
+        let finding = finding.note("A Kafka record has 1 byte to 2 GiB, and the default limit is 1 MiB.");
         findings.push(finding.help("write the size of one record, such as `300B`"));
     }
     size

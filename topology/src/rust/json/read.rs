@@ -16,7 +16,7 @@ const DEEPEST: usize = 128;
 const DEEPEST_TYPE: usize = 24;
 
 /// What is beyond.
-const TOO_DEEP: &str = "the schema nests too deep, or is made of nothing but itself";
+const TOO_DEEP: &str = "the schema is nested too deeply, or refers only to itself";
 
 /// A part of a schema file: its module, its file where that has none, and where it begins.
 type Key = (String, usize, u32);
@@ -153,7 +153,7 @@ impl Reader {
         }
         let JsonKind::Object(_) = &at.node.json().kind else { return Shape::Any("") };
         if let Some(reference) = at.node.reference() {
-            let Some(node) = at.node.resolve(reference) else { return Shape::Any("its reference leads nowhere") };
+            let Some(node) = at.node.resolve(reference) else { return Shape::Any("its reference does not resolve") };
             let name = reference.rsplit(['/', '#']).find(|part| !part.is_empty()).unwrap_or(at.wanted);
             let wanted = name.split('.').next().filter(|name| !name.is_empty()).unwrap_or(at.wanted);
             return self.referenced(At { node, wanted, ..at.deeper() });
@@ -211,7 +211,7 @@ impl Reader {
                 (false, false) => Shape::Number,
             };
         }
-        Shape::Any("its values are of several kinds")
+        Shape::Any("its values have different types")
     }
 
     fn all_of(&mut self, at: At<'_>, parts: &[Json]) -> Shape {
@@ -220,14 +220,14 @@ impl Reader {
         }
         let mut objects = Vec::new();
         if !collect_objects(at.node, &mut objects, 0) {
-            return Shape::Any("it is all of several schemas that are not all objects");
+            return Shape::Any("it has an `allOf` of schemas that are not all objects");
         }
         self.object(at, &objects)
     }
 
     fn branches(&mut self, at: At<'_>, branches: &[Json]) -> Shape {
         if has_members(at.node) {
-            return Shape::Any("it has members of its own besides its branches");
+            return Shape::Any("it has its own properties in addition to its branches");
         }
         let is_null = |json: &&Json| json.get("type").and_then(Json::as_str) == Some("null");
         let nullable = branches.iter().any(|branch| is_null(&branch));
@@ -278,7 +278,7 @@ impl Reader {
                     [] => Shape::Null,
                     [only] => self.of_type(at, only),
                     ["integer", "number"] | ["number", "integer"] => Shape::Number,
-                    _ => return Shape::Any("it is of several types"),
+                    _ => return Shape::Any("it allows several types"),
                 };
                 if others.len() < names.len() { optional(shape) } else { shape }
             }
@@ -306,7 +306,7 @@ impl Reader {
                 }
                 _ => Shape::Map(Box::new(Shape::Any(""))),
             },
-            _ => Shape::Any("it is of a type that JSON Schema does not have"),
+            _ => Shape::Any("its type is not a JSON Schema type"),
         }
     }
 
@@ -315,7 +315,7 @@ impl Reader {
         let is_tuple = at.node.get("prefixItems").is_some() || items.is_some_and(|items| items.as_array().is_some());
         let items = match items {
             _ if is_tuple => {
-                const REASON: &str = "its items are of a type by their position";
+                const REASON: &str = "its items are typed by position";
                 self.fall_back(at.node, at, REASON);
                 Shape::Any(REASON)
             }
@@ -333,7 +333,7 @@ impl Reader {
         if let Some(patterns) =
             part.get("patternProperties").filter(|json| members(json).is_some_and(|all| !all.is_empty()))
         {
-            const REASON: &str = "its members are of a type by a pattern of their names";
+            const REASON: &str = "its properties are typed by a name pattern";
             self.fall_back(part.child(patterns), at, REASON);
             return Some(Shape::Any(REASON));
         }
