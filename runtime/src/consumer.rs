@@ -2,26 +2,25 @@
 
 use std::future::Future;
 use std::num::NonZeroUsize;
-use std::pin::{Pin, pin};
+use std::pin::pin;
 use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::timeout;
-
-use crate::aside::FailureTopics;
-use crate::context::{Context, ServiceInfo};
-use crate::error::HandlerError;
-use crate::format::Format;
-use crate::group::{Failure, Handle, Raw};
-use crate::message::Message;
-use crate::output::Output;
-use crate::panics::caught;
-use crate::policy::{OnError, Start};
-use crate::producer::{MAX_RECORDS, Tally};
-use crate::reader::{Fittings, Reader, common_settings};
-use crate::schemas::TopicSchemas;
-use crate::topic::Topic;
+use crate::client::producer::{AckTracker, MAX_RECORDS};
+use crate::engine::application::{Application, TaskResources, common_settings};
+use crate::engine::failure::bounded;
+use crate::engine::failure_router::FailureTopics;
+use crate::engine::output::Output;
+use crate::engine::policy::{OnError, Start};
+use crate::engine::task::SimpleTask;
+use crate::engine::{Failure, RawRecord, Task};
+use crate::record::error::HandlerError;
+use crate::record::message::Message;
+use crate::schema::format::Format;
+use crate::schema::topic::Topic;
+use crate::schema::topic_schemas::TopicSchemas;
+use crate::service::context::{Context, ServiceInfo};
 
 /// Consumes topics as a member of a group and hands each record to its topic's handler.
 ///
@@ -30,13 +29,13 @@ use crate::topic::Topic;
 /// group is kept alive meanwhile.
 #[derive(Debug)]
 pub struct Consumer {
-    reader: Reader,
+    pub(crate) application: Application,
 }
 
 impl Consumer {
     /// Begins a consumer of the group `group`.
     pub fn new(info: ServiceInfo, group: &'static str) -> Self {
-        Self { reader: Reader::new(info, group) }
+        Self { application: Application::new(info, group) }
     }
 
     common_settings!();
@@ -45,7 +44,7 @@ impl Consumer {
     /// Default: as long as it needs.
     #[must_use]
     pub fn deadline(mut self, deadline: Duration) -> Self {
-        self.reader.deadline = Some(deadline);
+        self.application.deadline = Some(deadline);
         self
     }
 
@@ -53,7 +52,7 @@ impl Consumer {
     /// in any order. Default: one of each partition.
     #[must_use]
     pub fn concurrency(mut self, records: NonZeroUsize) -> Self {
-        self.reader.concurrency = Some(records);
+        self.application.concurrency = Some(records);
         self
     }
 
@@ -79,7 +78,8 @@ impl Consumer {
     pub fn handler<K: Format, V: Format>(mut self, topic: Topic<K, V>, handler: impl Handler<K, V>) -> Self {
         let schemas = TopicSchemas::of(topic);
         let own = schemas.clone();
-        self.reader.source(schemas, move |fittings| Arc::new(Handled { topic, schemas: own, handler, fittings }));
+        self.application
+            .source(schemas, move |resources| Arc::new(HandlerTask { topic, schemas: own, handler, resources }));
         self
     }
 
@@ -94,24 +94,21 @@ impl Consumer {
         let schemas = TopicSchemas::of(topic);
         let own = schemas.clone();
         let most = most.get().min(MAX_RECORDS);
-        self.reader.source(schemas, move |fittings| Arc::new(Batched { topic, schemas: own, handler, most, fittings }));
+        self.application
+            .source(schemas, move |resources| Arc::new(BatchTask { topic, schemas: own, handler, most, resources }));
         self
     }
 
     /// Names a topic that the handlers write to.
     #[must_use]
     pub fn sink<K: Format, V: Format>(mut self, topic: Topic<K, V>) -> Self {
-        self.reader.sink(topic);
+        self.application.sink(topic);
         self
     }
 
     /// Runs the consumer until the process is asked to end (exit code 0) or a record stops it (exit code 1).
     pub fn run(self) -> ExitCode {
-        self.reader.run()
-    }
-
-    pub(crate) fn into_reader(self) -> Reader {
-        self.reader
+        self.application.run()
     }
 }
 
@@ -158,86 +155,75 @@ where
 }
 
 /// A topic and the handler of its records.
-struct Handled<K: Format, V: Format, H> {
+struct HandlerTask<K: Format, V: Format, H> {
     topic: Topic<K, V>,
     schemas: TopicSchemas,
     handler: H,
-    fittings: Fittings,
+    resources: TaskResources,
 }
 
-impl<K: Format, V: Format, H: Handler<K, V>> Handle for Handled<K, V, H> {
-    type Scratch = Output;
+impl<K: Format, V: Format, H: Handler<K, V>> SimpleTask for HandlerTask<K, V, H> {}
 
-    fn scratch(&self) -> Output {
-        self.fittings.output()
+impl<K: Format, V: Format, H: Handler<K, V>> Task for HandlerTask<K, V, H> {
+    type State = Output;
+
+    fn new_state(&self) -> Output {
+        self.resources.output()
     }
 
     fn schemas(&self) -> &TopicSchemas {
         &self.schemas
     }
 
-    async fn handle(
+    async fn process(
         &self,
-        raw: &Raw<'_>,
+        raw: &RawRecord<'_>,
         context: &Context,
         output: &mut Output,
-        tally: &mut Tally,
+        acks: &mut AckTracker,
     ) -> Result<(), Failure> {
         output.clear();
         let message = raw.decode(&self.topic, &self.schemas)?;
         {
             let handling = pin!(async { self.handler.handle(message, context, output).await });
-            bounded(handling, self.fittings.deadline).await?;
+            bounded(handling, self.resources.deadline).await?;
         }
-        output.write(Some(raw), tally).await
+        output.write(Some(raw), acks).await
     }
 }
 
-/// Runs a person's code until it is done or its time is up. Calling it may panic as well as running it.
-///
-/// It comes pinned, because it holds the message: moving that from call to call costs more than many a handler.
-pub(crate) async fn bounded<T>(
-    handling: Pin<&mut impl Future<Output = Result<T, HandlerError>>>,
-    deadline: Option<Duration>,
-) -> Result<T, Failure> {
-    let handling = caught(handling);
-    let handled = match deadline {
-        None => handling.await,
-        Some(deadline) => timeout(deadline, handling).await.map_err(|_| Failure::Overdue(deadline))?,
-    };
-    handled.map_err(Failure::Panicked)?.map_err(Failure::Handler)
-}
-
 /// A topic and the handler that takes many of its records at a time.
-struct Batched<K: Format, V: Format, H> {
+struct BatchTask<K: Format, V: Format, H> {
     topic: Topic<K, V>,
     schemas: TopicSchemas,
     handler: H,
     most: usize,
-    fittings: Fittings,
+    resources: TaskResources,
 }
 
-impl<K: Format, V: Format, H: BatchHandler<K, V>> Handle for Batched<K, V, H> {
-    type Scratch = Output;
+impl<K: Format, V: Format, H: BatchHandler<K, V>> SimpleTask for BatchTask<K, V, H> {}
 
-    fn scratch(&self) -> Output {
-        self.fittings.output()
+impl<K: Format, V: Format, H: BatchHandler<K, V>> Task for BatchTask<K, V, H> {
+    type State = Output;
+
+    fn new_state(&self) -> Output {
+        self.resources.output()
     }
 
     fn schemas(&self) -> &TopicSchemas {
         &self.schemas
     }
 
-    fn together(&self) -> usize {
+    fn batch_size(&self) -> usize {
         self.most
     }
 
-    async fn handle_all(
+    async fn process_batch(
         &self,
-        raws: &[Raw<'_>],
+        raws: &[RawRecord<'_>],
         context: &Context,
         output: &mut Output,
-        tally: &mut Tally,
+        acks: &mut AckTracker,
     ) -> Result<(), Failure> {
         output.clear();
         // Collecting results would not know how many there are, and move the messages whenever they need more room.
@@ -247,18 +233,18 @@ impl<K: Format, V: Format, H: BatchHandler<K, V>> Handle for Batched<K, V, H> {
         }
         {
             let handling = pin!(async { self.handler.handle(messages, context, output).await });
-            bounded(handling, self.fittings.deadline).await?;
+            bounded(handling, self.resources.deadline).await?;
         }
-        output.write(None, tally).await
+        output.write(None, acks).await
     }
 
-    async fn handle(
+    async fn process(
         &self,
-        raw: &Raw<'_>,
+        raw: &RawRecord<'_>,
         context: &Context,
         output: &mut Output,
-        tally: &mut Tally,
+        acks: &mut AckTracker,
     ) -> Result<(), Failure> {
-        self.handle_all(std::slice::from_ref(raw), context, output, tally).await
+        self.process_batch(std::slice::from_ref(raw), context, output, acks).await
     }
 }

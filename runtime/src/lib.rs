@@ -1,97 +1,90 @@
-//! What generated services link: producers, consumers and processors on librdkafka.
+//! What generated services link: producers, consumers and stream processors on librdkafka.
 //!
-//! A service is one call of `run`: [`Consumer::run`], [`Processor::run`] or [`ProducerService::run`]. It reads its
-//! settings from the environment, looks up its schema ids, joins its group, serves `/health`, `/ready`, `/metrics` and
-//! `/state`, and ends cleanly on SIGTERM.
-//!
-//! In reading order:
-//!
-//! * [`mod@format`], [`topic`] and [`message`]: what travels, and how it is written as bytes.
-//! * [`error`], [`policy`] and [`context`]: what a handler can say, what follows from it, and what it can ask.
-//! * `settings`, `kafka`: the environment, and the librdkafka properties that follow from it.
-//! * [`own_settings`]: what a service is told beside Kafka.
-//! * `native`: librdkafka's C interface, where its Rust client is too slow or keeps silent.
-//! * `schemas`, `registry`, `resolution`: schema ids, and reading what was written with another schema.
-//! * [`producer`], `output`, `group`, `aside`, `reader`, [`consumer`], [`processor`]: the data plane.
-//! * [`nullable`]: values of expressions that may be null.
-//! * `stream`: what flows with state are made of.
-//! * [`testing`]: services in tests, without a cluster.
-//! * `service`, `readiness`, `metrics`, `stages`, `http`: the process around it.
+//! A service is one call of `run`: [`Consumer::run`], [`Processor::run`] or [`ProducerService::run`]. It reads its settings from the
+//! environment, looks up its schema ids, joins its group, serves `/health`, `/ready` and `/metrics`, and shuts down cleanly on SIGTERM.
+//! [`testing`] runs the same service without a cluster.
 //!
 //! # Delivery
 //!
-//! Consumers and processors deliver **at least once, in order per partition**: an offset is committed after the
-//! record's handler returned `Ok` (or, in a processor, after every record that it caused was acknowledged by all
-//! in-sync replicas). After a crash or a rebalance the records since the last commit are handled again.
-//! Partitions run in parallel.
+//! By default, consumers and processors deliver **at least once, in order for each partition**: an offset is committed after the
+//! handler returned `Ok` and all in-sync replicas acknowledged its output. After a crash or a rebalance, the records since the last
+//! commit are processed again. With `exactly_once`, which every stateful processor uses, output, state changes and offsets are
+//! committed in one Kafka transaction. Partitions run in parallel.
+//!
+//! # Layers
+//!
+//! Each layer imports only those above it in this list; `cargo xtask guard` checks that.
+//!
+//! 1. `librdkafka`: the C interface, where the Rust client is too slow or incomplete. The only `unsafe` code.
+//! 2. `record`: messages, headers, time and errors.
+//! 3. `schema`: formats, topics, the registry client and schema resolution.
+//! 4. `service`: settings, logs, metrics, readiness, the HTTP port and shutdown.
+//! 5. `client`: client configuration and the producer.
+//! 6. `engine`: group membership, the task loop, retries, dead letters and transactions.
+//! 7. [`consumer`], `producer_service`, `outbox`: the services without state.
+//! 8. `streams`: state stores, operators, watermarks and interactive queries.
+//! 9. `eventsourcing`: deciders and commands.
+//! 10. [`processor`]: declares and starts a processor of any kind.
+//! 11. `admin`, [`testing`]: processors outside their group.
+//! 12. `run`, `api`: the entry point of a processor, and the public paths.
 //!
 //! # Features
 //!
 //! * `tls` (off): TLS and SASL/SCRAM towards brokers, `https` towards the registry. Needs OpenSSL at build time.
-//! * `streams` (off): `stream`, the processors that remember. Needs `hashbrown`.
-//! * `protobuf` (off): JSON of the Protobuf messages that a processor keeps. Needs `prost-reflect`.
+//! * `streams` (off): `stream`, for stateful processors and aggregates.
+//! * `protobuf` (off): JSON of the Protobuf messages in state stores and commands. Needs `prost-reflect`.
 //! * `zstd` (off): batches compressed with zstd.
 //! * `outbox-postgres`, `outbox-sqlite` (off): `producer::outbox` in a database of that kind. Needs `sqlx`.
 
 #![deny(unsafe_code)]
 #![warn(missing_docs, unreachable_pub)]
+#![cfg_attr(
+    not(feature = "streams"),
+    allow(dead_code, unused_imports, unreachable_pub, reason = "the lower layers have hooks that only `streams` uses")
+)]
 
-mod aside;
-mod backoff;
+#[cfg(feature = "streams")]
+mod admin;
+mod api;
+mod client;
 pub mod consumer;
-pub mod context;
-pub mod error;
-pub mod format;
-mod group;
-mod header;
-mod http;
-mod intake;
-mod kafka;
-mod logging;
-pub mod message;
-mod metrics;
-mod native;
-pub mod nullable;
-mod panics;
-mod protobuf;
-mod output;
-pub mod own_settings;
-pub mod policy;
+mod engine;
+#[cfg(feature = "streams")]
+mod eventsourcing;
+mod librdkafka;
+#[cfg(feature = "outbox")]
+mod outbox;
 pub mod processor;
-pub mod producer;
-mod reader;
-mod readiness;
-mod registry;
-mod resolution;
-mod schemas;
+mod producer_service;
+mod record;
+mod run;
+mod schema;
 mod service;
-mod settings;
-mod stages;
-mod stopping;
 #[cfg(feature = "streams")]
-pub mod stream;
+mod streams;
 pub mod testing;
-mod time;
-pub mod topic;
 
-pub use aside::FailureTopics;
-pub use consumer::{BatchHandler, Consumer, Handler};
-pub use context::{Context, ServiceInfo};
-pub use error::{HandlerError, SendError};
-pub use format::Format;
-pub use futures_core::Stream;
-pub use header::header;
-pub use intake::Bounds;
-pub use message::{Headers, Message};
-pub use output::{Output, Staged};
-pub use policy::{OnError, Start, Then};
-pub use processor::Processor;
 #[cfg(feature = "streams")]
-pub use producer::{Asking, CommandError};
-pub use producer::{Delivery, Producer, ProducerService, Queueing};
-pub use settings::Secret;
+pub use api::producer::{Asking, CommandError, CommandRequest};
+pub use api::producer::{Delivery, Producer, ProducerService, Queueing};
+pub use api::*;
+pub use consumer::{BatchHandler, Consumer, Handler};
+pub use engine::enrich::Bounds;
+pub use engine::failure_router::FailureTopics;
+pub use engine::header::header;
+pub use engine::output::{Output, Staged};
+pub use engine::policy::{self, OnError, Start, Then};
+pub use futures_core::Stream;
+pub use processor::Processor;
+pub use record::error::{self, HandlerError, SendError};
+pub use record::message::{self, Headers, Message};
+pub use record::nullable;
+pub use record::secret::Secret;
+pub use record::time::Moment;
+pub use schema::format::Format;
+pub use schema::topic::{self, Topic};
+pub use service::context::{self, Context, ServiceInfo};
+pub use service::own_settings;
 #[cfg(feature = "outbox")]
 pub use sqlx;
-pub use time::Moment;
-pub use topic::Topic;
 pub use topology_codec as codec;

@@ -1,37 +1,48 @@
-//! The process around a service, the same for all three kinds: settings, logs, HTTP, signals, exit code.
+//! The process around every service: settings, logs, metrics, readiness, the HTTP port, signals and the exit code.
 //!
-//! * [`look_up`]: the ids of its schemas.
-//! * [`shutdown`]: the time limits of a shutdown.
-//! * [`watch`]: the thread for HTTP and signals.
+//! * [`settings`], [`own_settings`]: environment variables. [`context`]: what a handler can ask about its process.
+//! * [`logging`], [`metrics`], [`stage_counts`], [`readiness`], [`http`]: what the service reports.
+//! * [`look_up`]: the ids of its schemas. [`error`]: why it can fail.
+//! * [`signal`], [`shutdown`]: how it stops. [`watch`]: the thread for HTTP and signals.
+//! * [`backoff`], [`panics`]: retry delays, and panics in user code.
 
+pub(crate) mod backoff;
+pub mod context;
+mod error;
+mod http;
+pub(crate) mod logging;
 mod look_up;
+pub(crate) mod metrics;
+pub mod own_settings;
+pub(crate) mod panics;
+pub(crate) mod readiness;
+pub(crate) mod settings;
 mod shutdown;
+pub(crate) mod signal;
+pub(crate) mod stage_counts;
 mod watch;
 
-use std::fmt;
-use std::io::{self, Write as _};
-#[cfg(feature = "streams")]
+use std::io;
+use std::io::Write as _;
 use std::net::SocketAddr;
 use std::process::ExitCode;
 use std::sync::{Arc, OnceLock};
 use std::thread;
 use std::time::Duration;
 
+use axum::Router;
 use tokio::runtime::Handle;
 
-use crate::context::{Context, ServiceInfo};
-use crate::error::{Chain, SendError};
-use crate::http;
-use crate::logging;
-use crate::metrics::Metrics;
-use crate::native;
-use crate::readiness::{Need, Readiness};
-use crate::registry::{Registry, RegistryError};
-use crate::settings::{Settings, SettingsError};
-use crate::stopping::Stopping;
-#[cfg(feature = "streams")]
-use crate::stream::queries::Queries;
+use crate::librdkafka;
+use crate::record::error::Chain;
+use crate::schema::registry::Registry;
+use context::{Context, ServiceInfo};
+use metrics::Metrics;
+use readiness::{Need, Readiness};
+use settings::{Settings, StateAccess};
+use signal::StopSignal;
 
+pub(crate) use error::ServiceError;
 pub(crate) use shutdown::ShutdownDeadline;
 
 /// The exit code after a second signal, as shells count it for SIGINT.
@@ -40,89 +51,16 @@ const ABORTED: u8 = 130;
 /// Handlers should not block their thread; when one does, the others have these left.
 const MIN_THREADS: usize = 4;
 
-/// Why a service ended with exit code 1.
-#[derive(Debug, thiserror::Error)]
-pub(crate) enum ServiceError {
-    #[error(transparent)]
-    Settings(#[from] SettingsError),
-    #[error("cannot listen on {address} (TOPOLOGY_HTTP_LISTEN)")]
-    Listen {
-        address: String,
-        #[source]
-        cause: io::Error,
-    },
-    #[error("cannot start threads")]
-    Threads(#[source] io::Error),
-    #[error("the Kafka client cannot be created: {reason}")]
-    Client { reason: String },
-    #[error("the Kafka client gave up: {reason}")]
-    Fatal { reason: String },
-    #[error("schema `{schema}` is not registered under subject `{subject}`\n  help: run `topology apply`")]
-    Unregistered { schema: &'static str, subject: String },
-    #[error("the schema of subject `{subject}` cannot be looked up")]
-    Registry {
-        subject: String,
-        #[source]
-        cause: RegistryError,
-    },
-    #[cfg(feature = "tls")]
-    #[error(transparent)]
-    Trust(#[from] crate::registry::TrustError),
-    #[error("{records} records were not acknowledged within {waited:?} and may be lost")]
-    Unflushed { records: usize, waited: Duration },
-    #[error(transparent)]
-    Lost(SendError),
-    #[error("the service's function failed: {reason}")]
-    Producing { reason: String },
-    #[error("the service's function {message}")]
-    Panicked { message: String },
-    #[cfg(feature = "streams")]
-    #[error(
-        "topic `{topic}` holds the state of another version of this flow\n  help: what the flow keeps has changed. Give the \
-         stage another name, so that it begins anew beside the old state; make that anew with `topology replay`; empty \
-         everything with `topology processors reset`, or make an aggregate anew from its events with `topology aggregates rebuild`; or go back to the version that \
-         wrote it"
-    )]
-    Foreign { topic: String },
-    #[cfg(feature = "streams")]
-    #[error(
-        "nothing is kept of the aggregates that have their history in {events}[{partition}], so each would begin anew\n  help: their \
-         changelog was deleted, or their group is another one. The events are whole: `topology aggregates rebuild` makes it anew \
-         from them"
-    )]
-    Forgotten { events: &'static str, partition: i32 },
-    #[cfg(feature = "streams")]
-    #[error(
-        "TOPOLOGY_STATE_FOLDER is not set, and this flow has its state on disk (`state: disk`)\n  help: name a folder with \
-         room for it; what is there can be deleted while the service does not run"
-    )]
-    NoStateFolder,
-    #[cfg(feature = "streams")]
-    #[error("what the flow keeps is on disk, which does not do its part")]
-    Disk(#[source] io::Error),
-    #[cfg(feature = "outbox")]
-    #[error("the address of the database is not understood: {reason}")]
-    Database { reason: String },
-    #[error("{record}\n  help: {help}")]
-    Record { record: String, help: String },
-}
-
-impl ServiceError {
-    pub(crate) fn client(error: impl fmt::Display) -> Self {
-        Self::Client { reason: error.to_string() }
-    }
-}
-
 /// The shared end of a service: the signal, and the first error that caused it.
 #[derive(Clone, Debug)]
-pub(crate) struct Ending {
-    stopping: Stopping,
+pub(crate) struct Shutdown {
+    stop_signal: StopSignal,
     error: Arc<OnceLock<ServiceError>>,
 }
 
-impl Ending {
+impl Shutdown {
     pub(crate) fn new() -> Self {
-        Self { stopping: Stopping::new(), error: Arc::default() }
+        Self { stop_signal: StopSignal::new(), error: Arc::default() }
     }
 
     /// Ends the service with exit code 1. The first error counts.
@@ -131,13 +69,12 @@ impl Ending {
         // The whole of it, with what helps, is written when the process ends.
         tracing::error!("{}", text.lines().next().unwrap_or_default());
         self.error.set(error).ok();
-        self.stopping.set();
+        self.stop_signal.set();
     }
 
     /// Ends the service as a signal does.
-    #[cfg(feature = "streams")]
     pub(crate) fn stop(&self) {
-        self.stopping.set();
+        self.stop_signal.set();
     }
 
     /// Why the service ends, if it is not because it was asked to.
@@ -146,11 +83,11 @@ impl Ending {
     }
 
     pub(crate) fn is_set(&self) -> bool {
-        self.stopping.is_set()
+        self.stop_signal.is_set()
     }
 
     pub(crate) async fn wait(&self) {
-        self.stopping.wait().await;
+        self.stop_signal.wait().await;
     }
 }
 
@@ -159,16 +96,13 @@ impl Ending {
 pub(crate) struct Service {
     settings: Settings,
     context: Context,
-    ending: Ending,
+    ending: Shutdown,
     readiness: Arc<Readiness>,
     metrics: Arc<Metrics>,
     registry: Registry,
     watch: Handle,
     /// Where the HTTP port is bound.
-    #[cfg(feature = "streams")]
     http: SocketAddr,
-    #[cfg(feature = "streams")]
-    queries: Arc<Queries>,
 }
 
 impl Service {
@@ -180,7 +114,7 @@ impl Service {
         self.context.clone()
     }
 
-    pub(crate) fn ending(&self) -> &Ending {
+    pub(crate) fn ending(&self) -> &Shutdown {
         &self.ending
     }
 
@@ -196,15 +130,8 @@ impl Service {
         &self.registry
     }
 
-    #[cfg(feature = "streams")]
     pub(crate) fn http(&self) -> SocketAddr {
         self.http
-    }
-
-    /// What is asked from outside.
-    #[cfg(feature = "streams")]
-    pub(crate) fn queries(&self) -> &Arc<Queries> {
-        &self.queries
     }
 
     /// The thread whose clock runs even when handlers block all others.
@@ -233,12 +160,28 @@ impl Service {
 /// How long clients may take to end after the service. One that a hanging handler holds never does.
 const CLIENTS: Duration = Duration::from_millis(500);
 
+/// What additional routes know about the HTTP port.
+pub(crate) struct HttpPort {
+    pub(crate) bound: SocketAddr,
+    /// Who may read state through it.
+    pub(crate) access: StateAccess,
+    pub(crate) readiness: Arc<Readiness>,
+}
+
+/// Builds the routes that a service has besides `/health`, `/ready` and `/metrics`.
+pub(crate) type Routes = Box<dyn FnOnce(HttpPort) -> Router + Send>;
+
 /// Runs a service of any kind: everything before and after `body`.
-pub(crate) fn run<F>(info: ServiceInfo, body: F) -> ExitCode
+pub(crate) fn run(info: ServiceInfo, body: impl AsyncFnOnce(Service) -> Result<(), ServiceError>) -> ExitCode {
+    run_with_routes(info, Box::new(|_| Router::new()), body)
+}
+
+/// Like [`run`], with additional HTTP routes.
+pub(crate) fn run_with_routes<F>(info: ServiceInfo, routes: Routes, body: F) -> ExitCode
 where
     F: AsyncFnOnce(Service) -> Result<(), ServiceError>,
 {
-    native::share_arenas();
+    librdkafka::share_arenas();
     let settings = match Settings::from_env() {
         Ok(settings) => settings,
         Err(error) => return failed(&error.into()),
@@ -253,24 +196,26 @@ where
         Ok(watch) => watch,
         Err(error) => return failed(&ServiceError::Threads(error)),
     };
-    let ending = Ending::new();
+    let ending = Shutdown::new();
     let watchdog = watch.spawn(shutdown::watchdog(ending.clone()));
-    let code = runtime.block_on(run_until_ended(info, settings, watch, ending, body));
+    let code = runtime.block_on(async {
+        match open(info, settings, routes, watch, ending).await {
+            Ok(service) => run_until_ended(service, body).await,
+            Err(error) => failed(&error),
+        }
+    });
     // A handler that blocks its thread must not keep the process.
     runtime.shutdown_timeout(Duration::from_millis(200));
-    native::wait_for_clients(CLIENTS);
+    librdkafka::wait_for_clients(CLIENTS);
     watchdog.abort();
     code
 }
 
-async fn run_until_ended<F>(info: ServiceInfo, settings: Settings, watch: Handle, ending: Ending, body: F) -> ExitCode
+async fn run_until_ended<F>(service: Service, body: F) -> ExitCode
 where
     F: AsyncFnOnce(Service) -> Result<(), ServiceError>,
 {
-    let service = match open(info, settings, watch.clone(), ending.clone()).await {
-        Ok(service) => service,
-        Err(error) => return failed(&error),
-    };
+    let (watch, ending) = (service.watch.clone(), service.ending.clone());
     watch.spawn(watch::report_stopping(ending.clone(), Arc::clone(&service.readiness)));
     let second_signal = watch.spawn(watch::second_signal(ending.clone(), Arc::clone(&service.readiness)));
     let outcome = tokio::select! {
@@ -287,19 +232,17 @@ where
     }
 }
 
-async fn open(info: ServiceInfo, settings: Settings, watch: Handle, ending: Ending) -> Result<Service, ServiceError> {
+async fn open(
+    info: ServiceInfo,
+    settings: Settings,
+    routes: Routes,
+    watch: Handle,
+    ending: Shutdown,
+) -> Result<Service, ServiceError> {
     let readiness = Arc::new(Readiness::new());
     let metrics = Arc::new(Metrics::new());
-    #[cfg(feature = "streams")]
-    let queries = Arc::new(Queries::default());
-    #[cfg(feature = "streams")]
-    let routes = {
-        let (sharing, queries, readiness) =
-            (settings.http_state().clone(), Arc::clone(&queries), Arc::clone(&readiness));
-        move |bound| http::state::router(http::state::Front { service: info.name, sharing, bound, queries, readiness })
-    };
-    #[cfg(not(feature = "streams"))]
-    let routes = |_| axum::Router::new();
+    let (access, ready) = (settings.http_state().clone(), Arc::clone(&readiness));
+    let routes = move |bound| routes(HttpPort { bound, access, readiness: ready });
     let serving = http::serve(settings.http_listen().to_owned(), Arc::clone(&readiness), Arc::clone(&metrics), routes);
     let serving = watch.spawn(serving).await;
     let address = serving.map_err(|error| ServiceError::Threads(error.into()))??;
@@ -312,20 +255,8 @@ async fn open(info: ServiceInfo, settings: Settings, watch: Handle, ending: Endi
     let registry = Registry::new(settings.registry());
     #[cfg(feature = "tls")]
     let registry = registry.trusting(settings.security().ca_file.as_deref())?;
-    let context = Context::new(info, settings.instance().to_owned(), ending.stopping.clone());
-    Ok(Service {
-        settings,
-        context,
-        ending,
-        readiness,
-        metrics,
-        registry,
-        watch,
-        #[cfg(feature = "streams")]
-        http: address,
-        #[cfg(feature = "streams")]
-        queries,
-    })
+    let context = Context::new(info, settings.instance().to_owned(), ending.stop_signal.clone());
+    Ok(Service { settings, context, ending, readiness, metrics, registry, watch, http: address })
 }
 
 fn aborted() -> ExitCode {

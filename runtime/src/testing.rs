@@ -21,37 +21,44 @@
 //! time here; everything else is what happens on a cluster, the bytes of records included. What a flow keeps comes back from its
 //! changelogs before each record, so every test is also one of a crash.
 
-#[cfg(feature = "streams")]
-mod given;
 mod handling;
-mod quiet;
+mod idle;
+#[cfg(feature = "outbox")]
+mod outbox;
+mod producer;
 pub(crate) mod script;
+#[cfg(feature = "streams")]
+mod stateful;
 mod topics;
 mod written;
 
+use std::any::Any;
 use std::collections::{BTreeMap, VecDeque};
+use std::convert::identity;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::runtime::Runtime;
 
-use crate::aside::Aside;
+use crate::client::producer::Producer;
 use crate::consumer::Consumer;
-use crate::context::{Context, ServiceInfo};
-use crate::format::{Format, Presence};
-use crate::group::{Given, Route};
-use crate::message::{Headers, Message};
-use crate::policy::OnError;
+use crate::engine::Route;
+use crate::engine::application::OfflineApplication;
+use crate::engine::failure_router::FailureRouter;
+use crate::engine::policy::OnError;
+use crate::engine::reply::RefusedCommand;
 use crate::processor::Processor;
-use crate::producer::Producer;
-use crate::reader::Reader;
-use crate::schemas::TopicSchemas;
-use crate::stopping::Stopping;
-use crate::topic::Topic;
+use crate::record::message::{Headers, Message};
+use crate::record::owned::OwnedRecord;
+use crate::schema::format::{Format, Presence};
+use crate::schema::topic::Topic;
+use crate::schema::topic_schemas::TopicSchemas;
+use crate::service::context::{Context, ServiceInfo};
+use crate::service::signal::StopSignal;
 
 #[cfg(feature = "streams")]
-pub use given::{Followed, Past, given};
+pub use stateful::given::{Followed, Past, given};
 pub use written::{DeadLetter, Written};
 
 /// What became of a record.
@@ -72,7 +79,7 @@ pub enum Outcome {
 /// A context as handlers get it in their first try, for tests that call them directly. Generated services have `info` as
 /// `SERVICE`; [`Context::with_attempt`] makes it another try.
 pub fn context(info: ServiceInfo) -> Context {
-    Context::new(info, "0".to_owned(), Stopping::new())
+    Context::new(info, "0".to_owned(), StopSignal::new())
 }
 
 /// A message as handlers of `topic` get it, the first of its partition, for tests that call them directly.
@@ -91,10 +98,8 @@ pub struct Harness {
     on_error: OnError,
     routes: Vec<Arc<dyn Route>>,
     producer: Producer,
-    aside: Option<Aside>,
+    failure_router: Option<FailureRouter>,
     topics: topics::Topics,
-    #[cfg(feature = "streams")]
-    end_offsets: Arc<crate::stream::watermark::ends::Ends>,
     written: Written,
     dead_letters: Vec<DeadLetter>,
     retries: u64,
@@ -104,44 +109,61 @@ pub struct Harness {
     /// When the last record came to each partition for which time passes without records, by the first topic of its part.
     heard: BTreeMap<(&'static str, i32), Duration>,
     /// When records are tried again, and from which topic.
-    later: Vec<(Duration, &'static str, Given)>,
-    /// What state has come to, and the topics that tell it.
-    #[cfg(feature = "streams")]
-    kept: crate::stream::changelog::Memory,
-    #[cfg(feature = "streams")]
-    changelogs: Vec<&'static str>,
-    /// The global tables, and the records that they are made of.
-    #[cfg(feature = "streams")]
-    globals: (Arc<crate::stream::global::Globals>, Vec<(&'static str, Given)>),
-    /// What events make of aggregates.
-    #[cfg(feature = "streams")]
-    past: Option<crate::stream::past::Past>,
-    #[cfg(feature = "streams")]
-    calls: Arc<crate::stream::calls::Calls>,
+    later: Vec<(Duration, &'static str, OwnedRecord)>,
+    /// None for a service without the feature `streams`, and for a consumer.
+    state: Option<Box<dyn TestState>>,
+}
+
+/// The state of a stream processor between the records of a test.
+trait TestState: Any + Send + Sync {
+    /// The topics that are read outside the group: global tables, and the events of an aggregate.
+    fn side_inputs(&self) -> Vec<&TopicSchemas>;
+
+    /// Applies records of a side input.
+    fn feed(&mut self, topic: &'static str, records: Vec<OwnedRecord>) -> Outcome;
+
+    /// Publishes the end offsets of `inputs` before a task runs.
+    fn publish_ends(&self, topics: &topics::Topics, inputs: &mut dyn Iterator<Item = &'static str>);
+
+    fn changelogs(&self) -> &[&'static str];
+
+    /// Stores a record of a changelog.
+    fn store(&self, changelog: &'static str, record: OwnedRecord);
+
+    /// The records of the changelogs, and those of the global tables.
+    fn export(&self) -> [Vec<(&'static str, OwnedRecord)>; 2];
+
+    /// The commands that were refused since the last call.
+    fn take_refused(&self) -> Vec<RefusedCommand>;
 }
 
 impl From<Consumer> for Harness {
     fn from(consumer: Consumer) -> Self {
-        Self::new(consumer.into_reader(), &BTreeMap::new())
+        Self::new(consumer.application.into_offline(Producer::in_memory, identity), None, &BTreeMap::new())
     }
 }
 
 impl From<Processor> for Harness {
     fn from(processor: Processor) -> Self {
-        Self::new(processor.into_reader(), &BTreeMap::new())
+        Self::of_processor(processor, &BTreeMap::new())
     }
 }
 
 impl Harness {
-    /// `ids` are those of schemas by their subjects; others get one of their own.
-    fn new(reader: Reader, ids: &BTreeMap<String, u32>) -> Self {
-        let parts = reader.without_a_cluster();
+    #[cfg(not(feature = "streams"))]
+    fn of_processor(processor: Processor, ids: &BTreeMap<String, u32>) -> Self {
+        Self::new(processor.application.into_offline(Producer::in_memory, identity), None, ids)
+    }
+
+    /// `ids` are those of schemas by their subjects; other schemas get a derived one.
+    fn new(parts: OfflineApplication, state: Option<Box<dyn TestState>>, ids: &BTreeMap<String, u32>) -> Self {
         let (info, on_error) = (parts.info, parts.on_error);
         register(&parts.schemas, ids);
         let mut routes = parts.routes;
-        let aside = Aside::new(parts.failure_topics, parts.producer.clone(), info.name).map(Aside::without_pauses);
-        if let Some(aside) = &aside {
-            routes.extend(aside.routes(&routes));
+        let failure_router = FailureRouter::new(parts.failure_topics, parts.producer.clone(), info.name)
+            .map(FailureRouter::without_pauses);
+        if let Some(failure_router) = &failure_router {
+            routes.extend(failure_router.routes(&routes));
         }
         Self {
             runtime: runtime(),
@@ -149,10 +171,8 @@ impl Harness {
             on_error: OnError { backoff_min: Duration::ZERO, backoff_max: Duration::ZERO, ..on_error },
             routes,
             producer: parts.producer,
-            aside,
+            failure_router,
             topics: topics::Topics::default(),
-            #[cfg(feature = "streams")]
-            end_offsets: parts.ends,
             written: Written { ids: ids.clone(), ..Written::default() },
             dead_letters: Vec::new(),
             retries: 0,
@@ -160,16 +180,7 @@ impl Harness {
             now: Duration::ZERO,
             heard: BTreeMap::new(),
             later: Vec::new(),
-            #[cfg(feature = "streams")]
-            kept: parts.kept,
-            #[cfg(feature = "streams")]
-            changelogs: parts.changelogs,
-            #[cfg(feature = "streams")]
-            globals: (parts.globals, Vec::new()),
-            #[cfg(feature = "streams")]
-            past: parts.past,
-            #[cfg(feature = "streams")]
-            calls: parts.calls,
+            state,
         }
     }
 
@@ -200,7 +211,7 @@ impl Harness {
         key: &K::Borrowed,
         value: &V::Borrowed,
     ) -> Outcome {
-        let record = Given { timestamp: Some(time), ..self.encode(topic, key, value) };
+        let record = OwnedRecord { timestamp: Some(time), ..self.encode(topic, key, value) };
         self.handle(topic.name(), vec![record])
     }
 
@@ -247,7 +258,7 @@ impl Harness {
             let headers = message.headers.iter();
             let headers = headers.map(|(name, value)| (name.as_bytes().to_vec(), value.map(<[u8]>::to_vec))).collect();
             let record = self.encode(topic, message.key.borrow(), message.value.borrow());
-            Given { timestamp: message.timestamp, headers, ..record }
+            OwnedRecord { timestamp: message.timestamp, headers, ..record }
         };
         let records = messages.iter().map(given).collect();
         self.handle(topic.name(), records)
@@ -264,7 +275,8 @@ impl Harness {
         key: Option<&[u8]>,
         value: Option<&[u8]>,
     ) -> Outcome {
-        let record = Given { key: key.map(<[u8]>::to_vec), value: value.map(<[u8]>::to_vec), ..Given::default() };
+        let record =
+            OwnedRecord { key: key.map(<[u8]>::to_vec), value: value.map(<[u8]>::to_vec), ..OwnedRecord::default() };
         self.handle(topic.name(), vec![record])
     }
 
@@ -294,9 +306,8 @@ impl Harness {
     }
 
     /// Why commands for aggregates were refused since this was last called, in order.
-    #[cfg(feature = "streams")]
     pub fn rejections(&mut self) -> Vec<String> {
-        self.calls.take_refused().into_iter().map(|refused| refused.reason).collect()
+        self.state.iter().flat_map(|state| state.take_refused()).map(|refused| refused.reason).collect()
     }
 
     /// How many tries there were after the first ones of records, since this was last called: the immediate `retries` of
@@ -310,21 +321,7 @@ impl Harness {
         self.topics.committed(topic.name())
     }
 
-    /// What the service has kept.
-    #[cfg(all(test, feature = "streams"))]
-    pub(crate) fn changelogs(&self) -> &crate::stream::changelog::Memory {
-        &self.kept
-    }
-
-    /// Begins with what another version of the service has kept.
-    #[cfg(all(test, feature = "streams"))]
-    pub(crate) fn remember(&mut self, other: &Self) {
-        for (topic, change) in other.kept.all() {
-            self.take(topic, change);
-        }
-    }
-
-    fn encode<K: Format, V: Format>(&self, topic: &Topic<K, V>, key: &K::Borrowed, value: &V::Borrowed) -> Given {
+    fn encode<K: Format, V: Format>(&self, topic: &Topic<K, V>, key: &K::Borrowed, value: &V::Borrowed) -> OwnedRecord {
         let schemas = self.schemas(topic.name());
         let written = |write: &dyn Fn(&mut Vec<u8>) -> Presence| {
             let mut bytes = Vec::new();
@@ -332,19 +329,15 @@ impl Harness {
         };
         let key = written(&|out| K::encode(key, &schemas.key, out));
         let value = written(&|out| V::encode(value, &schemas.value, out));
-        Given { key, value, ..Given::default() }
+        OwnedRecord { key, value, ..OwnedRecord::default() }
     }
 
     fn schemas(&self, topic: &str) -> &TopicSchemas {
-        #[cfg(feature = "streams")]
-        if let Some(table) = self.globals.0.get(topic) {
-            return &table.schemas;
-        }
-        #[cfg(feature = "streams")]
-        if let Some(past) = self.past.as_ref().filter(|past| past.schemas.topic == topic) {
-            return &past.schemas;
-        }
-        self.route(topic).schemas()
+        self.side_input(topic).unwrap_or_else(|| self.route(topic).schemas())
+    }
+
+    fn side_input(&self, topic: &str) -> Option<&TopicSchemas> {
+        self.state.as_ref()?.side_inputs().into_iter().find(|schemas| schemas.topic == topic)
     }
 
     fn route(&self, topic: &str) -> &Arc<dyn Route> {

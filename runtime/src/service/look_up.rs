@@ -2,12 +2,12 @@
 
 use std::time::{Duration, Instant};
 
+use super::backoff::Backoff;
+use super::readiness::Need;
 use super::{Service, ServiceError};
-use crate::backoff::Backoff;
-use crate::error::Chain;
-use crate::readiness::Need;
-use crate::registry::RegistryError;
-use crate::schemas::{Registered, SideSchemas, TopicSchemas};
+use crate::record::error::Chain;
+use crate::schema::registry::RegistryError;
+use crate::schema::topic_schemas::{Registered, SideSchemas, TopicSchemas};
 
 /// For how long a schema that is written is asked for when it is not there: one that was just registered reaches the
 /// followers of a registry after its leader.

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 
-use super::{Ending, failed};
-use crate::native;
+use super::{Shutdown, failed};
+use crate::librdkafka;
 
 /// The time limits of a graceful shutdown.
 #[derive(Debug)]
@@ -28,11 +28,11 @@ impl ShutdownDeadline {
 }
 
 /// Terminates the process at the last deadline, with the exit code that it would have had. Runs on the watch thread.
-pub(super) async fn watchdog(ending: Ending) {
+pub(super) async fn watchdog(ending: Shutdown) {
     ending.wait().await;
     sleep(ShutdownDeadline::PROCESS).await;
     tracing::warn!("the shutdown has reached its time limit; uncommitted records are processed again after a restart");
-    let Some(error) = ending.error() else { native::exit(0) };
+    let Some(error) = ending.error() else { librdkafka::exit(0) };
     failed(error);
-    native::exit(1)
+    librdkafka::exit(1)
 }

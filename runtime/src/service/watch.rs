@@ -12,8 +12,8 @@ use std::time::Duration;
 use tokio::runtime::{Builder, Handle};
 use tokio::signal::unix::{SignalKind, signal};
 
-use super::Ending;
-use crate::readiness::{Need, Readiness};
+use super::Shutdown;
+use super::readiness::{Need, Readiness};
 
 /// Signals that follow the first within this time are the same wish: a terminal and a supervisor often both tell.
 const REPEATED_SIGNAL: Duration = Duration::from_millis(500);
@@ -27,13 +27,13 @@ pub(super) fn begin() -> io::Result<Handle> {
 }
 
 /// Makes the service unready when it shuts down after a failure, as a signal does.
-pub(super) async fn report_stopping(ending: Ending, readiness: Arc<Readiness>) {
+pub(super) async fn report_stopping(ending: Shutdown, readiness: Arc<Readiness>) {
     ending.wait().await;
     readiness.waits(Need::Stop, "stopping");
 }
 
 /// The first signal begins the graceful end; this resolves with the second.
-pub(super) async fn second_signal(ending: Ending, readiness: Arc<Readiness>) {
+pub(super) async fn second_signal(ending: Shutdown, readiness: Arc<Readiness>) {
     let (Ok(mut terminate), Ok(mut interrupt)) = (signal(SignalKind::terminate()), signal(SignalKind::interrupt()))
     else {
         tracing::warn!("signals cannot be received; the service ends only when killed");
@@ -43,7 +43,7 @@ pub(super) async fn second_signal(ending: Ending, readiness: Arc<Readiness>) {
     received().await;
     readiness.waits(Need::Stop, "stopping");
     tracing::info!("stopping; a second signal aborts");
-    ending.stopping.set();
+    ending.stop_signal.set();
     let repeated = async {
         loop {
             received().await;

@@ -6,31 +6,26 @@ use std::time::Duration;
 use tokio::sync::mpsc::unbounded_channel;
 
 use super::{DeadLetter, Harness, Outcome, context};
-use crate::group::Given;
-use crate::group::lane::Lane;
-use crate::group::supply::Supply;
-use crate::group::worker::Tools;
-use crate::metrics::Metrics;
-use crate::service::Ending;
+use crate::engine::partition_state::PartitionState;
+use crate::engine::queue::RecordQueue;
+use crate::engine::worker::TaskContext;
+use crate::record::owned::OwnedRecord;
+use crate::service::Shutdown;
+use crate::service::metrics::Metrics;
 
 impl Harness {
     /// Handles records, and what the service writes for itself.
-    pub(super) fn handle(&mut self, topic: &'static str, records: Vec<Given>) -> Outcome {
+    pub(super) fn handle(&mut self, topic: &'static str, records: Vec<OwnedRecord>) -> Outcome {
         let outcome = self.enqueue(topic, records);
         self.drain(outcome)
     }
 
     /// Appends records to their partitions. Those of a global table and past events take effect at once.
-    pub(super) fn enqueue(&mut self, topic: &'static str, records: Vec<Given>) -> Outcome {
-        #[cfg(feature = "streams")]
-        if self.globals.0.get(topic).is_some() {
-            return records.into_iter().map(|record| self.put(topic, record)).last().unwrap_or(Outcome::Done);
-        }
-        #[cfg(feature = "streams")]
-        if let Some(past) = self.past.as_ref().filter(|past| past.schemas.topic == topic) {
-            let happened =
-                records.iter().try_for_each(|record| past.happen_in(&self.kept, &crate::group::Raw::given(record)));
-            return happened.map_or_else(|failure| Outcome::Stopped(failure.to_string()), |()| Outcome::Done);
+    pub(super) fn enqueue(&mut self, topic: &'static str, records: Vec<OwnedRecord>) -> Outcome {
+        if self.side_input(topic).is_some()
+            && let Some(state) = &mut self.state
+        {
+            return state.feed(topic, records);
         }
         for record in records {
             let task = (self.route(topic).together()[0], record.partition);
@@ -55,89 +50,85 @@ impl Harness {
         outcome
     }
 
-    /// Gives a global table its next record. One that cannot be read leaves it as it was.
-    #[cfg(feature = "streams")]
-    pub(super) fn put(&mut self, topic: &'static str, record: Given) -> Outcome {
-        let (tables, records) = &mut self.globals;
-        if let Some(Err(_)) = tables.get(topic).map(|table| table.put(&crate::group::Raw::given(&record))) {
-            return Outcome::Skipped;
-        }
-        records.push((topic, record));
-        Outcome::Done
-    }
-
     /// Runs the task of a partition: for its uncommitted records, or after a while without any.
     pub(super) fn run_task(&mut self, (topic, partition): (&'static str, i32), quiet: Option<Duration>) -> Outcome {
-        let (ending, metrics) = (Ending::new(), Metrics::new().consumed(topic));
-        let tools = Arc::new(Tools {
+        let (ending, metrics) = (Shutdown::new(), Metrics::new().consumed(topic));
+        let task_context = Arc::new(TaskContext {
             on_error: self.on_error,
-            aside: self.aside.clone(),
+            failure_router: self.failure_router.clone(),
             ending: ending.clone(),
             quiet,
-            ..Tools::plain(context(self.info), Arc::clone(&metrics))
+            ..TaskContext::plain(context(self.info), Arc::clone(&metrics))
         });
-        #[cfg(feature = "streams")]
-        self.end_offsets.publish(self.topics.snapshot(self.routes.iter().map(|route| route.schemas().topic)));
+        if let Some(state) = &self.state {
+            state.publish_ends(&self.topics, &mut self.routes.iter().map(|route| route.schemas().topic));
+        }
         let spawn = |topic: &'static str| {
-            let ((queue, records), lane) = (unbounded_channel(), Arc::new(Lane::new(partition)));
+            let ((queue, records), partition_state) = (unbounded_channel(), Arc::new(PartitionState::new(partition)));
             self.topics.uncommitted(topic, partition).for_each(|record| drop(queue.send(record.clone())));
-            let (route, supply) = (Arc::clone(self.route(topic)), Supply::Given(records, None));
-            (topic, route.spawn(Arc::clone(&lane), supply, Arc::clone(&tools), self.runtime.handle()), lane)
+            let (route, record_queue) = (Arc::clone(self.route(topic)), RecordQueue::Given(records, None));
+            (
+                topic,
+                route.spawn(
+                    Arc::clone(&partition_state),
+                    record_queue,
+                    Arc::clone(&task_context),
+                    self.runtime.handle(),
+                ),
+                partition_state,
+            )
         };
         let tasks: Vec<_> = self.route(topic).together().into_iter().map(spawn).collect();
-        let mut lanes = Vec::new();
-        for (topic, task, lane) in tasks {
+        let mut partition_states = Vec::new();
+        for (topic, task, partition_state) in tasks {
             self.runtime.block_on(task).expect("what a handler does wrong is an outcome");
-            lanes.push((topic, lane));
+            partition_states.push((topic, partition_state));
         }
         let error = ending.error();
-        for (topic, lane) in lanes {
-            lane.next().into_iter().for_each(|next| self.topics.commit(topic, partition, next));
+        for (topic, partition_state) in partition_states {
+            partition_state.next().into_iter().for_each(|next| self.topics.commit(topic, partition, next));
             if error.is_some() {
                 // The test decides whether the record comes again.
                 self.topics.discard(topic, partition);
             }
         }
         self.retries += metrics.retries();
-        let is_aside = |topic: &str| self.aside.as_ref().is_some_and(|aside| aside.has(topic));
-        let (aside, written): (Vec<_>, Vec<_>) =
+        let is_aside =
+            |topic: &str| self.failure_router.as_ref().is_some_and(|failure_router| failure_router.has(topic));
+        let (failed, written): (Vec<_>, Vec<_>) =
             self.producer.take_written().into_iter().partition(|(topic, _)| is_aside(topic));
         for (topic, record) in written {
             self.take(topic, record);
         }
-        let aside = aside.into_iter().map(|(topic, record)| self.put_aside(topic, record)).last();
+        let failed = failed.into_iter().map(|(topic, record)| self.put_aside(topic, record)).last();
         match error {
             Some(error) => Outcome::Stopped(error.to_string()),
             None if metrics.has_skipped() => Outcome::Skipped,
-            None => aside.unwrap_or(Outcome::Done),
+            None => failed.unwrap_or(Outcome::Done),
         }
     }
 
     /// Takes what the service has written: for others, for itself, or to remember.
-    pub(super) fn take(&mut self, topic: &'static str, mut record: Given) {
-        #[cfg(feature = "streams")]
-        if self.changelogs.contains(&topic) {
-            let change = (record.value, record.timestamp.unwrap_or_default());
-            return self.kept.put(topic, record.partition, record.key.unwrap_or_default(), change);
+    pub(super) fn take(&mut self, topic: &'static str, mut record: OwnedRecord) {
+        if let Some(state) = self.state.as_ref().filter(|state| state.changelogs().contains(&topic)) {
+            return state.store(topic, record);
         }
         if self.routes.iter().any(|route| route.schemas().topic == topic) {
-            #[cfg(feature = "streams")]
             if let Some(key) = record.key.as_deref().filter(|_| record.partition == 0) {
                 record.partition = self.producer.partition_of(topic, key, self.topics.partitions(topic));
             }
             self.enqueue(topic, vec![record.clone()]);
         }
-        #[cfg(feature = "streams")]
-        if crate::stream::watermark::wire::Framing::of(&crate::group::Raw::given(&record)).is_control() {
+        if crate::engine::watermark::Framing::of(&crate::engine::RawRecord::given(&record)).is_control() {
             return;
         }
-        record.headers.retain(|(name, _)| name != crate::output::STAMP.as_bytes());
+        record.headers.retain(|(name, _)| name != crate::record::headers::STAMP.as_bytes());
         self.written.records.push((topic, record));
     }
 
     /// What follows for a record that was set aside.
-    fn put_aside(&mut self, topic: &'static str, record: Given) -> Outcome {
-        let Some(delay) = self.aside.as_ref().and_then(|aside| aside.delay_of(topic)) else {
+    fn put_aside(&mut self, topic: &'static str, record: OwnedRecord) -> Outcome {
+        let Some(delay) = self.failure_router.as_ref().and_then(|failure_router| failure_router.delay_of(topic)) else {
             let reason = record.headers.iter().find(|(name, _)| name == b"topology-error");
             let reason = reason.and_then(|(_, value)| value.as_deref()).unwrap_or_default();
             let reason = String::from_utf8_lossy(reason).into_owned();

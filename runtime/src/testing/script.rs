@@ -21,7 +21,8 @@
 //! | `{"kept": KEPT}` | what a cluster would have kept when the process ended |
 
 use std::collections::BTreeMap;
-use std::io::{self, BufRead, Write};
+use std::io;
+use std::io::{BufRead, Write};
 use std::process::ExitCode;
 use std::time::Duration;
 
@@ -30,9 +31,9 @@ use base64::engine::general_purpose::STANDARD as BASE64;
 use serde_json::{Value, json};
 
 use super::{Harness, Outcome};
-use crate::group::Given;
-use crate::logging;
-use crate::reader::Reader;
+use crate::processor::Processor;
+use crate::record::owned::OwnedRecord;
+use crate::service::logging;
 
 /// The variable that makes a processor run this way, and its value for that.
 const ASKED: (&str, &str) = ("TOPOLOGY_TEST", "stdin");
@@ -43,10 +44,10 @@ pub(crate) fn is_asked_for() -> bool {
 }
 
 /// Runs a processor until stdin ends, it crashes as it is told, or a record stops it.
-pub(crate) fn run(reader: Reader) -> ExitCode {
+pub(crate) fn run(processor: Processor) -> ExitCode {
     logging::begin_test();
     // Stdout is not locked: expressions may print too.
-    match play(reader, io::stdin().lock(), io::stdout()) {
+    match play(processor, io::stdin().lock(), io::stdout()) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             writeln!(io::stderr(), "error: the test cannot go on: {error}").ok();
@@ -55,13 +56,13 @@ pub(crate) fn run(reader: Reader) -> ExitCode {
     }
 }
 
-fn play(reader: Reader, input: impl BufRead, mut output: impl Write) -> io::Result<()> {
+fn play(processor: Processor, input: impl BufRead, mut output: impl Write) -> io::Result<()> {
     let mut lines = input.lines();
     let first: Value = serde_json::from_str(&lines.next().unwrap_or_else(|| Ok("null".to_owned()))?)?;
     let ids = first["ids"].as_object().ok_or_else(|| strange(&first))?;
     let ids: BTreeMap<String, u32> =
         ids.iter().filter_map(|(subject, id)| Some((subject.clone(), u32::try_from(id.as_u64()?).ok()?))).collect();
-    let mut harness = Harness::new(reader, &ids);
+    let mut harness = Harness::of_processor(processor, &ids);
     let counts = first["partitions"].as_object().into_iter().flatten();
     let count = |(topic, count): (&String, &Value)| Some((topic.clone(), i32::try_from(count.as_i64()?).ok()?));
     harness.topics.counts = counts.filter_map(count).collect();
@@ -92,10 +93,9 @@ fn play(reader: Reader, input: impl BufRead, mut output: impl Write) -> io::Resu
         for (topic, record) in std::mem::take(&mut harness.written.records) {
             writeln!(output, "{}", document(topic, &record))?;
         }
-        #[cfg(feature = "streams")]
-        for refused in harness.calls.take_refused() {
-            let crate::stream::calls::Refused { key, value, timestamp, reason } = refused;
-            let record = document("", &Given { key, value, timestamp, ..Given::default() });
+        for refused in harness.state.iter().flat_map(|state| state.take_refused()) {
+            let crate::engine::reply::RefusedCommand { key, value, timestamp, reason } = refused;
+            let record = document("", &OwnedRecord { key, value, timestamp, ..OwnedRecord::default() });
             writeln!(output, "{}", json!({ "rejected": record, "reason": reason }))?;
         }
         writeln!(output, "{}", json!({ "outcomes": outcomes.iter().map(told).collect::<Vec<_>>() }))?;
@@ -125,22 +125,18 @@ impl Harness {
     /// What a cluster has of the service: positions, what state has come to, and what is tried again later.
     fn kept(&self) -> Value {
         let later = self.later.iter().map(|(due, topic, record)| json!([millis(*due), document(topic, record)]));
-        #[cfg(feature = "streams")]
-        let changes = self.kept.all().into_iter().map(|(topic, record)| document(topic, &record));
-        #[cfg(not(feature = "streams"))]
-        let changes = std::iter::empty::<Value>();
-        #[cfg(feature = "streams")]
-        let globals = self.globals.1.iter().map(|(topic, record)| document(topic, record));
-        #[cfg(not(feature = "streams"))]
-        let globals = std::iter::empty::<Value>();
+        let documents = |records: Vec<(&str, OwnedRecord)>| -> Vec<Value> {
+            records.iter().map(|(topic, record)| document(topic, record)).collect()
+        };
+        let [changes, globals] = self.state.as_ref().map(|state| state.export()).unwrap_or_default().map(documents);
         json!({
             "now": millis(self.now),
             "ends": self.topics.ends,
             "committed": self.topics.committed.iter().collect::<Vec<_>>(),
             "heard": self.heard.keys().collect::<Vec<_>>(),
             "later": later.collect::<Vec<_>>(),
-            "changes": changes.collect::<Vec<_>>(),
-            "globals": globals.collect::<Vec<_>>(),
+            "changes": changes,
+            "globals": globals,
         })
     }
 
@@ -161,32 +157,26 @@ impl Harness {
             let (topic, record) = self.record(&later[1])?;
             self.later.push((Duration::from_millis(later[0].as_u64()?), topic, record));
         }
-        #[cfg(feature = "streams")]
         for change in kept["changes"].as_array()? {
-            let topic = self.changelogs.iter().find(|topic| change["topic"] == **topic)?;
-            let Given { partition, key, value, timestamp, .. } = given(change)?;
-            self.kept.put(topic, partition, key?, (value, timestamp?));
+            let state = self.state.as_ref()?;
+            let topic = state.changelogs().iter().find(|topic| change["topic"] == **topic)?;
+            state.store(topic, given(change).filter(|record| record.key.is_some() && record.timestamp.is_some())?);
         }
-        #[cfg(feature = "streams")]
         for row in kept["globals"].as_array()? {
             let (topic, record) = self.record(row)?;
-            self.put(topic, record);
+            self.enqueue(topic, vec![record]);
         }
         Some(())
     }
 
     /// A record that the service reads.
-    fn record(&self, line: &Value) -> Option<(&'static str, Given)> {
+    fn record(&self, line: &Value) -> Option<(&'static str, OwnedRecord)> {
         Some((self.read_topic(line["topic"].as_str()?)?, given(line)?))
     }
 
     fn read_topic(&self, name: &str) -> Option<&'static str> {
-        let topics = self.routes.iter().map(|route| route.schemas().topic);
-        #[cfg(feature = "streams")]
-        let topics = topics.chain(self.globals.0.0.iter().map(|table| table.schemas.topic));
-        #[cfg(feature = "streams")]
-        let topics = topics.chain(self.past.iter().map(|past| past.schemas.topic));
-        topics.collect::<Vec<_>>().into_iter().find(|topic| *topic == name)
+        let mut inputs = self.routes.iter().map(|route| route.schemas());
+        inputs.find(|schemas| schemas.topic == name).or_else(|| self.side_input(name)).map(|schemas| schemas.topic)
     }
 }
 
@@ -194,7 +184,7 @@ fn millis(time: Duration) -> u64 {
     u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
 }
 
-fn document(topic: &str, record: &Given) -> Value {
+fn document(topic: &str, record: &OwnedRecord) -> Value {
     let text = |bytes: &Option<Vec<u8>>| bytes.as_ref().map(|bytes| BASE64.encode(bytes));
     let headers = record.headers.iter().map(|(name, value)| json!([BASE64.encode(name), text(value)]));
     json!({
@@ -208,10 +198,10 @@ fn document(topic: &str, record: &Given) -> Value {
 }
 
 /// The record of a document; none where it is not one.
-fn given(document: &Value) -> Option<Given> {
+fn given(document: &Value) -> Option<OwnedRecord> {
     let headers = document["headers"].as_array().map_or(&[][..], Vec::as_slice);
     let headers = headers.iter().map(|header| Some((bytes(&header[0])??, bytes(&header[1])?)));
-    Some(Given {
+    Some(OwnedRecord {
         partition: i32::try_from(document["partition"].as_i64()?).ok()?,
         offset: 0,
         timestamp: document["timestamp"].as_i64(),

@@ -1,12 +1,15 @@
 //! Claims about services without a cluster.
 
 use super::*;
+use crate::client::producer::Payload;
 use crate::consumer::{BatchHandler, Handler};
-use crate::error::HandlerError;
-use crate::format::{Long, Utf8};
-use crate::message::Headers;
-use crate::producer::Payload;
-use crate::{FailureTopics, Output, ProducerService, Then};
+use crate::engine::failure_router::FailureTopics;
+use crate::engine::output::Output;
+use crate::engine::policy::Then;
+use crate::producer_service::ProducerService;
+use crate::record::error::HandlerError;
+use crate::record::message::Headers;
+use crate::schema::format::{Long, Utf8};
 
 const ORDERS: Topic<Utf8, Long> = Topic::new("orders");
 const RECEIPTS: Topic<Utf8, Utf8> = Topic::new("receipts");
@@ -145,7 +148,7 @@ fn a_producer_runs_until_its_time_is_up() {
     let written = service().run_in_memory(Duration::from_millis(1), async |producer, context| {
         producer.send(&ORDERS, "o1", &5).await?;
         producer.queue(&ORDERS, Payload::Lent("o2"), Payload::Given(6)).header("source", "web").await?;
-        context.stopping().await;
+        context.stop_signal().await;
         Ok(producer.flush().await?)
     });
     let orders = written.expect("it ends well").take(&ORDERS);

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use crate::group::Given;
+use crate::record::owned::OwnedRecord;
 
 #[derive(Debug, Default)]
 pub(super) struct Topics {
@@ -12,17 +12,20 @@ pub(super) struct Topics {
     pub(super) ends: BTreeMap<&'static str, i64>,
     /// The committed offset of each partition.
     pub(super) committed: BTreeMap<(&'static str, i32), i64>,
-    uncommitted: BTreeMap<(&'static str, i32), VecDeque<Given>>,
+    uncommitted: BTreeMap<(&'static str, i32), VecDeque<OwnedRecord>>,
 }
 
 impl Topics {
-    pub(super) fn append(&mut self, topic: &'static str, record: Given) {
+    pub(super) fn append(&mut self, topic: &'static str, record: OwnedRecord) {
         let end = self.ends.entry(topic).or_default();
-        self.uncommitted.entry((topic, record.partition)).or_default().push_back(Given { offset: *end, ..record });
+        self.uncommitted
+            .entry((topic, record.partition))
+            .or_default()
+            .push_back(OwnedRecord { offset: *end, ..record });
         *end += 1;
     }
 
-    pub(super) fn uncommitted(&self, topic: &'static str, partition: i32) -> impl Iterator<Item = &Given> {
+    pub(super) fn uncommitted(&self, topic: &'static str, partition: i32) -> impl Iterator<Item = &OwnedRecord> {
         self.uncommitted.get(&(topic, partition)).into_iter().flatten()
     }
 
@@ -39,26 +42,18 @@ impl Topics {
     pub(super) fn committed(&self, topic: &'static str) -> i64 {
         self.committed.range((topic, 0)..=(topic, i32::MAX)).map(|(_, next)| *next).max().unwrap_or_default()
     }
-}
 
-#[cfg(feature = "streams")]
-impl Topics {
     pub(super) fn partitions(&self, topic: &'static str) -> i32 {
         let used = self.committed.keys().chain(self.uncommitted.keys()).filter(|(of, _)| *of == topic);
         used.map(|(_, partition)| partition + 1).chain(self.counts.get(topic).copied()).max().unwrap_or(1)
     }
 
-    /// The end offsets of these topics.
-    pub(super) fn snapshot(
-        &self,
-        topics: impl Iterator<Item = &'static str>,
-    ) -> crate::stream::watermark::ends::Snapshot {
-        let end = |topic: &'static str, partition: i32| {
+    /// The end offsets of the partitions of a topic.
+    pub(super) fn end_offsets(&self, topic: &'static str) -> Vec<Option<i64>> {
+        let end = |partition: i32| {
             let last = self.uncommitted(topic, partition).last().map(|record| record.offset + 1);
             last.or(self.committed.get(&(topic, partition)).copied()).or(Some(0))
         };
-        let ends =
-            |topic: &'static str| (topic, (0..self.partitions(topic)).map(|number| end(topic, number)).collect());
-        crate::stream::watermark::ends::Snapshot::fixed(topics.map(ends).collect())
+        (0..self.partitions(topic)).map(end).collect()
     }
 }

@@ -3,23 +3,24 @@
 use std::collections::BTreeMap;
 
 use super::register;
-use crate::aside::restored;
-use crate::format::Format;
-use crate::group::{Given, Raw};
-use crate::message::{Headers, Message};
-use crate::schemas::TopicSchemas;
-use crate::topic::Topic;
+use crate::engine::RawRecord;
+use crate::engine::failure_router::restored;
+use crate::record::message::{Headers, Message};
+use crate::record::owned::OwnedRecord;
+use crate::schema::format::Format;
+use crate::schema::topic::Topic;
+use crate::schema::topic_schemas::TopicSchemas;
 
 /// What a service has written to its topics.
 #[derive(Debug, Default)]
 pub struct Written {
-    pub(super) records: Vec<(&'static str, Given)>,
+    pub(super) records: Vec<(&'static str, OwnedRecord)>,
     /// Those of schemas by their subjects; others have one of their own.
     pub(super) ids: BTreeMap<String, u32>,
 }
 
 impl Written {
-    pub(crate) fn new(records: Vec<(&'static str, Given)>) -> Self {
+    pub(crate) fn new(records: Vec<(&'static str, OwnedRecord)>) -> Self {
         Self { records, ids: BTreeMap::new() }
     }
 
@@ -31,7 +32,7 @@ impl Written {
     pub fn take<K: Format, V: Format>(&mut self, topic: &Topic<K, V>) -> Vec<Message<K::Value, V::Value>> {
         let schemas = TopicSchemas::of(*topic);
         register(std::slice::from_ref(&schemas), &self.ids);
-        let decode = |record: &Given| Raw::given(record).decode(topic, &schemas);
+        let decode = |record: &OwnedRecord| RawRecord::given(record).decode(topic, &schemas);
         let here = self.records.extract_if(.., |(name, _)| *name == topic.name());
         here.map(|(_, record)| decode(&record).expect("a service writes what its topic holds")).collect()
     }
@@ -56,8 +57,8 @@ pub struct DeadLetter {
 }
 
 impl DeadLetter {
-    pub(super) fn of(record: &Given) -> Option<Self> {
-        let written = Raw::given(record);
+    pub(super) fn of(record: &OwnedRecord) -> Option<Self> {
+        let written = RawRecord::given(record);
         let (origin, original) = restored(&written)?;
         Some(Self {
             topic: origin.topic.to_owned(),

@@ -4,11 +4,18 @@
 use topology_codec::{Cursor, Decode, DecodeError, Encode};
 
 use super::*;
-use crate::error::HandlerError;
-use crate::format::Utf8;
-use crate::stream::aggregate::Count;
-use crate::stream::{Part, State, Store, Table};
-use crate::{FailureTopics, OnError, Output, Processor, ServiceInfo, Then, Topic};
+use crate::engine::failure_router::FailureTopics;
+use crate::engine::output::Output;
+use crate::engine::policy::{OnError, Then};
+use crate::processor::Processor;
+use crate::record::error::HandlerError;
+use crate::schema::format::Utf8;
+use crate::schema::topic::Topic;
+use crate::service::context::ServiceInfo;
+use crate::streams::operator::aggregate::Count;
+use crate::streams::operator::table::Table;
+use crate::streams::state::store::Store;
+use crate::streams::sub_topology::{State, SubTopology};
 
 const WORDS: Topic<Utf8, Utf8> = Topic::new("words");
 const COUNTS: Topic<Utf8, Utf8> = Topic::new("counts");
@@ -51,7 +58,7 @@ fn count(key: &str, _: &str, counts: &mut Counts, output: &mut Output) -> Result
 }
 
 fn counter() -> Processor {
-    Processor::new(INFO, "count").part(Part::new().input(WORDS, count)).sink(COUNTS)
+    Processor::new(INFO, "count").part(SubTopology::new().input(WORDS, count)).sink(COUNTS)
 }
 
 /// Never has time.
@@ -65,7 +72,7 @@ fn busy() -> Processor {
 fn answers(processor: Processor, lines: &[Value]) -> Vec<Value> {
     let lines: String = [json!({ "ids": {} })].iter().chain(lines).map(|line| format!("{line}\n")).collect();
     let mut output = Vec::new();
-    play(processor.into_reader(), lines.as_bytes(), &mut output).expect("the lines are understood");
+    play(processor, lines.as_bytes(), &mut output).expect("the lines are understood");
     let answers = String::from_utf8(output).expect("JSON is text");
     answers.lines().map(|line| serde_json::from_str(line).expect("each line is JSON")).collect()
 }
@@ -104,7 +111,7 @@ fn a_record_is_tried_again_after_a_crash_and_then_given_up() {
 
 #[test]
 fn lines_of_another_version_are_refused() {
-    let reader = || Processor::new(INFO, "count").flow(WORDS, |_, _, _| Ok(())).into_reader();
+    let reader = || Processor::new(INFO, "count").flow(WORDS, |_, _, _| Ok(()));
     for lines in ["", "{}\n", "{\"ids\": {}}\n{\"sleep\": 5}\n", "{\"ids\": {}}\n{\"topic\": \"others\"}\n"] {
         let refused = play(reader(), lines.as_bytes(), Vec::new()).expect_err(lines);
         assert!(refused.to_string().contains("is not understood"), "{refused}");

@@ -1,0 +1,344 @@
+//! Tells the history of aggregates, in the place of a service: for `topology history` and `topology aggregates verify`.
+//!
+//! The process reads the events with the rules that it was built with, and changes nothing unless it is told to: so somebody who has changed the rules
+//! can see what they make of what has happened before any instance runs them.
+//!
+//! The variable `TOPOLOGY_HISTORY` has the question: `{"key": BASE64}`, for which there is [`story`], `{"verify": true}`, or
+//! `{"rebuild": true}`, which writes what is kept anew. Each line of stdout is a JSON object.
+
+mod timeline;
+
+use std::collections::{HashMap, HashSet};
+use std::io;
+use std::io::Write as _;
+use std::process::ExitCode;
+
+use rdkafka::config::ClientConfig;
+use rdkafka::error::KafkaError;
+use serde_json::{Value, json};
+use tokio::task::block_in_place;
+use topology_codec::Cursor;
+
+use crate::client::config;
+use crate::client::producer::{Payload, Producer};
+use crate::engine::{Failure, RawRecord};
+use crate::eventsourcing::event_log::{EventLog, EventReplay};
+use crate::processor::Processor;
+use crate::schema::format::Bytes;
+use crate::schema::topic::Topic;
+use crate::schema::topic_schemas::TopicSchemas;
+use crate::service::{self, Service, ServiceError};
+use crate::streams::checkpoint::{CheckpointRecord, Layout, Recovery, Rewrite};
+use crate::streams::operator::global_table::follow::learn;
+use crate::streams::state::restore::reading_whole;
+use crate::streams::state::scanner::TopicScanner;
+use timeline::TimelineRequest;
+
+/// The variable with the question.
+const ASKED: &str = "TOPOLOGY_HISTORY";
+/// The prefix of the changelog keys that are no aggregates: checkpoints and command ids.
+const RESERVED: &[u8] = b"\xff\xfftopology-";
+/// How often histories are gone through where they differ from what is kept: instances go on meanwhile.
+const ROUNDS: usize = 3;
+
+/// What somebody wants to know.
+pub(crate) fn asked() -> Option<Value> {
+    serde_json::from_str(&std::env::var(ASKED).ok()?).ok()
+}
+
+/// The history of a service's aggregates.
+pub(crate) struct History {
+    pub(crate) past: EventLog,
+    pub(crate) group: &'static str,
+    /// The topic that has what they are.
+    pub(crate) changelog: &'static str,
+    pub(crate) layout: Layout,
+}
+
+/// Answers, and ends.
+pub(crate) fn run(processor: Processor, question: Value) -> ExitCode {
+    let (info, group, layout) = (processor.application.info, processor.application.group, processor.layout());
+    let history = |(past, layout): (EventLog, Layout)| History { past, group, changelog: layout.changelogs[0], layout };
+    let Some(history) = processor.streams.past.zip(layout).map(history) else {
+        writeln!(io::stderr(), "error: `{}` is no aggregate", info.name).ok();
+        return ExitCode::FAILURE;
+    };
+    service::run(info, async move |service| {
+        service.look_up_optional(std::slice::from_ref(&history.past.schemas)).await?;
+        match TimelineRequest::of(&question) {
+            Some(wish) => history.tell(&wish, &service).await,
+            None if question["rebuild"] == true => history.rebuild(&service).await,
+            None => history.verify(&service).await,
+        }
+    })
+}
+
+fn print(line: &str) -> Result<(), ServiceError> {
+    writeln!(io::stdout(), "{line}").map_err(ServiceError::client)
+}
+
+impl History {
+    fn config(&self, service: &Service) -> ClientConfig {
+        reading_whole(config::consumer_config(service, self.group))
+    }
+
+    /// Goes through what the partitions have that `of` chooses, up to their ends. An event that cannot happen ends the process.
+    async fn events(
+        &self,
+        service: &Service,
+        of: impl FnOnce(i32) -> Vec<i32> + Send + 'static,
+        mut see: impl FnMut(&RawRecord<'_>) -> Result<(), Failure>,
+    ) -> Result<(), ServiceError> {
+        let topic = self.past.schemas.topic;
+        let scanner = TopicScanner::open(self.config(service), topic, of).await;
+        let mut scanner = scanner.map_err(|error| unread(topic, &error))?;
+        while let Some(batch) = scanner.next(service).await {
+            for record in
+                (0..batch.len()).filter_map(|index| batch.get(index)).filter(|record| record.error().is_none())
+            {
+                let raw = RawRecord::fetched(record);
+                while let Err(failure) = see(&raw) {
+                    match failure {
+                        Failure::UnknownSchema { schemas, id } if !service.ending().is_set() => {
+                            learn(service.registry(), service.ending(), &schemas, id).await;
+                        }
+                        failure => return Err(HistoryError::of(&raw, &failure).into_error(topic)),
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Compares what is kept of all aggregates with what their events make of them. The last line says how many there are.
+    async fn verify(&self, service: &Service) -> Result<(), ServiceError> {
+        let mut before: Differences = HashMap::new();
+        for round in 1..=ROUNDS {
+            let Rebuilt { aggregates: made, events, cut } = self.made(service).await?;
+            // What was committed with these events is there by now.
+            let kept = self.kept(service).await?;
+            let count = made.len();
+            let mut differences = differences(made, kept, cut);
+            // What instances have changed in between looks different each time.
+            let is_settled = |(key, difference): (&Vec<u8>, &Difference)| before.get(key) == Some(difference);
+            if round == ROUNDS || differences.iter().all(is_settled) {
+                differences.retain(|key, difference| is_settled((key, difference)));
+                for (key, difference) in &differences {
+                    print(&self.difference(key, difference).to_string())?;
+                }
+                return print(
+                    &json!({ "events": events, "aggregates": count, "differ": differences.len() }).to_string(),
+                );
+            }
+            before = differences;
+        }
+        Ok(())
+    }
+
+    /// Writes what the events make of each aggregate to the changelog. Nobody else may do so meanwhile.
+    async fn rebuild(&self, service: &Service) -> Result<(), ServiceError> {
+        if !self.past.begin().keys_have_places() {
+            return Err(ServiceError::Record {
+                record: "what is kept cannot be made anew: its keys have a schema".to_owned(),
+                help: "give the aggregate keys that are texts, numbers or bytes".to_owned(),
+            });
+        }
+        let Rebuilt { aggregates: made, events, mut cut } = self.made(service).await?;
+        if service.ending().is_set() {
+            return Err(ServiceError::Record {
+                record: "the rebuild was interrupted before all events were read".to_owned(),
+                help: "run the command again; nothing was changed".to_owned(),
+            });
+        }
+        if let Some((_, failure)) = cut.drain().next() {
+            return Err(failure.into_error(self.past.schemas.topic));
+        }
+        let topic: Topic<Bytes, Bytes> = Topic::new(self.changelog);
+        let topics = [TopicSchemas::of(topic)];
+        let producer = Producer::connect(&config::producer_config(service, &topics), &topics, service)?;
+        producer.await_topics(service).await?;
+        let count = made.len();
+        for (key, (value, time)) in made {
+            // The changelog has the partitions of the commands, and so the place of each key.
+            let written = producer.queue(&topic, Payload::Given(key), Payload::Given(value)).timestamp(time);
+            written.await.map_err(ServiceError::Lost)?;
+        }
+        producer.flush().await.map_err(ServiceError::Lost)?;
+        // They declare the state complete, so they follow it.
+        for CheckpointRecord { partition, key, value, .. } in self.checkpoints(service)? {
+            let written = producer.queue(&topic, Payload::Given(key), Payload::Given(value)).partition(partition);
+            written.await.map_err(ServiceError::Lost)?;
+        }
+        producer.flush().await.map_err(ServiceError::Lost)?;
+        print(&json!({ "events": events, "aggregates": count }).to_string())
+    }
+
+    /// The checkpoints of the rebuilt state.
+    fn checkpoints(&self, service: &Service) -> Result<Vec<CheckpointRecord>, ServiceError> {
+        let records = block_in_place(|| {
+            let recovery = Recovery::new(self.layout.clone(), &self.config(service), service.ending())?;
+            Rewrite::new(&recovery)?.in_place()
+        });
+        records.map_err(|error| unread(self.changelog, &error))
+    }
+
+    /// What the events make of each aggregate.
+    async fn made(&self, service: &Service) -> Result<Rebuilt, ServiceError> {
+        let mut replays: HashMap<i32, Box<dyn EventReplay>> = HashMap::new();
+        let (mut events, mut cut) = (0, HashMap::new());
+        let all = |partitions| (0..partitions).collect();
+        let happen = |raw: &RawRecord<'_>| {
+            // What comes after an event that cannot happen says nothing.
+            if cut.is_empty() || !cut.contains_key(&self.past.id(raw)) {
+                let replay = replays.entry(raw.partition).or_insert_with(|| self.past.begin());
+                match replay.happen(raw) {
+                    Ok(()) => {}
+                    Err(failure @ Failure::UnknownSchema { .. }) => return Err(failure),
+                    Err(failure) => drop(cut.insert(self.past.id(raw), HistoryError::of(raw, &failure))),
+                }
+            }
+            events += 1;
+            Ok(())
+        };
+        self.events(service, all, happen).await?;
+        let mut aggregates = HashMap::new();
+        for replay in replays.values_mut() {
+            replay.each(&mut |_, key, value, time| drop(aggregates.insert(key.to_vec(), (value.to_vec(), time))));
+        }
+        Ok(Rebuilt { aggregates, events, cut })
+    }
+
+    /// What is kept of each aggregate.
+    async fn kept(&self, service: &Service) -> Result<HashMap<Vec<u8>, Vec<u8>>, ServiceError> {
+        let scanner =
+            TopicScanner::open(self.config(service), self.changelog, |partitions| (0..partitions).collect()).await;
+        let mut scanner = scanner.map_err(|error| unread(self.changelog, &error))?;
+        let mut kept = HashMap::new();
+        while let Some(batch) = scanner.next(service).await {
+            for record in
+                (0..batch.len()).filter_map(|index| batch.get(index)).filter(|record| record.error().is_none())
+            {
+                let key = record.key().unwrap_or_default().to_vec();
+                match record.value().filter(|_| !key.starts_with(RESERVED)) {
+                    Some(value) => drop(kept.insert(key, value.to_vec())),
+                    None => drop(kept.remove(&key)),
+                }
+            }
+        }
+        Ok(kept)
+    }
+
+    fn difference(&self, key: &[u8], difference: &Difference) -> Value {
+        let shown = |value: &Option<Vec<u8>>| {
+            let state: Value = serde_json::from_str(&self.shown(key, value.as_deref())).unwrap_or_default();
+            let version = value.as_deref().filter(|_| !state.is_null()).and_then(version);
+            json!({ "version": version, "state": state })
+        };
+        let id: Value = serde_json::from_str(&self.past.begin().shown_key(key)).unwrap_or_default();
+        let [replayed, kept] = [&difference.made, &difference.kept].map(shown);
+        let problem = if difference.kept.is_some() && kept["state"].is_null() {
+            Some("what is kept is not of this version of `state`; `aggregates rebuild` makes it anew".to_owned())
+        } else {
+            difference.problem()
+        };
+        json!({ "key": id, "replayed": replayed, "kept": kept, "problem": problem })
+    }
+}
+
+/// What the events of a topic come to.
+struct Rebuilt {
+    aggregates: HashMap<Vec<u8>, StoredState>,
+    events: u64,
+    /// Those whose history breaks off, each with the event that cannot happen.
+    cut: HashMap<Vec<u8>, HistoryError>,
+}
+
+/// An event that cannot happen again.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct HistoryError {
+    partition: i32,
+    offset: i64,
+    why: String,
+}
+
+impl HistoryError {
+    fn of(raw: &RawRecord<'_>, failure: &Failure) -> Self {
+        Self { partition: raw.partition, offset: raw.offset, why: failure.to_string() }
+    }
+
+    fn into_error(self, topic: &str) -> ServiceError {
+        let Self { partition, offset, why } = self;
+        ServiceError::Record {
+            record: format!(
+                "the event at offset {offset} of partition {partition} of `{topic}` cannot happen again: {why}"
+            ),
+            help: "the rules have to take every event that was ever written, in its order; nothing was changed"
+                .to_owned(),
+        }
+    }
+}
+
+/// What an aggregate is by its events, and what is kept of it.
+#[derive(Debug, PartialEq, Eq)]
+struct Difference {
+    made: Option<Vec<u8>>,
+    kept: Option<Vec<u8>>,
+    cut: Option<HistoryError>,
+}
+
+type Differences = HashMap<Vec<u8>, Difference>;
+
+impl Difference {
+    /// What is wrong with the history itself, if that is known.
+    fn problem(&self) -> Option<String> {
+        if let Some(HistoryError { partition, offset, why }) = &self.cut {
+            return Some(format!("the event at offset {offset} of partition {partition} cannot happen again: {why}"));
+        }
+        let [made, kept] = [&self.made, &self.kept].map(|state| state.as_deref().and_then(version).unwrap_or_default());
+        (kept > made).then(|| format!("what is kept follows from {kept} events, and the topic has {made}"))
+    }
+}
+
+/// The bytes of an aggregate in its changelog, and their time.
+type StoredState = (Vec<u8>, i64);
+
+fn differences(
+    mut made: HashMap<Vec<u8>, StoredState>,
+    mut kept: HashMap<Vec<u8>, Vec<u8>>,
+    mut cut: HashMap<Vec<u8>, HistoryError>,
+) -> Differences {
+    let keys: HashSet<Vec<u8>> = made.keys().chain(kept.keys()).chain(cut.keys()).cloned().collect();
+    let all = keys.into_iter().map(|key| {
+        let made = made.remove(&key).map(|(made, _)| made);
+        let difference = Difference { made, kept: kept.remove(&key), cut: cut.remove(&key) };
+        (key, difference)
+    });
+    all.filter(|(_, difference)| difference.cut.is_some() || difference.made != difference.kept).collect()
+}
+
+/// How many events an aggregate has had, by what a changelog has of it: that stands behind the fingerprint of the form.
+fn version(value: &[u8]) -> Option<u64> {
+    Cursor::new(value.get(4..)?).long().ok().map(i64::cast_unsigned)
+}
+
+fn unread(topic: &str, error: &KafkaError) -> ServiceError {
+    ServiceError::Record {
+        record: format!("topic `{topic}` cannot be read: {error}"),
+        help: "`topology apply` makes the topics of a project".to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_is_kept_of_more_events_than_there_are_is_told() {
+        // A form, and then a version in Avro's encoding.
+        let after = |events: u8| vec![0, 0, 0, 1, events * 2];
+        let made = HashMap::from([(b"ada".to_vec(), (after(2), 0)), (b"bob".to_vec(), (after(1), 0))]);
+        let kept = HashMap::from([(b"ada".to_vec(), after(5)), (b"bob".to_vec(), after(1))]);
+        let problems: Vec<_> = differences(made, kept, HashMap::new()).values().map(Difference::problem).collect();
+        assert_eq!(problems, [Some("what is kept follows from 5 events, and the topic has 2".to_owned())]);
+    }
+}

@@ -1,0 +1,321 @@
+//! What a flow comes to, beside what the cluster has of it: key by key, in its changelogs and in the tables that it writes.
+//!
+//! A running service goes on between the two looks. So there are rounds: what has changed in the last one on either side may
+//! differ only because of that, and is told apart from what really does.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::iter::Sum;
+use std::path::PathBuf;
+
+use serde_json::{Value, json};
+use topology_codec::{Cursor, Decode, DecodeError, Encode, encode};
+
+use super::sorter::{Entry, ExternalSorter};
+use crate::engine::RawRecord;
+use crate::record::owned::OwnedRecord;
+use crate::streams::checkpoint::is_reserved;
+use crate::streams::watermark::checkpoint::{self, Checkpoint};
+
+/// How many bytes of rows are in memory. The others are in files.
+const GATHERED: usize = 64 << 20;
+
+/// The rows of some topics, and which round this is.
+pub(super) struct StateDiff {
+    topics: Vec<Topic>,
+    /// By the number of the topic, the partition and the key.
+    rows: ExternalSorter<Row>,
+    /// By changelog and partition. They are no rows, and differ in any case.
+    checkpoints: BTreeMap<(&'static str, i32), Checkpoints>,
+    round: i64,
+    /// What has gone wrong with the files.
+    fault: Option<io::Error>,
+    /// The key in work.
+    key: Vec<u8>,
+}
+
+#[derive(Clone, Copy)]
+struct Topic {
+    name: &'static str,
+    is_changelog: bool,
+}
+
+/// The event-time progress of a store.
+#[derive(Debug, Default)]
+struct Checkpoints {
+    made: Option<Checkpoint>,
+    kept: Option<Checkpoint>,
+    /// The latest timestamp in its changelog, which is the clock of a store without a checkpoint.
+    latest: Option<i64>,
+}
+
+/// What a key has: what is made, and what is kept. None where nothing was told of that.
+#[derive(Debug, Default)]
+struct Row {
+    made: Option<ReportedRow>,
+    kept: Option<ReportedRow>,
+}
+
+/// What was told of a key last.
+#[derive(Debug)]
+struct ReportedRow {
+    /// None where it has nothing.
+    value: Option<Vec<u8>>,
+    time: Option<i64>,
+    /// In which round it became that.
+    round: i64,
+}
+
+/// How many rows of a topic differ, and how.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Difference {
+    /// How many there would be.
+    pub(super) rows: u64,
+    pub(super) changed: u64,
+    pub(super) added: u64,
+    pub(super) removed: u64,
+    /// Those that differ and have changed in this round.
+    pub(super) moving: u64,
+    /// How many bytes say what the rows that differ should be.
+    pub(super) bytes: u64,
+}
+
+impl StateDiff {
+    /// Of these changelogs and tables. What has no room in memory is in files whose names begin with `path`.
+    pub(super) fn of(changelogs: &[&'static str], tables: &[&'static str], path: PathBuf) -> Self {
+        let topic = |is_changelog| move |&name: &&'static str| Topic { name, is_changelog };
+        let mut topics: Vec<Topic> =
+            changelogs.iter().map(topic(true)).chain(tables.iter().map(topic(false))).collect();
+        topics.sort_unstable_by_key(|topic| topic.name);
+        Self {
+            topics,
+            rows: ExternalSorter::new(path, GATHERED),
+            checkpoints: BTreeMap::new(),
+            round: 0,
+            fault: None,
+            key: Vec::new(),
+        }
+    }
+
+    pub(super) fn topics(&self) -> impl Iterator<Item = &'static str> {
+        self.topics.iter().map(|topic| topic.name)
+    }
+
+    pub(super) fn has(&self, topic: &str) -> bool {
+        self.topics().any(|name| name == topic)
+    }
+
+    pub(super) fn is_changelog(&self, topic: &str) -> bool {
+        self.topics.iter().any(|other| other.is_changelog && other.name == topic)
+    }
+
+    /// The flow has written a record. One of a topic without rows was said when it happened, and stays said.
+    pub(super) fn make(&mut self, topic: &'static str, record: OwnedRecord) {
+        if self.is_changelog(topic) && record.key.as_deref() == Some(checkpoint::KEY) {
+            let made = record.value.and_then(|value| Checkpoint::read(&value).ok());
+            self.checkpoints.entry((topic, record.partition)).or_default().made = made;
+            return;
+        }
+        let made = ReportedRow { value: record.value, time: record.timestamp, round: self.round };
+        let key = record.key.as_deref().unwrap_or_default();
+        self.add(topic, record.partition, key, Row { made: Some(made), kept: None });
+    }
+
+    /// The cluster has a record.
+    pub(super) fn keep(&mut self, topic: &'static str, raw: &RawRecord<'_>) {
+        if self.is_changelog(topic) {
+            if raw.key.is_some_and(is_reserved) {
+                return;
+            }
+            let checkpoints = self.checkpoints.entry((topic, raw.partition)).or_default();
+            if raw.key == Some(checkpoint::KEY) {
+                checkpoints.kept = raw.value.and_then(|value| Checkpoint::read(value).ok());
+                return;
+            }
+            checkpoints.latest = checkpoints.latest.max(raw.timestamp);
+        }
+        let kept = ReportedRow { value: raw.value.map(<[u8]>::to_vec), time: None, round: self.round };
+        self.add(topic, raw.partition, raw.key.unwrap_or_default(), Row { made: None, kept: Some(kept) });
+    }
+
+    /// The watermark that a store has reached in the service.
+    pub(super) fn watermark(&self, changelog: &'static str, partition: i32) -> Option<i64> {
+        let checkpoints = self.checkpoints.get(&(changelog, partition))?;
+        checkpoints.kept.as_ref().map_or(checkpoints.latest, |kept| kept.watermark)
+    }
+
+    /// The changelog, the partition and the value of each checkpoint that has to be written with the rows.
+    pub(super) fn checkpoints(&self) -> impl Iterator<Item = (&'static str, i32, Option<Vec<u8>>)> {
+        let all = self.checkpoints.iter().filter(|(_, both)| both.made.is_some() || both.kept.is_some());
+        all.map(|((topic, partition), both)| {
+            (*topic, *partition, both.made.clone().map(|made| made.without_offsets().to_bytes()))
+        })
+    }
+
+    fn add(&mut self, topic: &'static str, partition: i32, key: &[u8], row: Row) {
+        let number = self.topics().position(|name| name == topic).map(u16::try_from);
+        let Some(Ok(number)) = number else { return };
+        self.key.clear();
+        self.key.extend_from_slice(&number.to_be_bytes());
+        self.key.extend_from_slice(&partition.to_be_bytes());
+        self.key.extend_from_slice(key);
+        if let Err(error) = self.rows.add(&self.key, row) {
+            self.fault.get_or_insert(error);
+        }
+    }
+
+    /// What has gone wrong with the files since this was last called. Memory does not last for what comes after it.
+    pub(super) fn take_fault(&mut self) -> Option<io::Error> {
+        self.fault.take()
+    }
+
+    /// What has changed until now has had its time.
+    pub(super) fn next_round(&mut self) {
+        self.round += 1;
+    }
+
+    /// How each topic differs.
+    pub(super) fn differences(&mut self) -> io::Result<Vec<(&'static str, Difference)>> {
+        let mut differences: Vec<_> = self.topics().map(|topic| (topic, Difference::default())).collect();
+        let round = self.round;
+        self.rows.each(|key, row| {
+            if let Some((_, difference)) = place(key).and_then(|(topic, ..)| differences.get_mut(topic)) {
+                difference.count(row, round, key.len());
+            }
+            Ok(())
+        })?;
+        Ok(differences)
+    }
+}
+
+/// The number of the topic, the partition and the key.
+fn place(key: &[u8]) -> Option<(usize, i32, &[u8])> {
+    let (topic, rest) = key.split_first_chunk()?;
+    let (partition, key) = rest.split_first_chunk()?;
+    Some((u16::from_be_bytes(*topic).into(), i32::from_be_bytes(*partition), key))
+}
+
+/// A row as it has to be written where it differs.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Other<'r> {
+    pub(super) topic: &'static str,
+    pub(super) partition: i32,
+    pub(super) key: &'r [u8],
+    /// None where the row has to go.
+    pub(super) value: Option<&'r [u8]>,
+    pub(super) time: Option<i64>,
+}
+
+impl StateDiff {
+    /// Shows every row that differs, whenever it has changed.
+    pub(super) fn others(&mut self, mut see: impl FnMut(Other<'_>) -> io::Result<()>) -> io::Result<()> {
+        let topics = &self.topics;
+        self.rows.each(|key, row| {
+            let (Some((topic, partition, key)), true) = (place(key), row.differs()) else { return Ok(()) };
+            let (topic, value) = (topics[topic].name, row.made());
+            let time = row.made.as_ref().and_then(|made| made.time);
+            see(Other { topic, partition, key, value, time: value.and(time) })
+        })
+    }
+}
+
+impl Difference {
+    fn count(&mut self, row: &Row, round: i64, key: usize) {
+        self.rows += u64::from(row.made().is_some());
+        if !row.differs() {
+            return;
+        }
+        self.bytes += (key + row.made().map_or(0, <[u8]>::len)) as u64;
+        let is_moving = [&row.made, &row.kept].into_iter().flatten().any(|told| told.round == round);
+        let count = match (row.made(), row.kept()) {
+            _ if is_moving => &mut self.moving,
+            (Some(_), Some(_)) => &mut self.changed,
+            (Some(_), None) => &mut self.added,
+            (None, _) => &mut self.removed,
+        };
+        *count += 1;
+    }
+
+    /// How many rows differ.
+    pub(super) fn others(self) -> u64 {
+        self.changed + self.added + self.removed + self.moving
+    }
+
+    pub(super) fn document(self, topic: &str) -> Value {
+        let Self { rows, changed, added, removed, moving, .. } = self;
+        json!({ "topic": topic, "rows": rows, "changed": changed, "added": added, "removed": removed, "moving": moving })
+    }
+}
+
+impl Sum for Difference {
+    fn sum<I: Iterator<Item = Self>>(all: I) -> Self {
+        all.fold(Self::default(), |sum, other| Self {
+            rows: sum.rows + other.rows,
+            changed: sum.changed + other.changed,
+            added: sum.added + other.added,
+            removed: sum.removed + other.removed,
+            moving: sum.moving + other.moving,
+            bytes: sum.bytes + other.bytes,
+        })
+    }
+}
+
+impl Row {
+    fn made(&self) -> Option<&[u8]> {
+        self.made.as_ref()?.value.as_deref()
+    }
+
+    fn kept(&self) -> Option<&[u8]> {
+        self.kept.as_ref()?.value.as_deref()
+    }
+
+    fn differs(&self) -> bool {
+        self.made() != self.kept()
+    }
+}
+
+impl Entry for Row {
+    fn size(&self) -> usize {
+        let values = [self.made(), self.kept()].into_iter().flatten();
+        size_of::<Self>() + values.map(<[u8]>::len).sum::<usize>()
+    }
+
+    fn add(&mut self, later: Self) {
+        for (told, later) in [(&mut self.made, later.made), (&mut self.kept, later.kept)] {
+            let Some(mut later) = later else { continue };
+            // What is told again has not changed.
+            if let Some(told) = told.as_ref().filter(|told| told.value == later.value) {
+                later.round = told.round;
+            }
+            *told = Some(later);
+        }
+    }
+}
+
+impl Encode for Row {
+    fn encode(&self, out: &mut Vec<u8>) {
+        self.made.encode(out);
+        self.kept.encode(out);
+    }
+}
+
+impl Decode for Row {
+    fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
+        Ok(Self { made: Decode::decode(cursor)?, kept: Decode::decode(cursor)? })
+    }
+}
+
+impl Encode for ReportedRow {
+    fn encode(&self, out: &mut Vec<u8>) {
+        encode::option(self.value.as_ref(), out, |value, out| encode::bytes(value, out));
+        self.time.encode(out);
+        self.round.encode(out);
+    }
+}
+
+impl Decode for ReportedRow {
+    fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
+        let value = cursor.option("option", Cursor::bytes)?;
+        Ok(Self { value, time: Decode::decode(cursor)?, round: Decode::decode(cursor)? })
+    }
+}

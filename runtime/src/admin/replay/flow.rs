@@ -1,0 +1,250 @@
+//! A whole flow in one process: its internal topics are queues in memory, and nothing is committed.
+//!
+//! The tasks are those of the service, with the same merge by event time, so they come to the same state.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::Arc;
+
+use super::diff::StateDiff;
+use crate::client::producer::{AckTracker, Producer};
+use crate::engine::offline::{OfflineTask, SpillConfig};
+use crate::engine::policy::Then;
+use crate::engine::queue::{MemoryPartition, RecordQueue, Records};
+use crate::engine::{Failure, Route};
+use crate::processor::stateful::offline::OfflineProcessor;
+use crate::record::owned::OwnedRecord;
+use crate::service::ServiceError;
+use crate::service::context::Context;
+use crate::streams::watermark::ends::{Ends, Offsets, Snapshot};
+
+/// How many records a task takes at once.
+const BATCH_SIZE: usize = 256;
+
+/// A task, by the first topic of its sub-topology and its partition.
+type TaskKey = (&'static str, i32);
+
+/// The tasks of a flow.
+pub(super) struct Flow {
+    inputs: HashMap<&'static str, Input>,
+    tasks: BTreeMap<TaskKey, ReplayTask>,
+    /// Those that may have something to process.
+    runnable: BTreeSet<TaskKey>,
+    /// Where their state is.
+    room: SpillConfig,
+    /// How many partitions the topics have.
+    partitions: HashMap<String, i32>,
+    ends: Arc<Ends>,
+    /// The offset of the next record of an internal topic.
+    offset: i64,
+    producer: Producer,
+    acks: AckTracker,
+    context: Context,
+    then: Then,
+    /// How many records have failed, where the service skips or dead-letters them.
+    pub(super) given_up: u64,
+}
+
+/// Where the records of a topic go.
+struct Input {
+    route: Arc<dyn Route>,
+    /// The topics that are read together, and which of them this one is.
+    together: Vec<&'static str>,
+    number: usize,
+    is_internal: bool,
+}
+
+struct ReplayTask {
+    bench: Box<dyn OfflineTask>,
+    logs: Vec<MemoryPartition>,
+    record_queue: RecordQueue,
+    /// What it has taken, and how much of that is processed.
+    batch: Records,
+    next: usize,
+}
+
+/// A record that cannot be processed. After an unknown schema is learned, the flow can go on.
+#[derive(Debug)]
+pub(super) struct ReplayFailure {
+    pub(super) topic: &'static str,
+    pub(super) partition: i32,
+    pub(super) offset: i64,
+    pub(super) failure: Failure,
+}
+
+impl Flow {
+    pub(super) fn of(
+        parts: &OfflineProcessor,
+        context: Context,
+        partitions: HashMap<String, i32>,
+        room: SpillConfig,
+    ) -> Self {
+        let input = |route: &Arc<dyn Route>| {
+            let (topic, together) = (route.schemas().topic, route.together());
+            let number = together.iter().position(|other| *other == topic).unwrap_or_default();
+            (
+                topic,
+                Input {
+                    route: Arc::clone(route),
+                    together,
+                    number,
+                    is_internal: parts.application.own_topics.contains(&topic),
+                },
+            )
+        };
+        Self {
+            inputs: parts.application.routes.iter().map(input).collect(),
+            tasks: BTreeMap::new(),
+            runnable: BTreeSet::new(),
+            room,
+            partitions,
+            ends: Arc::clone(&parts.state.ends),
+            offset: 0,
+            producer: parts.application.producer.clone(),
+            acks: AckTracker::new(&Arc::default()),
+            context,
+            then: parts.application.on_error.then,
+            given_up: 0,
+        }
+    }
+
+    /// Says where the source partitions end on the cluster. One that is processed up to there holds back no watermark.
+    pub(super) fn set_cluster_ends(&mut self, mut offsets: Offsets) {
+        for (topic, _) in self.inputs.iter().filter(|(_, input)| input.is_internal) {
+            let count = self.partitions.get(*topic).and_then(|count| usize::try_from(*count).ok()).unwrap_or(1);
+            // Nothing is on its way to a queue in memory.
+            offsets.insert(topic, vec![Some(i64::MAX); count]);
+        }
+        self.ends.publish(Snapshot::fixed(offsets));
+        self.runnable.extend(self.tasks.keys());
+    }
+
+    /// Queues a record.
+    pub(super) fn push(&mut self, topic: &'static str, record: OwnedRecord) {
+        if let Some(log) = self.log(topic, record.partition) {
+            log.push(record);
+        }
+    }
+
+    /// Says that a source partition is queued up to `end`, or that more of it follows.
+    pub(super) fn set_end(&mut self, topic: &'static str, partition: i32, end: Option<i64>) {
+        if let Some(log) = self.log(topic, partition) {
+            log.set_end(end);
+        }
+    }
+
+    fn log(&mut self, topic: &'static str, partition: i32) -> Option<&MemoryPartition> {
+        let input = self.inputs.get(topic)?;
+        let key = (input.together[0], partition);
+        self.runnable.insert(key);
+        let task = self.tasks.entry(key).or_insert_with(|| {
+            let logs: Vec<MemoryPartition> = input.together.iter().map(|_| MemoryPartition::default()).collect();
+            let internal = input.together.iter().zip(&logs).filter(|(topic, _)| self.inputs[*topic].is_internal);
+            internal.for_each(|(_, log)| log.set_end(Some(i64::MAX)));
+            let mut bench = Arc::clone(&input.route).bench();
+            bench.move_out(partition, &self.room);
+            let record_queue = bench.open(partition, logs.iter().cloned().map(RecordQueue::Stored).collect());
+            ReplayTask { bench, logs, record_queue, batch: Records::none(), next: 0 }
+        });
+        task.logs.get(input.number)
+    }
+
+    /// Processes all queued records whose turn has come.
+    pub(super) async fn run(&mut self, rows: &mut StateDiff) -> Result<(), ReplayFailure> {
+        while let Some(key) = self.runnable.first().copied() {
+            if !self.step(key).await? {
+                self.runnable.remove(&key);
+            }
+            self.distribute(rows);
+        }
+        Ok(())
+    }
+
+    /// Processes one batch of a task. Returns whether more may follow.
+    async fn step(&mut self, key: TaskKey) -> Result<bool, ReplayFailure> {
+        let Some(task) = self.tasks.get_mut(&key) else { return Ok(false) };
+        if task.next == task.batch.len() {
+            (task.batch, task.next) = (task.record_queue.take(BATCH_SIZE), 0);
+        }
+        while let Some(Ok(raw)) = task.batch.get(task.next) {
+            let topic = self.inputs[key.0].together[raw.input];
+            let is_skipped = |failure: &Failure| {
+                self.then != Then::Stop
+                    && failure.is_the_records_fault()
+                    && !matches!(failure, Failure::UnknownSchema { .. })
+            };
+            match task.bench.handle(&raw, &self.context, &mut self.acks).await {
+                Ok(()) => {}
+                Err(failure) if is_skipped(&failure) => {
+                    tracing::debug!(topic, raw.partition, raw.offset, "skipped: {failure}");
+                    self.given_up += 1;
+                }
+                Err(failure) => {
+                    return Err(ReplayFailure { topic, partition: raw.partition, offset: raw.offset, failure });
+                }
+            }
+            task.bench.consume(&raw);
+            task.next += 1;
+        }
+        Ok(task.next > 0 || matches!(&task.record_queue, RecordQueue::Sequenced(sequencer) if sequencer.has_more()))
+    }
+
+    /// Puts all state changes into `rows`, and lets tasks report their progress downstream. Returns whether that gave any of them
+    /// something to process.
+    pub(super) async fn flush(&mut self, rows: &mut StateDiff) -> Result<bool, ServiceError> {
+        for key in self.tasks.keys().copied().collect::<Vec<_>>() {
+            if let Some(task) = self.tasks.get_mut(&key) {
+                task.bench.finish(key.1, &mut self.acks).await?;
+            }
+            self.distribute(rows);
+        }
+        Ok(!self.runnable.is_empty())
+    }
+
+    /// Stops waiting for inputs that are behind: the next [`run`](Self::run) leaves no record in a queue.
+    pub(super) fn force(&mut self) {
+        for (key, task) in &mut self.tasks {
+            if let RecordQueue::Sequenced(sequencer) = &mut task.record_queue {
+                sequencer.force();
+                self.runnable.insert(*key);
+            }
+        }
+    }
+
+    /// Closes the windows and fires the timers that the service has, which may have been by its idle timeout. Otherwise it would
+    /// emit their results again. Returns whether there were any.
+    pub(super) async fn catch_up(&mut self, rows: &mut StateDiff) -> Result<bool, ReplayFailure> {
+        let has_items = |task: &ReplayTask| matches!(&task.record_queue, RecordQueue::Sequenced(sequencer) if sequencer.has_items());
+        // They would be late.
+        if self.tasks.values().any(has_items) {
+            return Ok(false);
+        }
+        let mut has_emitted = false;
+        for ((topic, partition), task) in &mut self.tasks {
+            let reached = |changelog: &'static str| rows.watermark(changelog, *partition);
+            let emitted = task.bench.catch_up(&reached, &mut self.acks).await;
+            has_emitted |=
+                emitted.map_err(|failure| ReplayFailure { topic, partition: *partition, offset: -1, failure })?;
+        }
+        self.distribute(rows);
+        Ok(has_emitted)
+    }
+
+    /// Takes what was written: for the flow itself, as a row, or as output that the service has written already.
+    fn distribute(&mut self, rows: &mut StateDiff) {
+        for (topic, mut record) in self.producer.take_written() {
+            // Changelog records and markers name their partition.
+            if let Some(key) = record.key.as_deref().filter(|_| !rows.is_changelog(topic)) {
+                record.partition =
+                    self.producer.partition_of(topic, key, self.partitions.get(topic).copied().unwrap_or(1));
+            }
+            if !self.inputs.get(topic).is_some_and(|input| input.is_internal) {
+                rows.make(topic, record);
+                continue;
+            }
+            let (offset, partition) = (self.offset, record.partition);
+            self.offset += 1;
+            self.push(topic, OwnedRecord { offset, ..record });
+            self.set_end(topic, partition, Some(i64::MAX));
+        }
+    }
+}

@@ -1,0 +1,213 @@
+//! Partitions of a cluster, read side by side up to places that can be moved on, the one that is furthest behind first.
+//!
+//! Tasks wait for their slowest input. Read one partition after the other, all but the last would pile up in memory.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use rdkafka::config::{ClientConfig, FromClientConfigAndContext as _};
+use rdkafka::consumer::Consumer as _;
+use rdkafka::error::{KafkaError, RDKafkaErrorCode};
+use rdkafka::topic_partition_list::{Offset, TopicPartitionList, TopicPartitionListElem};
+use tokio::time::timeout;
+
+use crate::engine::RawRecord;
+use crate::engine::group::checkpointer::GroupOffset;
+use crate::librdkafka::{Batch, PartitionQueue};
+use crate::service::Shutdown;
+use crate::streams::state::restore::{QuietContext, StandaloneConsumer};
+
+/// How many records of a partition are taken at once.
+const TAKEN: usize = 1000;
+/// How long one question to the cluster may take.
+const PATIENCE: Duration = Duration::from_secs(10);
+/// How long nobody looks after a partition where nothing comes.
+const IDLE: Duration = Duration::from_secs(1);
+
+pub(super) struct MergingReader {
+    client: Arc<StandaloneConsumer>,
+    /// Sees where partitions end, transactions that are still open included.
+    watcher: StandaloneConsumer,
+    strips: Vec<PartitionCursor>,
+}
+
+/// One partition.
+struct PartitionCursor {
+    topic: &'static str,
+    partition: i32,
+    queue: PartitionQueue,
+    records: Batch,
+    /// Which of them is next, and its time if that was looked at.
+    index: usize,
+    time: Option<i64>,
+    /// The timestamp of the last record that was read.
+    reached: i64,
+    /// The first offset that there was, up to where it is read, and how far that goes for now.
+    first: i64,
+    next: i64,
+    end: i64,
+}
+
+impl MergingReader {
+    /// Begins with the first records of these partitions. Blocks, as all but `next` do that ask the cluster.
+    pub(super) fn open(config: &ClientConfig, partitions: &[(&'static str, i32)]) -> Result<Self, KafkaError> {
+        let mut open = config.clone();
+        open.set("isolation.level", "read_uncommitted");
+        let watcher = StandaloneConsumer::from_config_and_context(&open, QuietContext)?;
+        let client = Arc::new(StandaloneConsumer::from_config_and_context(config, QuietContext)?);
+        let (mut strips, mut all) = (Vec::new(), TopicPartitionList::new());
+        for &(topic, partition) in partitions {
+            let (first, _) = watcher.fetch_watermarks(topic, partition, PATIENCE)?;
+            let Some(queue) = PartitionQueue::open(&client, topic, partition) else { continue };
+            all.add_partition_offset(topic, partition, Offset::Offset(first))?;
+            let records = queue.take(1);
+            strips.push(PartitionCursor {
+                topic,
+                partition,
+                queue,
+                records,
+                index: 0,
+                time: None,
+                reached: i64::MIN,
+                first,
+                next: first,
+                end: first,
+            });
+        }
+        client.assign(&all)?;
+        Ok(Self { client, watcher, strips })
+    }
+
+    /// Lets it go on to where the cluster ends now.
+    pub(super) fn go_to_ends(&mut self) -> Result<(), KafkaError> {
+        self.strips.iter_mut().try_for_each(|strip| strip.go_to_end(&self.watcher))
+    }
+
+    /// Lets it go on to where its group is, or to a later offset that was `recovered` from a checkpoint. A topic that has neither is
+    /// new in the flow, and read to its end.
+    pub(super) fn go_to_positions(&mut self, recovered: &[GroupOffset]) -> Result<(), KafkaError> {
+        let mut asked = TopicPartitionList::new();
+        for strip in &self.strips {
+            asked.add_partition(strip.topic, strip.partition);
+        }
+        let told = self.client.committed_offsets(asked, PATIENCE)?;
+        // A position that could not be told must not pass for one that was never committed.
+        told.elements().iter().try_for_each(TopicPartitionListElem::error)?;
+        let committed = |topic, partition| match told.find_partition(topic, partition)?.offset() {
+            Offset::Offset(offset) => Some(offset),
+            _ => None,
+        };
+        let position = |topic, partition| {
+            let recovered = recovered.iter().find(|offset| offset.topic == topic && offset.partition == partition);
+            committed(topic, partition).max(recovered.and_then(|recovered| recovered.offset))
+        };
+        let known: Vec<&str> = self
+            .strips
+            .iter()
+            .filter(|strip| position(strip.topic, strip.partition).is_some())
+            .map(|strip| strip.topic)
+            .collect();
+        for strip in &mut self.strips {
+            match position(strip.topic, strip.partition) {
+                Some(end) => strip.end = end,
+                None if known.contains(&strip.topic) => {}
+                None => strip.go_to_end(&self.watcher)?,
+            }
+        }
+        Ok(())
+    }
+
+    /// Each partition, with the offset up to which it goes for now.
+    pub(super) fn ends(&self) -> impl Iterator<Item = (&'static str, i32, i64)> {
+        self.strips.iter().map(|strip| (strip.topic, strip.partition, strip.end))
+    }
+
+    /// Where any partition ends now.
+    pub(super) fn end_of(&self, topic: &str, partition: i32) -> Result<i64, KafkaError> {
+        self.watcher.fetch_watermarks(topic, partition, PATIENCE).map(|(_, end)| end)
+    }
+
+    /// How many offsets are read, and of how many.
+    pub(super) fn progress(&self) -> (i64, i64) {
+        let sum =
+            |of: fn(&PartitionCursor) -> i64| self.strips.iter().map(|strip| (of(strip) - strip.first).max(0)).sum();
+        (sum(|strip| strip.next.min(strip.end)), sum(|strip| strip.end))
+    }
+
+    /// Each partition, with its end if it is read up to there.
+    pub(super) fn reached_ends(&self) -> impl Iterator<Item = (&'static str, i32, Option<i64>)> {
+        self.strips.iter().map(|strip| (strip.topic, strip.partition, (strip.next >= strip.end).then_some(strip.end)))
+    }
+
+    /// Which partition with an unread record is furthest behind, once all have come that could be it. None at the end, and when the
+    /// service ends.
+    pub(super) async fn next(&mut self, ending: &Shutdown) -> Option<usize> {
+        loop {
+            let (mut oldest, mut waiting): (Option<(i64, usize)>, _) = (None, None);
+            for (number, strip) in self.strips.iter_mut().enumerate() {
+                match strip.time().map(|_| strip.reached) {
+                    Some(time) => oldest = Some(oldest.map_or((time, number), |other| other.min((time, number)))),
+                    None if strip.next < strip.end => waiting = Some(number),
+                    None => {}
+                }
+            }
+            let Some(number) = waiting else { return oldest.map(|(_, number)| number) };
+            if ending.is_set() {
+                return None;
+            }
+            self.client.poll(Duration::ZERO);
+            timeout(IDLE, self.strips[number].queue.filled()).await.ok();
+        }
+    }
+
+    /// The record that `next` has found.
+    pub(super) fn record(&self, number: usize) -> Option<(&'static str, RawRecord<'_>)> {
+        let strip = &self.strips[number];
+        Some((strip.topic, RawRecord::fetched(strip.records.get(strip.index)?)))
+    }
+
+    /// It is done with.
+    pub(super) fn pass(&mut self, number: usize) {
+        let strip = &mut self.strips[number];
+        if let Some(record) = strip.records.get(strip.index) {
+            strip.next = record.offset() + 1;
+        }
+        strip.reached = strip.time.take().unwrap_or(strip.reached);
+        strip.index += 1;
+    }
+}
+
+impl PartitionCursor {
+    fn go_to_end(&mut self, watcher: &StandaloneConsumer) -> Result<(), KafkaError> {
+        (_, self.end) = watcher.fetch_watermarks(self.topic, self.partition, PATIENCE)?;
+        Ok(())
+    }
+
+    /// The time of its next record, if that is here and before the end.
+    fn time(&mut self) -> Option<i64> {
+        while self.time.is_none() && self.next < self.end {
+            let Some(record) = self.records.get(self.index) else {
+                (self.records, self.index) = (self.queue.take(TAKEN), 0);
+                if self.records.len() == 0 {
+                    return None;
+                }
+                continue;
+            };
+            match record.error() {
+                // What is between the two was removed, or says only how a transaction has ended.
+                None if record.offset() >= self.end => {
+                    self.next = self.end;
+                    return None;
+                }
+                None => {
+                    self.time = Some(record.timestamp().unwrap_or_default());
+                    continue;
+                }
+                Some(RDKafkaErrorCode::PartitionEOF) => self.next = self.next.max(record.offset()),
+                Some(code) => tracing::warn!(topic = self.topic, "{code}"),
+            }
+            self.index += 1;
+        }
+        self.time
+    }
+}

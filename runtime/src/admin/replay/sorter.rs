@@ -1,0 +1,226 @@
+//! What many keys have, which can be more than memory has room for.
+//!
+//! What comes is gathered in memory. When that is full, it is written to a file in the order of the keys, and whoever wants to see
+//! everything reads all files side by side. So little never touches a disk, and much is only ever written and read in a row.
+//! The files belong to one process, and are gone with it.
+
+use std::cmp::Reverse;
+use std::collections::{BinaryHeap, HashMap};
+use std::fs::File;
+use std::io;
+use std::io::{BufRead as _, BufReader, BufWriter, Read as _, Seek as _};
+use std::path::PathBuf;
+
+use topology_codec::{Cursor, Decode, Encode};
+
+use crate::streams::state::disk::anonymous;
+use crate::streams::state::entry::{self, HEAD, StateEntry, beside};
+
+/// How much is read and written at once.
+const BLOCK: usize = 1 << 16;
+/// How many files there are at most. They are read at the same time, so these become one then.
+const FILES: usize = 32;
+/// What a key costs in memory besides its bytes.
+const PLACE: usize = 48;
+
+/// What a key has.
+pub(super) trait Entry: Encode + Decode {
+    /// About how many bytes of memory it takes.
+    fn size(&self) -> usize;
+
+    /// Adds what was told of the same key later.
+    fn add(&mut self, later: Self);
+}
+
+/// Entries by their keys.
+pub(super) struct ExternalSorter<E> {
+    path: PathBuf,
+    gathered: HashMap<Vec<u8>, E>,
+    /// How much memory that takes, and may take.
+    size: usize,
+    most: usize,
+    /// The oldest first. Each has the keys in order.
+    files: Vec<File>,
+}
+
+impl<E: Entry> ExternalSorter<E> {
+    /// Without entries. `most` bytes are in memory; the names of files begin with `path`.
+    pub(super) fn new(path: PathBuf, most: usize) -> Self {
+        Self { path, gathered: HashMap::new(), size: 0, most, files: Vec::new() }
+    }
+
+    /// Adds to what a key has. It is there even if an error says that it could not be written.
+    pub(super) fn add(&mut self, key: &[u8], entry: E) -> io::Result<()> {
+        if let Some(known) = self.gathered.get_mut(key) {
+            self.size -= known.size();
+            known.add(entry);
+            self.size += known.size();
+        } else {
+            self.size += PLACE + key.len() + entry.size();
+            self.gathered.insert(key.to_vec(), entry);
+        }
+        if self.size > self.most { self.write() } else { Ok(()) }
+    }
+
+    /// Shows what each key has, once.
+    pub(super) fn each(&mut self, mut see: impl FnMut(&[u8], &E) -> io::Result<()>) -> io::Result<()> {
+        if self.files.is_empty() {
+            return self.gathered.iter().try_for_each(|(key, entry)| see(key, entry));
+        }
+        self.write()?;
+        merge(&self.files, see)
+    }
+
+    /// Writes what is gathered to the next file.
+    fn write(&mut self) -> io::Result<()> {
+        if self.gathered.is_empty() {
+            return Ok(());
+        }
+        let mut entries: Vec<(&Vec<u8>, &E)> = self.gathered.iter().collect();
+        entries.sort_unstable_by_key(|(key, _)| *key);
+        let mut new = RunWriter::begin(&self.path)?;
+        entries.into_iter().try_for_each(|(key, entry)| new.write(key, entry))?;
+        self.files.push(new.end()?);
+        self.gathered.clear();
+        self.size = 0;
+        if self.files.len() < FILES {
+            return Ok(());
+        }
+        let mut all = RunWriter::begin(&self.path)?;
+        merge(&self.files, |key, entry: &E| all.write(key, entry))?;
+        self.files = vec![all.end()?];
+        Ok(())
+    }
+}
+
+/// A file that is being written.
+struct RunWriter {
+    out: BufWriter<File>,
+    value: Vec<u8>,
+}
+
+impl RunWriter {
+    fn begin(path: &std::path::Path) -> io::Result<Self> {
+        let file = anonymous(&beside(path, &std::process::id().to_string()))?;
+        Ok(Self { out: BufWriter::with_capacity(BLOCK, file), value: Vec::new() })
+    }
+
+    fn write(&mut self, key: &[u8], entry: &impl Encode) -> io::Result<()> {
+        self.value.clear();
+        entry.encode(&mut self.value);
+        StateEntry { key, value: &self.value, time: 0 }.write(&mut self.out)
+    }
+
+    fn end(self) -> io::Result<File> {
+        Ok(self.out.into_inner()?)
+    }
+}
+
+/// Reads files side by side, and shows each key once with all that they have of it.
+fn merge<E: Entry>(files: &[File], mut see: impl FnMut(&[u8], &E) -> io::Result<()>) -> io::Result<()> {
+    let mut readings = files.iter().map(RunReader::begin).collect::<io::Result<Vec<_>>>()?;
+    // The first key of each, and of equal ones that of the oldest file.
+    let mut firsts = BinaryHeap::new();
+    for (number, reading) in readings.iter_mut().enumerate() {
+        firsts.extend(reading.key()?.map(|key| Reverse((key, number))));
+    }
+    while let Some(Reverse((key, number))) = firsts.pop() {
+        let mut entry: E = readings[number].entry()?;
+        firsts.extend(readings[number].key()?.map(|key| Reverse((key, number))));
+        while let Some(Reverse((_, later))) = firsts.peek().filter(|Reverse((other, _))| *other == key) {
+            let later = *later;
+            firsts.pop();
+            entry.add(readings[later].entry()?);
+            firsts.extend(readings[later].key()?.map(|key| Reverse((key, later))));
+        }
+        see(&key, &entry)?;
+    }
+    Ok(())
+}
+
+/// A file that is being read.
+struct RunReader<'f> {
+    file: BufReader<&'f File>,
+    record: Vec<u8>,
+}
+
+impl<'f> RunReader<'f> {
+    fn begin(mut file: &'f File) -> io::Result<Self> {
+        file.rewind()?;
+        Ok(Self { file: BufReader::with_capacity(BLOCK, file), record: Vec::new() })
+    }
+
+    /// Goes on to the next key; none at the end.
+    fn key(&mut self) -> io::Result<Option<Vec<u8>>> {
+        if self.file.fill_buf()?.is_empty() {
+            return Ok(None);
+        }
+        self.record.resize(HEAD, 0);
+        self.file.read_exact(&mut self.record)?;
+        self.record.resize(entry::length(&self.record), 0);
+        self.file.read_exact(&mut self.record[HEAD..])?;
+        Ok(StateEntry::of(&self.record).map(|record| record.key.to_vec()))
+    }
+
+    /// What that key has.
+    fn entry<E: Decode>(&self) -> io::Result<E> {
+        let value = StateEntry::of(&self.record).map(|record| record.value).unwrap_or_default();
+        E::decode(&mut Cursor::new(value)).map_err(io::Error::other)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use super::*;
+
+    /// What was said, in order.
+    type Said = Vec<i64>;
+
+    impl Entry for Said {
+        fn size(&self) -> usize {
+            8 * self.len()
+        }
+
+        fn add(&mut self, later: Self) {
+            self.extend(later);
+        }
+    }
+
+    fn all(sorter: &mut ExternalSorter<Said>) -> BTreeMap<Vec<u8>, Said> {
+        let mut all = BTreeMap::new();
+        let shown = sorter.each(|key, said| {
+            assert!(all.insert(key.to_vec(), said.clone()).is_none(), "a key is shown once");
+            Ok(())
+        });
+        shown.expect("it can be read");
+        all
+    }
+
+    #[test]
+    fn has_all_that_was_said_of_each_key_however_little_fits_in_memory() {
+        for most in [100, 3000, usize::MAX] {
+            let path = std::env::temp_dir().join(format!("pile-{most}"));
+            let (mut sorter, mut map) = (ExternalSorter::new(path, most), BTreeMap::<Vec<u8>, Said>::new());
+            for number in 0..5000_i64 {
+                let key = (number * number % 331).to_string().into_bytes();
+                sorter.add(&key, vec![number]).expect("there is room");
+                map.entry(key).or_default().push(number);
+                if number % 1000 == 0 {
+                    assert_eq!(all(&mut sorter), map);
+                }
+            }
+            assert_eq!(all(&mut sorter), map);
+            assert!(sorter.size <= most && sorter.files.len() < FILES);
+            assert_eq!(sorter.files.is_empty(), most == usize::MAX);
+        }
+    }
+
+    #[test]
+    fn tells_of_a_folder_that_cannot_be_written_and_keeps_what_it_has() {
+        let mut sorter = ExternalSorter::new("/proc/none/pile".into(), 10);
+        assert!(sorter.add(b"a", vec![1]).is_err());
+        assert_eq!(all(&mut sorter), BTreeMap::from([(b"a".to_vec(), vec![1])]));
+    }
+}

@@ -1,0 +1,192 @@
+//! Puts what was made in the place of what is kept: in one transaction, with the positions that belong to it.
+//!
+//! Everything that can be refused is tried before any instance has to stop. Whoever has asked then stops them and says so on
+//! stdin; from there on only what has come since has to be handled.
+
+use std::io;
+use std::thread;
+use std::time::Duration;
+
+use serde_json::json;
+use tokio::sync::oneshot;
+use tokio::task::block_in_place;
+
+use super::diff::Difference;
+use super::group_lock::GroupLock;
+use super::merging_reader::MergingReader;
+use super::{Replay, ended, print, unread};
+use crate::client::config;
+use crate::client::producer::{Producer, TransactionWriter};
+use crate::engine::RawRecord;
+use crate::engine::watermark::Framing;
+use crate::librdkafka::Outgoing;
+use crate::service::{ServiceError, Shutdown};
+use crate::streams::checkpoint::{CheckpointRecord, Rewrite};
+use crate::streams::watermark::checkpoint;
+
+/// How long brokers wait at least for the end of the transaction, should this process vanish: nobody reads on meanwhile.
+const SHORTEST: Duration = Duration::from_secs(30);
+/// The same at most. Brokers allow a quarter of an hour, unless they are told otherwise (`transaction.max.timeout.ms`).
+const LONGEST: Duration = Duration::from_mins(10);
+/// What any cluster writes in a second.
+const BYTES: u64 = 1 << 20;
+const ROWS: u64 = 10_000;
+
+impl Replay<'_> {
+    /// Waits until nobody handles records for the group, and gives it what was made.
+    pub(super) async fn swap(&mut self, difference: Difference) -> Result<(), ServiceError> {
+        let atomic = self.atomic(difference)?;
+        let word = listen(self.service.ending().clone());
+        print(&json!({ "ready": true }))?;
+        if word.await.is_err() {
+            return Ok(());
+        }
+        let mut topics: Vec<&str> = self.sources.ends().map(|(topic, ..)| topic).collect();
+        topics.extend(self.own.iter().map(|(topic, _)| *topic));
+        let partitions = topics.len();
+        topics.sort_unstable();
+        topics.dedup();
+        let group_lock = block_in_place(|| GroupLock::join(&self.config, &topics, partitions, self.service.ending()))?;
+        self.catch_up().await?;
+        self.check_unsaid().await?;
+        self.flow.force();
+        self.drain().await?;
+        let count = block_in_place(|| self.write(&atomic, &group_lock))?;
+        print(&json!({ "replaced": count }))
+    }
+
+    /// What writes the transaction, unless there is too much for one.
+    fn atomic(&self, difference: Difference) -> Result<TransactionWriter, ServiceError> {
+        let (rows, bytes) = (difference.others(), difference.bytes);
+        let lasts = SHORTEST + Duration::from_secs(bytes / BYTES + rows / ROWS);
+        if lasts > LONGEST {
+            return Err(ServiceError::Record {
+                record: format!("{rows} rows differ, of {} MB: that is too much for one transaction", bytes >> 20),
+                help: "`topology processors reset` lets the processor begin anew in its place; nothing was changed"
+                    .to_owned(),
+            });
+        }
+        let mut config = config::transactional_config(self.service, &self.written, self.group);
+        let lasts = lasts.as_millis().to_string();
+        config.set("transaction.timeout.ms", &lasts).set("message.timeout.ms", &lasts);
+        let producer = Producer::connect(&config, &self.written, self.service)?;
+        block_in_place(|| TransactionWriter::begin(producer)).map_err(|error| unchanged(&error))
+    }
+
+    /// What instances had on its way inside the flow when they stopped is among the rows. But what it would have led to in a stream
+    /// was never written, and would not be any more.
+    async fn check_unsaid(&self) -> Result<(), ServiceError> {
+        let is_own = |topic: &str| self.own.iter().any(|(own, _)| *own == topic);
+        let mut streams = self.written.iter().map(|schemas| schemas.topic).filter(|topic| !self.rows.has(topic));
+        let Some(stream) = streams.find(|topic| !is_own(topic)).filter(|_| !self.own.is_empty()) else { return Ok(()) };
+        let mut own = block_in_place(|| {
+            let mut own = MergingReader::open(&self.config, &self.own)?;
+            own.go_to_positions(&self.recovered)?;
+            Ok(own)
+        })
+        .map_err(|error| unread(&error))?;
+        while let Some(number) = own.next(self.service.ending()).await {
+            own.pass(number);
+        }
+        block_in_place(|| own.go_to_ends()).map_err(|error| unread(&error))?;
+        let is_repeat = |raw: RawRecord<'_>| matches!(Framing::of(&raw), Framing::Marker(marker) if marker.is_repeat);
+        loop {
+            let Some(number) = own.next(self.service.ending()).await else { return Ok(()) };
+            if !own.record(number).is_some_and(|(_, raw)| is_repeat(raw)) {
+                break;
+            }
+            own.pass(number);
+        }
+        Err(ServiceError::Record {
+            record: format!("the instances have stopped in the middle of records whose results belong in `{stream}`"),
+            help: "run the command again when fewer records come; nothing was changed".to_owned(),
+        })
+    }
+
+    /// Writes the rows that differ. Says how many there were.
+    fn write(&mut self, atomic: &TransactionWriter, group_lock: &GroupLock) -> Result<usize, ServiceError> {
+        let mut positions: Vec<(&str, i32, i64)> = self.sources.ends().collect();
+        for (topic, partition) in &self.own {
+            // What follows from what is still there is among the rows.
+            let end = self.sources.end_of(topic, *partition).map_err(|error| unread(&error))?;
+            positions.push((topic, *partition, end));
+        }
+        let rewrite = Rewrite::new(&self.recovery).map_err(|error| unread(&error))?;
+        let (checkpoints, metadata) = (rewrite.at(&positions).map_err(|error| unread(&error))?, rewrite.metadata());
+        atomic.open().map_err(|error| unchanged(&error))?;
+        let written = self.write_rows(atomic, &checkpoints).map_err(|error| unchanged(&error));
+        let count = match written {
+            Ok(count) if !self.service.ending().is_set() => count,
+            outcome => {
+                atomic.abort().map_err(|error| unchanged(&error))?;
+                return outcome.and_then(|_| Err(ended()));
+            }
+        };
+        let Err(error) = atomic.commit(&positions, &metadata, &group_lock.place) else { return Ok(count) };
+        // What can be taken back was not committed.
+        Err(if atomic.abort().is_ok() { unchanged(&error) } else { unsure(&error) })
+    }
+
+    fn write_rows(&mut self, atomic: &TransactionWriter, checkpoints: &[CheckpointRecord]) -> io::Result<usize> {
+        let (written, ending, mut count) = (&self.written, self.service.ending(), 0);
+        self.rows.others(|row| {
+            if ending.is_set() {
+                return Ok(());
+            }
+            let record = Outgoing {
+                topic: written.iter().position(|schemas| schemas.topic == row.topic).unwrap_or_default(),
+                partition: Some(row.partition),
+                key: Some(row.key),
+                value: row.value,
+                timestamp: row.time,
+                ..Outgoing::default()
+            };
+            count += 1;
+            atomic.write(&record).map_err(io::Error::other)
+        })?;
+        for (topic, partition, value) in self.rows.checkpoints() {
+            let topic = written.iter().position(|schemas| schemas.topic == topic).unwrap_or_default();
+            let (partition, key) = (Some(partition), Some(checkpoint::KEY));
+            let record = Outgoing { topic, partition, key, value: value.as_deref(), ..Outgoing::default() };
+            atomic.write(&record).map_err(io::Error::other)?;
+        }
+        for CheckpointRecord { changelog, partition, key, value } in checkpoints {
+            let topic = written.iter().position(|schemas| schemas.topic == *changelog).unwrap_or_default();
+            let (partition, key, value) = (Some(*partition), Some(key.as_slice()), Some(value.as_slice()));
+            atomic
+                .write(&Outgoing { topic, partition, key, value, ..Outgoing::default() })
+                .map_err(io::Error::other)?;
+        }
+        atomic.flush().map_err(io::Error::other)?;
+        Ok(count)
+    }
+}
+
+/// Hears the word of whoever has asked, or that they are gone: then the process has nobody to work for.
+fn listen(ending: Shutdown) -> oneshot::Receiver<()> {
+    let (word, heard) = oneshot::channel();
+    thread::spawn(move || {
+        let mut lines = io::stdin().lines();
+        let said = lines.next().is_some_and(|line| line.is_ok());
+        if said {
+            word.send(()).ok();
+            lines.for_each(drop);
+        }
+        ending.stop();
+    });
+    heard
+}
+
+fn unchanged(error: &dyn std::fmt::Display) -> ServiceError {
+    ServiceError::Record {
+        record: format!("what is kept could not be replaced: {error}"),
+        help: "all of it is as it was; run the command again".to_owned(),
+    }
+}
+
+fn unsure(error: &dyn std::fmt::Display) -> ServiceError {
+    ServiceError::Record {
+        record: format!("nobody says whether what is kept was replaced: {error}"),
+        help: "all of it was, or nothing: `--dry-run` shows which".to_owned(),
+    }
+}

@@ -1,0 +1,34 @@
+//! The public modules that gather items of several layers.
+
+#[cfg(feature = "streams")]
+mod aliases;
+#[cfg(feature = "streams")]
+pub mod stream;
+
+/// How keys and values are encoded: one marker type for each format.
+///
+/// The markers have no values; they appear in the types of [`Topic`](crate::Topic). Data with a schema uses Confluent's wire format: a
+/// zero byte, the schema id as four big-endian bytes, for Protobuf the message indexes, and the body. Everything else is encoded as
+/// Kafka's own serializers do it.
+pub mod format {
+    pub use crate::schema::format::*;
+    #[cfg(feature = "streams")]
+    pub use crate::streams::format::{Changes, Plain, Subtotals};
+}
+
+/// Sending records: the handle that handlers and services use, and the service that only produces.
+///
+/// The client is idempotent: within one process a record is written once and in order for each partition, whatever connections
+/// break. Keys are partitioned by murmur2, as by the Java client, so topics that both write are co-partitioned.
+pub mod producer {
+    pub use crate::client::producer::{Delivery, Payload, Producer, Queueing};
+    #[cfg(feature = "streams")]
+    pub use crate::eventsourcing::client::{CommandError, CommandRequest, CommandRequest as Asking};
+    pub use crate::producer_service::ProducerService;
+
+    /// A transactional outbox: records wait in a table of your database, and a relay writes each to Kafka once.
+    #[cfg(feature = "outbox")]
+    pub mod outbox {
+        pub use crate::outbox::*;
+    }
+}

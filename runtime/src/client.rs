@@ -1,0 +1,7 @@
+//! Kafka clients: their configuration, and the producer.
+//!
+//! * [`config`]: the librdkafka properties of every client, and waiting for topics.
+//! * [`producer`]: sends records and tracks their acknowledgements.
+
+pub(crate) mod config;
+pub(crate) mod producer;

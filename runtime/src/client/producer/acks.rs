@@ -1,0 +1,288 @@
+//! Counts what a run of consumed records has sent, until all of it is acknowledged.
+//!
+//! Sending costs no lock and no shared counter: a [`AckTracker`] counts for itself, and publishes the sum when the run ends.
+//! Acknowledgements are subtracted many at a time.
+
+use std::collections::HashMap;
+use std::fmt;
+use std::sync::atomic::{AtomicI64, AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, PoisonError, RwLock};
+
+use tokio::sync::Notify;
+
+use super::Broadcast;
+use super::buffer::RecordBuffer;
+use crate::librdkafka::Outgoing;
+use crate::record::error::SendError;
+
+/// How many bits of a receipt say which record of the run it is for; the others are the number of the tally.
+const PLACE_BITS: u32 = 10;
+/// How many records a run may have.
+pub(crate) const MAX_RECORDS: usize = 1 << PLACE_BITS;
+
+/// Called once everything that a tracker has counted is committed.
+pub(crate) type CommitCallback = Box<dyn FnOnce() + Send + Sync>;
+
+/// All tallies that something was sent for.
+#[derive(Debug, Default)]
+pub(crate) struct AckRegistry {
+    open: RwLock<HashMap<usize, Arc<AckCount>>>,
+    last: AtomicUsize,
+}
+
+/// What the sender and the thread with the acknowledgements share.
+#[derive(Debug)]
+struct AckCount {
+    /// What was sent less what was acknowledged; below 0 while the former is not published.
+    outstanding: AtomicI64,
+    refused: Mutex<Vec<(usize, SendError)>>,
+    /// Whom to wake when nothing is outstanding.
+    settled: Arc<Notify>,
+}
+
+impl AckRegistry {
+    fn open(&self, settled: &Arc<Notify>) -> (usize, Arc<AckCount>) {
+        // Numbers come round again after so long that no tally is still open then.
+        let number = self.last.fetch_add(1, Ordering::Relaxed) & (usize::MAX >> (PLACE_BITS + 1));
+        let count =
+            AckCount { outstanding: AtomicI64::new(0), refused: Mutex::default(), settled: Arc::clone(settled) };
+        let count = Arc::new(count);
+        self.open.write().unwrap_or_else(PoisonError::into_inner).insert(number, Arc::clone(&count));
+        (number, count)
+    }
+
+    fn get(&self, number: usize) -> Option<Arc<AckCount>> {
+        self.open.read().unwrap_or_else(PoisonError::into_inner).get(&number).map(Arc::clone)
+    }
+}
+
+/// Gathers acknowledgements, and subtracts those of one tally together.
+pub(crate) struct AckBatch<'a> {
+    ack_registry: &'a AckRegistry,
+    number: usize,
+    acknowledged: i64,
+}
+
+impl<'a> AckBatch<'a> {
+    pub(crate) fn new(ack_registry: &'a AckRegistry) -> Self {
+        Self { ack_registry, number: 0, acknowledged: 0 }
+    }
+
+    /// The record with this receipt has its fate.
+    pub(crate) fn settle(&mut self, receipt: usize, outcome: Result<(), SendError>) {
+        let number = receipt >> PLACE_BITS;
+        if number != self.number {
+            self.publish();
+            self.number = number;
+        }
+        self.acknowledged += 1;
+        if let Err(error) = outcome
+            && let Some(count) = self.ack_registry.get(number)
+        {
+            let refused = (receipt & (MAX_RECORDS - 1), error);
+            count.refused.lock().unwrap_or_else(PoisonError::into_inner).push(refused);
+        }
+    }
+
+    fn publish(&mut self) {
+        let acknowledged = std::mem::take(&mut self.acknowledged);
+        if acknowledged > 0
+            // Nobody waits any more for a tally that is gone.
+            && let Some(count) = self.ack_registry.get(self.number)
+            && count.outstanding.fetch_sub(acknowledged, Ordering::AcqRel) == acknowledged
+        {
+            count.settled.notify_one();
+        }
+    }
+}
+
+impl Drop for AckBatch<'_> {
+    fn drop(&mut self) {
+        self.publish();
+    }
+}
+
+/// What one run of records has sent. It is open from the first record that is sent.
+pub(crate) struct AckTracker {
+    settled: Arc<Notify>,
+    place: usize,
+    open: Option<OpenTracker>,
+    /// What waits for a transaction.
+    kept: RecordBuffer,
+    pub(crate) broadcasts: Vec<Broadcast>,
+    /// What callers are told when everything is committed.
+    on_commit: Vec<CommitCallback>,
+}
+
+struct OpenTracker {
+    ack_registry: Arc<AckRegistry>,
+    number: usize,
+    count: Arc<AckCount>,
+    unpublished: i64,
+}
+
+impl AckTracker {
+    /// Begins a run. `settled` is rung when all that it has sent has its fate.
+    pub(crate) fn new(settled: &Arc<Notify>) -> Self {
+        Self {
+            settled: Arc::clone(settled),
+            place: 0,
+            open: None,
+            kept: RecordBuffer::default(),
+            broadcasts: Vec::new(),
+            on_commit: Vec::new(),
+        }
+    }
+
+    /// What is sent from here on is for the record at `place` of the run, below [`MAX_RECORDS`].
+    pub(crate) fn at(&mut self, place: usize) {
+        self.place = place;
+    }
+
+    /// Counts one record, and gives its receipt.
+    pub(crate) fn count(&mut self, ack_registry: &Arc<AckRegistry>) -> usize {
+        let open = self.open.get_or_insert_with(|| {
+            let (number, count) = ack_registry.open(&self.settled);
+            OpenTracker { ack_registry: Arc::clone(ack_registry), number, count, unpublished: 0 }
+        });
+        open.unpublished += 1;
+        (open.number << PLACE_BITS) | self.place
+    }
+
+    /// Keeps a record for a transaction.
+    pub(crate) fn keep(&mut self, record: &Outgoing<'_>) {
+        self.kept.push(self.place, record);
+    }
+
+    /// Whether a record that is kept may stand for several, which follow from others than that at its place.
+    pub(crate) fn joins(&self) -> bool {
+        self.kept.joins()
+    }
+
+    /// How many records are kept for a transaction.
+    pub(crate) fn kept(&self) -> usize {
+        self.kept.len()
+    }
+
+    /// Marks how far what is kept can be taken back from now on.
+    pub(crate) fn mark(&mut self) -> usize {
+        self.kept.mark()
+    }
+
+    /// Forgets what was kept after the last mark.
+    pub(crate) fn keep_only(&mut self, first: usize) {
+        self.kept.truncate(first);
+    }
+
+    pub(crate) fn take_kept(&mut self) -> RecordBuffer {
+        std::mem::take(&mut self.kept)
+    }
+
+    /// Keeps an answer until everything is committed.
+    pub(crate) fn on_commit(&mut self, callback: CommitCallback) {
+        self.on_commit.push(callback);
+    }
+
+    /// Whether somebody waits for the commit.
+    pub(crate) fn is_awaited(&self) -> bool {
+        !self.on_commit.is_empty()
+    }
+
+    /// Everything is committed.
+    pub(crate) fn run_commit_callbacks(&mut self) {
+        self.on_commit.drain(..).for_each(|callback| callback());
+    }
+
+    /// The record that was counted last was not taken.
+    pub(crate) fn take_back(&mut self) {
+        if let Some(open) = &mut self.open {
+            open.unpublished -= 1;
+        }
+    }
+
+    /// Whether anything was sent.
+    pub(crate) fn is_open(&self) -> bool {
+        self.open.is_some()
+    }
+
+    /// The run is over: all that was sent is known.
+    pub(crate) fn close(&mut self) {
+        if let Some(open) = &mut self.open {
+            open.count.outstanding.fetch_add(std::mem::take(&mut open.unpublished), Ordering::AcqRel);
+        }
+    }
+
+    /// Whether everything has its fate. To be asked once the tally is closed.
+    pub(crate) fn is_settled(&self) -> bool {
+        self.open.as_ref().is_none_or(|open| open.count.outstanding.load(Ordering::Acquire) == 0)
+    }
+
+    /// The records of the run of which something was not written, each once with the first reason, in order.
+    pub(crate) fn refused(&self) -> Vec<(usize, SendError)> {
+        let Some(open) = &self.open else { return Vec::new() };
+        let mut refused = std::mem::take(&mut *open.count.refused.lock().unwrap_or_else(PoisonError::into_inner));
+        refused.sort_by_key(|(place, _)| *place);
+        refused.dedup_by_key(|(place, _)| *place);
+        refused
+    }
+}
+
+impl fmt::Debug for AckTracker {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Tally").field("is_settled", &self.is_settled()).finish_non_exhaustive()
+    }
+}
+
+impl Drop for OpenTracker {
+    fn drop(&mut self) {
+        self.ack_registry.open.write().unwrap_or_else(PoisonError::into_inner).remove(&self.number);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn refusal() -> SendError {
+        SendError::Closed { topic: "t".to_owned() }
+    }
+
+    #[test]
+    fn is_settled_when_as_much_is_acknowledged_as_was_sent() {
+        let (ack_registry, settled) = (Arc::new(AckRegistry::default()), Arc::new(Notify::new()));
+        let mut acks = AckTracker::new(&settled);
+        let receipts: Vec<usize> = (0..3).map(|_| acks.count(&ack_registry)).collect();
+        let settle = |receipt| AckBatch::new(&ack_registry).settle(receipt, Ok(()));
+        settle(receipts[0]);
+        acks.close();
+        assert!(!acks.is_settled());
+        receipts[1..].iter().for_each(|receipt| settle(*receipt));
+        assert!(acks.is_settled() && acks.refused().is_empty());
+    }
+
+    #[test]
+    fn names_each_record_once_that_lost_something() {
+        let (ack_registry, settled) = (Arc::new(AckRegistry::default()), Arc::new(Notify::new()));
+        let mut acks = AckTracker::new(&settled);
+        let mut receipts = Vec::new();
+        for place in [7, 7, 2] {
+            acks.at(place);
+            receipts.push(acks.count(&ack_registry));
+        }
+        acks.close();
+        let mut settling = AckBatch::new(&ack_registry);
+        receipts.into_iter().for_each(|receipt| settling.settle(receipt, Err(refusal())));
+        drop(settling);
+        assert_eq!(acks.refused(), [(2, refusal()), (7, refusal())]);
+    }
+
+    #[test]
+    fn forgets_a_tally_that_nobody_waits_for() {
+        let (ack_registry, settled) = (Arc::new(AckRegistry::default()), Arc::new(Notify::new()));
+        let mut acks = AckTracker::new(&settled);
+        let receipt = acks.count(&ack_registry);
+        drop(acks);
+        AckBatch::new(&ack_registry).settle(receipt, Err(refusal()));
+        assert!(ack_registry.open.read().unwrap().is_empty());
+    }
+}

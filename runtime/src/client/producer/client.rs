@@ -1,0 +1,394 @@
+//! The client of librdkafka, the thread that hears of its records' fate, and a second client for refused batches.
+//!
+//! A broker refuses a whole batch, for its size or for one of its records, and the client then fails every record in it. So
+//! each is sent once more in a batch of its own, and only what is refused then has failed. That costs the order of these
+//! records among those that were sent later.
+
+use std::collections::HashMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
+use std::thread;
+use std::thread::JoinHandle;
+use std::time::{Duration, Instant};
+
+use rdkafka::config::{ClientConfig, RDKafkaLogLevel};
+use rdkafka::error::{KafkaError, RDKafkaErrorCode};
+use rdkafka::{ClientContext, Statistics};
+use tokio::sync::Notify;
+use tokio::time::{sleep, timeout};
+
+use super::acks::{AckBatch, AckRegistry};
+use super::delivery::{Delivery, Ticket, refusal};
+use super::limits::{Limits, Refusal};
+use super::lost::Lost;
+use super::transactor::Turn;
+use crate::client::config;
+use crate::librdkafka::{Outgoing, Receipt, Refused, Report, Reports, Writer, WriterContext};
+use crate::record::error::SendError;
+use crate::service::metrics::ProducedTopic;
+use crate::service::readiness::Readiness;
+use crate::service::{Service, ServiceError, Shutdown, ShutdownDeadline};
+
+/// How long the thread sleeps at most when nothing happens.
+const POLL: Duration = Duration::from_millis(500);
+/// How long a sender sleeps at most before it looks again whether the client's queue has room.
+const ROOM_CHECK: Duration = Duration::from_millis(50);
+/// The errors that a record can get because of another one in its batch.
+const REFUSED_BATCH: [RDKafkaErrorCode; 4] = [
+    RDKafkaErrorCode::MessageSizeTooLarge,
+    RDKafkaErrorCode::InvalidDifferentRecord,
+    RDKafkaErrorCode::InvalidRecord,
+    RDKafkaErrorCode::InvalidTimestamp,
+];
+
+/// The client of one service.
+pub(crate) struct ProducerClient {
+    writer: PolledWriter,
+    told: Arc<ClientState>,
+    config: ClientConfig,
+}
+
+/// What the thread with the acknowledgements tells others, and whom.
+pub(crate) struct ClientState {
+    topics: Vec<(&'static str, Arc<ProducedTopic>)>,
+    pub(crate) ack_registry: Arc<AckRegistry>,
+    pub(crate) lost: Lost,
+    pub(crate) limits: Limits,
+    /// The offset behind the last record that was written to a partition, by the number of its topic.
+    ends: Mutex<HashMap<(usize, i32), i64>>,
+    pub(crate) readiness: Arc<Readiness>,
+    room: QueueCapacity,
+    /// Rung after every error of the client.
+    alarm: Notify,
+}
+
+impl ProducerClient {
+    /// A client that writes to these topics; a record names its topic by its number among them.
+    pub(crate) fn connect(
+        config: &ClientConfig,
+        topics: &[&'static str],
+        service: &Service,
+    ) -> Result<Self, ServiceError> {
+        let told = Arc::new(ClientState {
+            topics: topics.iter().map(|topic| (*topic, service.metrics().produced(topic))).collect(),
+            ack_registry: Arc::default(),
+            lost: Lost::default(),
+            limits: Limits::new(topics.len()),
+            ends: Mutex::default(),
+            readiness: Arc::clone(service.readiness()),
+            room: QueueCapacity::of(config),
+            alarm: Notify::new(),
+        });
+        let singly = SingleRecordWriter { config: config.clone(), told: Arc::clone(&told), writer: OnceLock::new() };
+        // A second client has no part in the transactions of the first.
+        let singly = config.get("transactional.id").is_none().then_some(singly);
+        let callbacks = Callbacks { told: Arc::clone(&told), singly };
+        let writer = PolledWriter::new(config, topics, callbacks)?;
+        // Who commits transactions learns it there, and may go on with another client.
+        if config.get("transactional.id").is_none() {
+            tokio::spawn(end_when_fatal(Arc::downgrade(&writer.writer), Arc::clone(&told), service.ending().clone()));
+            service.watch().spawn(fail_when_unacknowledged(Arc::downgrade(&writer.writer), service.ending().clone()));
+        }
+        Ok(Self { writer, told, config: config.clone() })
+    }
+
+    /// Another client with the same settings, for transactions.
+    pub(crate) fn transactor(&self, turn: Turn) -> Result<PolledWriter, ServiceError> {
+        let mut config = self.config.clone();
+        if let Some(id) = self.config.get("transactional.id") {
+            config.set("transactional.id", turn.transactional_id(id));
+        }
+        let topics: Vec<&str> = self.told.topics.iter().map(|(name, _)| *name).collect();
+        PolledWriter::new(&config, &topics, Callbacks { told: Arc::clone(&self.told), singly: None })
+    }
+
+    pub(crate) fn writer(&self) -> &PolledWriter {
+        &self.writer
+    }
+
+    pub(crate) fn told(&self) -> &ClientState {
+        &self.told
+    }
+
+    /// The client itself, for questions to the cluster.
+    pub(crate) fn inner(&self) -> &rdkafka::client::Client<Callbacks> {
+        self.writer.writer.client()
+    }
+
+    /// Hands a record over, if there is room for it.
+    pub(crate) fn write(&self, record: &Outgoing<'_>, receipt: Receipt<Ticket>) -> Result<(), Refused<Ticket>> {
+        self.writer.writer.write(record, receipt)
+    }
+
+    /// Resolves when the queue may have room again.
+    pub(crate) async fn room(&self) {
+        self.told.room.wanted.store(true, Ordering::Release);
+        // Another sender may take the room that woke us; the time limit keeps that from becoming a hang.
+        timeout(ROOM_CHECK, self.told.room.made.notified()).await.ok();
+    }
+
+    /// Waits until everything sent was acknowledged or refused. Blocks.
+    pub(crate) fn flush(&self, limit: Duration) -> Result<(), ServiceError> {
+        // What a transaction holds is awaited by who commits it, and a client that was fenced may never settle it.
+        if self.config.get("transactional.id").is_some() {
+            return Ok(());
+        }
+        let deadline = Instant::now() + limit;
+        let flush = |client: &Writer<Callbacks>| client.flush(deadline.saturating_duration_since(Instant::now()));
+        // The second client gets its records from the first, and may be made only then.
+        let records = flush(&self.writer.writer) + self.writer.writer.context().singly().map_or(0, flush);
+        if records == 0 { Ok(()) } else { Err(ServiceError::Unflushed { records, waited: limit }) }
+    }
+}
+
+/// Who waits for room in the client's queue.
+struct QueueCapacity {
+    wanted: AtomicBool,
+    made: Notify,
+    /// With so many records or fewer there is room worth waking for.
+    enough: usize,
+}
+
+impl QueueCapacity {
+    fn of(config: &ClientConfig) -> Self {
+        let limit = config.get("queue.buffering.max.messages").and_then(|limit| limit.parse().ok());
+        let limit: usize = limit.unwrap_or(config::QUEUED_RECORDS);
+        Self { wanted: AtomicBool::new(false), made: Notify::new(), enough: limit / 4 * 3 }
+    }
+
+    fn look(&self, in_flight: impl FnOnce() -> usize) {
+        if self.wanted.load(Ordering::Acquire) && in_flight() <= self.enough {
+            self.wanted.store(false, Ordering::Release);
+            self.made.notify_waiters();
+        }
+    }
+}
+
+/// A writer and the thread that polls it.
+pub(crate) struct PolledWriter {
+    pub(crate) writer: Arc<Writer<Callbacks>>,
+    ending: Arc<AtomicBool>,
+    thread: Option<JoinHandle<()>>,
+}
+
+impl PolledWriter {
+    fn new(config: &ClientConfig, topics: &[&str], callbacks: Callbacks) -> Result<Self, ServiceError> {
+        let writer = Arc::new(Writer::connect(config, topics, callbacks).map_err(ServiceError::client)?);
+        let ending = Arc::new(AtomicBool::new(false));
+        let (polled, ended) = (Arc::clone(&writer), Arc::clone(&ending));
+        let poll = move || {
+            while !ended.load(Ordering::Acquire) {
+                polled.poll(POLL);
+                polled.context().told.room.look(|| polled.in_flight());
+            }
+        };
+        let thread = thread::Builder::new().name("producer".to_owned()).spawn(poll).map_err(ServiceError::Threads)?;
+        Ok(Self { writer, ending, thread: Some(thread) })
+    }
+}
+
+impl Drop for PolledWriter {
+    fn drop(&mut self) {
+        self.ending.store(true, Ordering::Release);
+        self.writer.wake();
+        // It panics only for a fault of this crate, which has been reported then.
+        self.thread.take().map(JoinHandle::join);
+    }
+}
+
+/// Ends the service once the client has given up for good: it would refuse every record from then on.
+///
+/// The client calls back with the cause of that and not with the fact, so it is asked after every error.
+async fn end_when_fatal(writer: Weak<Writer<Callbacks>>, told: Arc<ClientState>, ending: Shutdown) {
+    loop {
+        told.alarm.notified().await;
+        let Some(writer) = writer.upgrade() else { return };
+        let singly = writer.context().singly();
+        let fatal = writer.client().fatal_error().or_else(|| singly?.client().fatal_error());
+        if let Some((_, reason)) = fatal {
+            return ending.fail(ServiceError::Fatal { reason });
+        }
+    }
+}
+
+/// Fails the service if records are still unacknowledged when its shutdown runs out of time.
+async fn fail_when_unacknowledged(writer: Weak<Writer<Callbacks>>, ending: Shutdown) {
+    ending.wait().await;
+    let waited = ShutdownDeadline::ACKNOWLEDGEMENTS;
+    sleep(waited).await;
+    let Some(writer) = writer.upgrade() else { return };
+    let pending = |writer: &Writer<Callbacks>| writer.flush(Duration::ZERO);
+    let records = pending(&writer) + writer.context().singly().map_or(0, pending);
+    if records > 0 {
+        ending.fail(ServiceError::Unflushed { records, waited });
+    }
+}
+
+/// Receives acknowledgements and the client's errors, on the client's polling thread.
+pub(crate) struct Callbacks {
+    told: Arc<ClientState>,
+    /// Where the records of a refused batch go; none when they were alone in theirs.
+    singly: Option<SingleRecordWriter>,
+}
+
+impl Callbacks {
+    fn singly(&self) -> Option<&Writer<Callbacks>> {
+        self.singly.as_ref()?.writer.get()?.as_ref().map(|polled| &*polled.writer)
+    }
+}
+
+impl ClientContext for Callbacks {
+    fn log(&self, level: RDKafkaLogLevel, facility: &str, line: &str) {
+        config::log_line(level, facility, line);
+    }
+
+    fn error(&self, error: KafkaError, reason: &str) {
+        config::note_client_error(&error, reason, &self.told.readiness);
+        self.told.alarm.notify_one();
+    }
+
+    fn stats(&self, statistics: Statistics) {
+        config::note_brokers(&statistics, &self.told.readiness);
+    }
+}
+
+impl WriterContext for Callbacks {
+    type Ticket = Ticket;
+
+    fn settled(&self, reports: Reports<'_, Ticket>) {
+        let mut settling = AckBatch::new(&self.told.ack_registry);
+        let mut written = WrittenRange { topic: 0, partition: 0, end: 0, count: 0, told: &self.told };
+        for (report, receipt) in reports {
+            match (report.outcome(), &self.singly) {
+                (Ok((partition, offset)), _) => {
+                    written.add(report.topic, partition, offset);
+                    match receipt {
+                        Receipt::None => {}
+                        Receipt::Number(number) => settling.settle(number, Ok(())),
+                        // The sender may have stopped waiting; the record is delivered all the same.
+                        Receipt::Ticket(ticket) => drop(ticket.send(Ok(Delivery { partition, offset }))),
+                    }
+                }
+                (Err(code), Some(singly)) if REFUSED_BATCH.contains(&code) => {
+                    singly.send((report, code), receipt, &mut settling);
+                }
+                (Err(code), _) => self.told.refuse(report.topic, code, receipt, &mut settling),
+            }
+        }
+    }
+}
+
+impl ClientState {
+    /// The offset behind the last record that was written to a partition since this was last called; none if none was.
+    pub(crate) fn take_end(&self, topic: usize, partition: i32) -> Option<i64> {
+        self.ends.lock().unwrap_or_else(PoisonError::into_inner).remove(&(topic, partition))
+    }
+
+    /// Why a record was not even queued.
+    pub(crate) fn refused_at_once(&self, topic: usize, code: RDKafkaErrorCode) -> SendError {
+        let (name, metrics) = &self.topics[topic];
+        metrics.failed();
+        refusal(name, code)
+    }
+
+    /// Tells whoever has the receipt that its record was not written.
+    fn refuse(&self, topic: usize, code: RDKafkaErrorCode, receipt: Receipt<Ticket>, settling: &mut AckBatch<'_>) {
+        let Some((name, metrics)) = self.topics.get(topic) else { return };
+        metrics.failed();
+        let error = refusal(name, code);
+        match receipt {
+            Receipt::None => {
+                if let SendError::Refused { .. } = error {
+                    self.limits.note_refusal(Refusal { topic, code });
+                }
+                self.lost.add(error);
+            }
+            Receipt::Number(number) => settling.settle(number, Err(error)),
+            Receipt::Ticket(ticket) => drop(ticket.send(Err(error))),
+        }
+    }
+}
+
+/// Counts written records partition by partition, and publishes each count once.
+struct WrittenRange<'a> {
+    topic: usize,
+    partition: i32,
+    end: i64,
+    count: u64,
+    told: &'a ClientState,
+}
+
+impl WrittenRange<'_> {
+    fn add(&mut self, topic: usize, partition: i32, offset: i64) {
+        if (topic, partition) != (self.topic, self.partition) {
+            self.publish();
+            (self.topic, self.partition, self.end) = (topic, partition, 0);
+        }
+        // One that was written twice by mistake of the connection has none.
+        self.end = self.end.max(offset + 1);
+        self.count += 1;
+    }
+
+    fn publish(&mut self) {
+        let count = std::mem::take(&mut self.count);
+        if let Some((_, metrics)) = self.told.topics.get(self.topic).filter(|_| count > 0) {
+            metrics.delivered(count);
+            let mut ends = self.told.ends.lock().unwrap_or_else(PoisonError::into_inner);
+            let end = ends.entry((self.topic, self.partition)).or_default();
+            *end = self.end.max(*end);
+        }
+    }
+}
+
+impl Drop for WrittenRange<'_> {
+    fn drop(&mut self) {
+        self.publish();
+    }
+}
+
+/// Sends each record in a batch of its own. Its client is made for the first one.
+struct SingleRecordWriter {
+    config: ClientConfig,
+    told: Arc<ClientState>,
+    writer: OnceLock<Option<PolledWriter>>,
+}
+
+impl SingleRecordWriter {
+    fn send(
+        &self,
+        (report, code): (Report<'_>, RDKafkaErrorCode),
+        receipt: Receipt<Ticket>,
+        settling: &mut AckBatch<'_>,
+    ) {
+        let topic = report.topic;
+        let Some(polled) = self.writer.get_or_init(|| self.connect(topic, code)) else {
+            return self.told.refuse(topic, code, receipt, settling);
+        };
+        let headers = report.headers();
+        let record = report.record(&headers);
+        if let Err(Refused { code, receipt }) = polled.writer.write(&record, receipt) {
+            self.told.refuse(topic, code, receipt, settling);
+        }
+    }
+
+    fn connect(&self, topic: usize, code: RDKafkaErrorCode) -> Option<PolledWriter> {
+        let topics: Vec<&str> = self.told.topics.iter().map(|(name, _)| *name).collect();
+        if code == RDKafkaErrorCode::MessageSizeTooLarge {
+            tracing::warn!(
+                topic = topics.get(topic),
+                "the topic refused a batch as too large; the records of such batches are sent one by one. To avoid that, name \
+                 the topic's `max.message.bytes` in the manifest and generate the service again"
+            );
+        }
+        let mut config = self.config.clone();
+        config.set("batch.num.messages", "1");
+        let callbacks = Callbacks { told: Arc::clone(&self.told), singly: None };
+        match PolledWriter::new(&config, &topics, callbacks) {
+            Ok(polled) => Some(polled),
+            Err(error) => {
+                tracing::error!("the client for single records cannot be created: {error}");
+                None
+            }
+        }
+    }
+}

@@ -1,0 +1,50 @@
+//! Records that were queued and then not written, while nobody waited for them.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, PoisonError};
+
+use crate::record::error::SendError;
+
+/// What was lost since somebody was told last.
+#[derive(Debug, Default)]
+pub(crate) struct Lost {
+    /// Whether there is anything: looked at for every record that is queued.
+    any: AtomicBool,
+    records: Mutex<Option<(u64, SendError)>>,
+}
+
+impl Lost {
+    pub(crate) fn add(&self, error: SendError) {
+        let mut records = self.records.lock().unwrap_or_else(PoisonError::into_inner);
+        match &mut *records {
+            Some((count, _)) => *count += 1,
+            None => *records = Some((1, error)),
+        }
+        self.any.store(true, Ordering::Release);
+    }
+
+    /// How many records were lost since this was last called, and why the first one was.
+    pub(crate) fn take(&self) -> Option<(u64, SendError)> {
+        if !self.any.load(Ordering::Acquire) {
+            return None;
+        }
+        self.any.store(false, Ordering::Release);
+        self.records.lock().unwrap_or_else(PoisonError::into_inner).take()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn tells_each_loss_once_with_the_first_reason() {
+        let lost = Lost::default();
+        assert_eq!(lost.take(), None);
+        let reason = |topic: &str| SendError::Closed { topic: topic.to_owned() };
+        lost.add(reason("first"));
+        lost.add(reason("second"));
+        assert_eq!(lost.take(), Some((2, reason("first"))));
+        assert_eq!(lost.take(), None);
+    }
+}

@@ -1,0 +1,27 @@
+//! Asks whether a topic accepts a record, by writing it in a transaction that is aborted.
+
+use tokio::sync::oneshot;
+
+use super::buffer::RecordBuffer;
+use super::limits::Refusal;
+use crate::librdkafka::Outgoing;
+
+/// Hands a probe to the thread that writes transactions, or drops it if that thread has ended.
+pub(crate) struct Prober(pub(crate) Box<dyn Fn(Probe) + Send + Sync>);
+
+/// A record that is written in a transaction of its own, which is aborted.
+#[derive(Debug)]
+pub(crate) struct Probe {
+    pub(crate) record: RecordBuffer,
+    pub(crate) answer: oneshot::Sender<Result<(), Refusal>>,
+}
+
+impl Prober {
+    /// The broker's answer; none if the probe has failed for another reason.
+    pub(crate) async fn probe(&self, record: &Outgoing<'_>) -> Option<Result<(), Refusal>> {
+        let ((answer, answered), mut buffer) = (oneshot::channel(), RecordBuffer::default());
+        buffer.push(0, record);
+        (self.0)(Probe { record: buffer, answer });
+        answered.await.ok()
+    }
+}

@@ -1,0 +1,145 @@
+//! A record on its way into the client's queue.
+
+use std::borrow::Borrow as _;
+use std::cell::RefCell;
+use std::fmt;
+use std::future::Future;
+use std::pin::Pin;
+use std::task::{Context, Poll, ready};
+
+use super::Producer;
+use crate::librdkafka::{Compaction, Outgoing, Receipt};
+use crate::record::error::SendError;
+use crate::schema::format::Format;
+use crate::schema::topic::Topic;
+
+/// A buffer that has grown beyond this is not kept.
+const KEPT_BYTES: usize = 64 << 10;
+
+thread_local! {
+    /// Where records are encoded; the client copies them from there.
+    static BUFFER: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
+}
+
+/// A key or a value of a record to be queued: lent by its owner, or given away.
+pub enum Payload<'a, F: Format> {
+    /// It stays its owner's.
+    Lent(&'a F::Borrowed),
+    /// It goes with the record.
+    Given(F::Value),
+}
+
+impl<F: Format> Payload<'_, F> {
+    fn get(&self) -> &F::Borrowed {
+        match self {
+            Self::Lent(payload) => payload,
+            Self::Given(payload) => payload.borrow(),
+        }
+    }
+}
+
+impl<F: Format> fmt::Debug for Payload<'_, F> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Lent(_) => "Lent",
+            Self::Given(_) => "Given",
+        })
+    }
+}
+
+/// A record that is put into the client's queue by `.await`.
+///
+/// ```no_run
+/// # use topology_runtime::producer::Payload::Lent;
+/// # use topology_runtime::{Producer, SendError, Topic, format::Utf8};
+/// # const CLICKS: Topic<Utf8, Utf8> = Topic::new("clicks");
+/// # async fn click(producer: Producer) -> Result<(), SendError> {
+/// producer.queue(&CLICKS, Lent("page-1"), Lent("{}")).header("source", "web").await
+/// # }
+/// ```
+#[must_use = "the record is queued by `.await`"]
+pub struct Queueing<'a, K: Format, V: Format> {
+    producer: &'a Producer,
+    topic: Topic<K, V>,
+    key: Payload<'a, K>,
+    value: Payload<'a, V>,
+    partition: Option<i32>,
+    timestamp: Option<i64>,
+    headers: Vec<(&'a [u8], Option<&'a [u8]>)>,
+    /// The wait for room in the client's queue.
+    room: Option<Pin<Box<dyn Future<Output = ()> + Send + 'a>>>,
+}
+
+impl<'a, K: Format, V: Format> Queueing<'a, K, V> {
+    pub(crate) fn new(producer: &'a Producer, topic: Topic<K, V>, key: Payload<'a, K>, value: Payload<'a, V>) -> Self {
+        Self { producer, topic, key, value, partition: None, timestamp: None, headers: Vec::new(), room: None }
+    }
+
+    /// Adds a header. Names may repeat.
+    pub fn header(mut self, name: &'a str, value: &'a (impl AsRef<[u8]> + ?Sized)) -> Self {
+        self.headers.push((name.as_bytes(), Some(value.as_ref())));
+        self
+    }
+
+    /// Names the record's time, in milliseconds since 1970. Default: now.
+    pub fn timestamp(mut self, milliseconds: i64) -> Self {
+        self.timestamp = Some(milliseconds);
+        self
+    }
+
+    /// Names the partition. Default: that of the key.
+    pub fn partition(mut self, partition: i32) -> Self {
+        self.partition = Some(partition);
+        self
+    }
+
+    /// Queues the record if there is room, and says whether there was.
+    fn try_queue(&self) -> Result<bool, SendError> {
+        self.producer.report_lost()?;
+        BUFFER.with_borrow_mut(|buffer| {
+            buffer.clear();
+            let (number, key, value) = self.producer.encode(&self.topic, self.key.get(), self.value.get(), buffer)?;
+            let record = Outgoing {
+                topic: number,
+                partition: self.partition,
+                key: key.of(buffer),
+                value: value.of(buffer),
+                timestamp: self.timestamp,
+                headers: &self.headers,
+                earlier: Compaction::Stays,
+            };
+            let queued = self.producer.try_write(&record, Receipt::None)?.is_ok();
+            if buffer.capacity() > KEPT_BYTES {
+                *buffer = Vec::new();
+            }
+            Ok(queued)
+        })
+    }
+}
+
+// Nothing in it refers to itself.
+impl<K: Format, V: Format> Unpin for Queueing<'_, K, V> {}
+
+impl<K: Format, V: Format> Future for Queueing<'_, K, V> {
+    type Output = Result<(), SendError>;
+
+    fn poll(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
+        loop {
+            if let Some(room) = &mut self.room {
+                ready!(room.as_mut().poll(context));
+                self.room = None;
+            }
+            if self.try_queue()? {
+                return Poll::Ready(Ok(()));
+            }
+            let producer = self.producer;
+            self.room = Some(Box::pin(producer.shared.client.room()));
+        }
+    }
+}
+
+impl<K: Format, V: Format> fmt::Debug for Queueing<'_, K, V> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Queueing").field("topic", &self.topic).finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,193 @@
+//! Where a producer's records go: to a cluster, or to whoever tests the service.
+
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use rdkafka::error::RDKafkaErrorCode;
+
+use super::acks::{AckBatch, AckRegistry};
+use super::client::ProducerClient;
+use super::delivery::{Delivery, Ticket, refusal};
+use super::limits::Limits;
+use super::lost::Lost;
+use super::transactor::{Transactor, Turn};
+use crate::librdkafka::{Outgoing, Receipt, Refused};
+use crate::record::error::SendError;
+use crate::record::owned::OwnedRecord;
+use crate::schema::topic_schemas::TopicSchemas;
+use crate::service::ServiceError;
+
+/// Takes records.
+pub(crate) enum Target {
+    Cluster(ProducerClient),
+    Memory(MemorySink),
+}
+
+/// Keeps records, and acknowledges each at once.
+pub(crate) struct MemorySink {
+    topics: Vec<&'static str>,
+    written: Mutex<Vec<(usize, OwnedRecord)>>,
+    ack_registry: Arc<AckRegistry>,
+    lost: Lost,
+    limits: Limits,
+    /// Up to where the model of a test has written, by topic and partition.
+    ends: Mutex<std::collections::BTreeMap<(usize, i32), i64>>,
+    /// What transactions are written with, where a test has them, and how another such client is made.
+    transactor: Option<Box<dyn Transactor>>,
+    connect: Option<Connect>,
+}
+
+/// Makes a client of a model.
+pub(crate) type Connect = Box<dyn Fn(Turn) -> Box<dyn Transactor> + Send + Sync>;
+
+impl Target {
+    pub(crate) fn write(&self, record: &Outgoing<'_>, receipt: Receipt<Ticket>) -> Result<(), Refused<Ticket>> {
+        match self {
+            Self::Cluster(client) => client.write(record, receipt),
+            Self::Memory(memory) => {
+                memory.write(record, receipt);
+                Ok(())
+            }
+        }
+    }
+
+    /// Resolves when there may be room for a record that was not taken.
+    pub(crate) async fn room(&self) {
+        if let Self::Cluster(client) = self {
+            client.room().await;
+        }
+    }
+
+    /// The client for the thread that commits transactions.
+    pub(crate) fn transactional(&self) -> Option<&dyn Transactor> {
+        match self {
+            Self::Cluster(client) => Some(client.writer()),
+            Self::Memory(memory) => memory.transactor.as_deref(),
+        }
+    }
+
+    /// Another client for that thread.
+    pub(crate) fn transactor(&self, turn: Turn) -> Result<Box<dyn Transactor>, ServiceError> {
+        match self {
+            Self::Cluster(client) => Ok(Box::new(client.transactor(turn)?)),
+            Self::Memory(memory) => {
+                let connect = memory.connect.as_ref().expect("transactions are of a cluster");
+                Ok(connect(turn))
+            }
+        }
+    }
+
+    pub(crate) fn flush(&self, limit: Duration) -> Result<(), ServiceError> {
+        match self {
+            Self::Cluster(client) => client.flush(limit),
+            Self::Memory(_) => Ok(()),
+        }
+    }
+
+    pub(crate) fn ack_registry(&self) -> &Arc<AckRegistry> {
+        match self {
+            Self::Cluster(client) => &client.told().ack_registry,
+            Self::Memory(memory) => &memory.ack_registry,
+        }
+    }
+
+    pub(crate) fn lost(&self) -> &Lost {
+        match self {
+            Self::Cluster(client) => &client.told().lost,
+            Self::Memory(memory) => &memory.lost,
+        }
+    }
+
+    #[inline]
+    pub(crate) fn limits(&self) -> &Limits {
+        match self {
+            Self::Cluster(client) => &client.told().limits,
+            Self::Memory(memory) => &memory.limits,
+        }
+    }
+
+    /// Shows an error as `last_error` in `/ready`.
+    pub(crate) fn note_error(&self, error: &str) {
+        if let Self::Cluster(client) = self {
+            client.told().readiness.note_error(error);
+        }
+    }
+
+    /// Why a record was not even queued.
+    pub(crate) fn refused_at_once(&self, topic: usize, code: RDKafkaErrorCode) -> SendError {
+        match self {
+            Self::Cluster(client) => client.told().refused_at_once(topic, code),
+            Self::Memory(memory) => refusal(memory.topics[topic], code),
+        }
+    }
+
+    /// The offset behind the last record that was written to a partition since this was last called.
+    pub(crate) fn take_end(&self, topic: usize, partition: i32) -> Option<i64> {
+        match self {
+            Self::Cluster(client) => client.told().take_end(topic, partition),
+            Self::Memory(memory) => {
+                memory.ends.lock().unwrap_or_else(PoisonError::into_inner).remove(&(topic, partition))
+            }
+        }
+    }
+
+    /// How many partitions a topic has, or why it cannot be written to.
+    pub(crate) fn partition_count(&self, topic: &str) -> Result<i32, String> {
+        match self {
+            Self::Cluster(client) => crate::client::config::partition_count(client.inner(), topic),
+            Self::Memory(_) => Ok(1),
+        }
+    }
+}
+
+impl MemorySink {
+    pub(crate) fn of(topics: &[TopicSchemas]) -> Self {
+        Self {
+            topics: topics.iter().map(|schemas| schemas.topic).collect(),
+            limits: Limits::new(topics.len()),
+            written: Mutex::default(),
+            ack_registry: Arc::default(),
+            lost: Lost::default(),
+            ends: Mutex::default(),
+            transactor: None,
+            connect: None,
+        }
+    }
+
+    #[cfg(test)]
+    pub(crate) fn reach(&self, topic: usize, partition: i32, end: i64) {
+        self.ends.lock().unwrap_or_else(PoisonError::into_inner).insert((topic, partition), end);
+    }
+
+    /// Writes transactions with the clients that `connect` makes.
+    #[cfg(test)]
+    pub(crate) fn with(self, connect: Connect) -> Self {
+        Self { transactor: Some(connect(Turn::First)), connect: Some(connect), ..self }
+    }
+
+    fn write(&self, record: &Outgoing<'_>, receipt: Receipt<Ticket>) {
+        let mut written = self.written.lock().unwrap_or_else(PoisonError::into_inner);
+        let kept = OwnedRecord {
+            partition: record.partition.unwrap_or_default(),
+            offset: i64::try_from(written.len()).unwrap_or(i64::MAX),
+            timestamp: record.timestamp,
+            key: record.key.map(<[u8]>::to_vec),
+            value: record.value.map(<[u8]>::to_vec),
+            headers: record.headers.iter().map(|(name, value)| (name.to_vec(), value.map(<[u8]>::to_vec))).collect(),
+        };
+        let delivery = Delivery { partition: kept.partition, offset: kept.offset };
+        written.push((record.topic, kept));
+        drop(written);
+        match receipt {
+            Receipt::None => {}
+            Receipt::Number(number) => AckBatch::new(&self.ack_registry).settle(number, Ok(())),
+            // The sender may have stopped waiting.
+            Receipt::Ticket(ticket) => drop(ticket.send(Ok(delivery))),
+        }
+    }
+
+    /// What was written since this was last asked, each with the number of its topic.
+    pub(crate) fn take(&self) -> Vec<(usize, OwnedRecord)> {
+        std::mem::take(&mut *self.written.lock().unwrap_or_else(PoisonError::into_inner))
+    }
+}

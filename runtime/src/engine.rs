@@ -1,0 +1,38 @@
+//! The engine that consumers and processors run on: group membership, the task loop, retries, dead letters and transactions.
+//!
+//! * [`application`]: what a service declares, and how it starts. [`policy`]: its start offset and error handling.
+//! * [`group`]: the group member, which gives each assigned partition to a [`Route`].
+//! * [`worker`]: the loop that runs a [`Task`] for one partition. [`key_parallelism`]: several workers that divide its keys.
+//!   [`offline`]: a task outside any group. [`stateless`]: the task of a stateless flow.
+//! * [`queue`], [`raw`], [`partition_state`]: the input of a task and its progress. [`watermark`]: watermarks as record headers.
+//! * [`output`], [`transactions`]: what a task writes, and how that is committed with its offsets.
+//! * [`failure`], [`failure_router`]: why a record failed, and its way to a retry topic or the dead-letter topic.
+//! * [`enrich`], [`mod@header`]: what a flow can ask about a record. [`reply`]: senders that wait for the outcome of a record.
+//! * [`latency`]: processing-time metrics.
+
+pub(crate) mod application;
+pub(crate) mod enrich;
+pub(crate) mod failure;
+pub(crate) mod failure_router;
+pub(crate) mod group;
+pub(crate) mod header;
+mod key_parallelism;
+mod latency;
+pub(crate) mod offline;
+pub(crate) mod output;
+pub(crate) mod partition_state;
+pub mod policy;
+pub(crate) mod queue;
+pub(crate) mod raw;
+pub(crate) mod reply;
+mod route;
+pub(crate) mod stateless;
+pub(crate) mod task;
+pub(crate) mod transactions;
+pub(crate) mod watermark;
+pub(crate) mod worker;
+
+pub(crate) use failure::Failure;
+pub(crate) use raw::RawRecord;
+pub(crate) use route::Route;
+pub(crate) use task::{EngineTask, Task};

@@ -1,0 +1,271 @@
+//! What a consumer or a processor declares, and the steps by which it starts.
+//!
+//! [`Application::run`] takes these steps in order. A stream processor takes the same ones, with its own in between.
+
+use std::any::Any;
+use std::fmt;
+use std::num::NonZeroUsize;
+use std::process::ExitCode;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::task::block_in_place;
+
+use super::Route;
+use super::enrich::{EnrichConfig, Enrichment};
+use super::failure_router::{FailureRouter, FailureTopics};
+use super::group::{self, GroupHooks, Membership};
+use super::output::Output;
+use super::policy::{OnError, Start};
+use super::transactions::Transactions;
+use crate::client::config;
+use crate::client::producer::Producer;
+use crate::schema::format::Format;
+use crate::schema::topic::Topic;
+use crate::schema::topic_schemas::TopicSchemas;
+use crate::service::context::ServiceInfo;
+use crate::service::metrics::Metrics;
+use crate::service::stage_counts::StageCounts;
+use crate::service::{self, Service, ServiceError, ShutdownDeadline};
+
+/// What every task of a service is built with.
+#[derive(Clone, Default)]
+pub(crate) struct TaskResources {
+    /// Writes to the sinks, if there are any.
+    pub(crate) producer: Option<Producer>,
+    /// How long one attempt at a record may take.
+    pub(crate) deadline: Option<Duration>,
+    pub(crate) metrics: Arc<Metrics>,
+    /// The names of the stages whose records are counted.
+    pub(crate) stages: &'static [&'static str],
+    /// What a flow needs of a record besides its key and its value.
+    pub(crate) enrich_config: Arc<EnrichConfig>,
+    /// The global tables of a stream processor.
+    pub(crate) global_tables: Option<Arc<dyn Any + Send + Sync>>,
+}
+
+impl TaskResources {
+    /// The output of a new task.
+    pub(crate) fn output(&self) -> Output {
+        let mut output = Output::new(self.producer.clone()).counting(StageCounts::new(self.stages, &self.metrics));
+        output.enrichment = Enrichment::new(&self.enrich_config);
+        output.stage_context.global_tables.clone_from(&self.global_tables);
+        output
+    }
+}
+
+/// The settings that consumers and processors have in common, as methods of both.
+macro_rules! common_settings {
+    () => {
+        /// Where the group begins when it has no committed offset. Default: [`Start::Earliest`].
+        #[must_use]
+        pub fn start(mut self, start: Start) -> Self {
+            self.application.start = start;
+            self
+        }
+
+        /// What happens to records that fail. Default: [`OnError::default`].
+        #[must_use]
+        pub fn on_error(mut self, on_error: OnError) -> Self {
+            self.application.on_error = on_error;
+            self
+        }
+
+        /// The topics for records that could not be handled. Default: none.
+        #[must_use]
+        pub fn failure_topics(mut self, topics: FailureTopics) -> Self {
+            self.application.failure_topics = topics;
+            self
+        }
+
+        /// Commits a record and what is written for it in one transaction. What is done elsewhere can still happen twice.
+        /// The records of a partition are then handled one after the other in any case.
+        #[must_use]
+        pub fn exactly_once(mut self) -> Self {
+            self.application.exactly_once = true;
+            self
+        }
+    };
+}
+
+pub(crate) use common_settings;
+
+/// Builds the route of a topic once its resources exist.
+type RouteFactory<R> = Box<dyn FnOnce(R) -> Arc<dyn Route> + Send>;
+
+/// A service that reads topics as a member of a group. Its tasks are built with resources of type `R`.
+pub(crate) struct Application<R = TaskResources> {
+    pub(crate) info: ServiceInfo,
+    pub(crate) group: &'static str,
+    pub(crate) start: Start,
+    pub(crate) on_error: OnError,
+    pub(crate) failure_topics: FailureTopics,
+    pub(crate) deadline: Option<Duration>,
+    pub(crate) concurrency: Option<NonZeroUsize>,
+    pub(crate) exactly_once: bool,
+    pub(crate) stages: &'static [&'static str],
+    pub(crate) enrich_config: EnrichConfig,
+    /// Its repartition topics, which no other service reads.
+    pub(crate) own_topics: Vec<&'static str>,
+    pub(crate) inputs: Vec<TopicSchemas>,
+    /// One for each input.
+    factories: Vec<RouteFactory<R>>,
+    sinks: Vec<TopicSchemas>,
+}
+
+/// An application whose tasks run without a group: in a test, a replay or a simulation.
+pub(crate) struct OfflineApplication {
+    pub(crate) info: ServiceInfo,
+    pub(crate) on_error: OnError,
+    pub(crate) failure_topics: FailureTopics,
+    /// The schemas of all its topics.
+    pub(crate) schemas: Vec<TopicSchemas>,
+    /// The schemas of the topics that it writes.
+    pub(crate) written: Vec<TopicSchemas>,
+    pub(crate) routes: Vec<Arc<dyn Route>>,
+    pub(crate) own_topics: Vec<&'static str>,
+    pub(crate) producer: Producer,
+}
+
+impl<R: Clone> Application<R> {
+    pub(crate) fn new(info: ServiceInfo, group: &'static str) -> Self {
+        Self {
+            info,
+            group,
+            start: Start::default(),
+            on_error: OnError::default(),
+            failure_topics: FailureTopics::default(),
+            deadline: None,
+            concurrency: None,
+            exactly_once: false,
+            stages: &[],
+            enrich_config: EnrichConfig::default(),
+            own_topics: Vec::new(),
+            inputs: Vec::new(),
+            factories: Vec::new(),
+            sinks: Vec::new(),
+        }
+    }
+
+    /// Reads `schemas.topic` through the route that `factory` builds.
+    pub(crate) fn source(&mut self, schemas: TopicSchemas, factory: impl FnOnce(R) -> Arc<dyn Route> + Send + 'static) {
+        self.inputs.push(schemas);
+        self.factories.push(Box::new(factory));
+    }
+
+    /// Writes to `topic`.
+    pub(crate) fn sink<K: Format, V: Format>(&mut self, topic: Topic<K, V>) {
+        self.sinks.push(TopicSchemas::of(topic));
+    }
+
+    /// The topics that it writes: its sinks, then its retry and dead-letter topics.
+    pub(crate) fn outputs(&self) -> Vec<TopicSchemas> {
+        self.sinks.iter().cloned().chain(self.failure_topics.schemas(&self.inputs)).collect()
+    }
+
+    /// Connects a producer for `topics` once they and their schemas exist; none if there are no topics.
+    pub(crate) async fn connect(
+        &self,
+        topics: &[TopicSchemas],
+        service: &Service,
+    ) -> Result<Option<Producer>, ServiceError> {
+        if topics.is_empty() {
+            return Ok(None);
+        }
+        service.look_up(topics).await?;
+        let config = if self.exactly_once {
+            config::transactional_config(service, topics, self.group)
+        } else {
+            config::processor_config(service, topics)
+        };
+        let producer = Producer::connect(&config, topics, service)?;
+        producer.await_topics(service).await?;
+        Ok(Some(producer))
+    }
+
+    /// Initialises transactions if it is exactly-once, and describes its membership. `metadata` is committed with every offset.
+    pub(crate) fn membership(
+        &self,
+        producer: Option<&Producer>,
+        metadata: &str,
+        service: &Service,
+    ) -> Result<Membership, ServiceError> {
+        let begin = |producer| block_in_place(|| Transactions::begin(producer, service.ending(), metadata));
+        let failure_router = |producer| FailureRouter::new(self.failure_topics, producer, self.info.name);
+        Ok(Membership {
+            group: self.group,
+            start: self.start,
+            on_error: self.on_error,
+            // A transaction commits one offset of a partition, so no earlier record may still be in flight.
+            concurrency: self.concurrency.filter(|_| !self.exactly_once),
+            transactions: producer.filter(|_| self.exactly_once).map(begin).transpose()?.map(Arc::new),
+            failure_router: producer.cloned().and_then(failure_router),
+            own_topics: self.own_topics.clone(),
+            hooks: GroupHooks::default(),
+        })
+    }
+
+    /// Takes what the engine contributes to the resources of the tasks.
+    pub(crate) fn take_resources(&mut self, producer: Option<Producer>, metrics: Arc<Metrics>) -> TaskResources {
+        let enrich_config = Arc::new(std::mem::take(&mut self.enrich_config));
+        TaskResources {
+            producer,
+            deadline: self.deadline,
+            metrics,
+            stages: self.stages,
+            enrich_config,
+            global_tables: None,
+        }
+    }
+
+    /// Builds the route of each input.
+    pub(crate) fn take_routes(&mut self, resources: &R) -> Vec<Arc<dyn Route>> {
+        self.factories.drain(..).map(|factory| factory(resources.clone())).collect()
+    }
+
+    /// Builds the routes without a cluster. `connect` creates the producer for the topics that it writes.
+    pub(crate) fn into_offline(
+        mut self,
+        connect: impl FnOnce(&[TopicSchemas]) -> Producer,
+        resources: impl FnOnce(TaskResources) -> R,
+    ) -> OfflineApplication {
+        let written = self.outputs();
+        let producer = connect(&written);
+        let resources = resources(self.take_resources(Some(producer.clone()), Arc::default()));
+        OfflineApplication {
+            routes: self.take_routes(&resources),
+            info: self.info,
+            on_error: self.on_error,
+            failure_topics: self.failure_topics,
+            schemas: self.inputs.into_iter().chain(written.iter().cloned()).collect(),
+            written,
+            own_topics: self.own_topics,
+            producer,
+        }
+    }
+}
+
+impl Application {
+    /// Runs the service until the process is asked to stop (exit code 0) or a record stops it (exit code 1).
+    pub(crate) fn run(mut self) -> ExitCode {
+        service::run(self.info, async move |service| {
+            let producer = self.connect(&self.outputs(), &service).await?;
+            service.look_up_optional(&self.inputs).await?;
+            let membership = self.membership(producer.as_ref(), "", &service)?;
+            let resources = self.take_resources(producer.clone(), Arc::clone(service.metrics()));
+            let outcome = group::run(&service, membership, self.take_routes(&resources)).await;
+            outcome.and(flush(producer))
+        })
+    }
+}
+
+/// Waits for the records that are still unacknowledged when the member has left its group.
+pub(crate) fn flush(producer: Option<Producer>) -> Result<(), ServiceError> {
+    producer.map_or(Ok(()), |producer| block_in_place(|| producer.finish(ShutdownDeadline::FLUSH)))
+}
+
+impl<R> fmt::Debug for Application<R> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Application").field("info", &self.info).field("group", &self.group).finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,149 @@
+//! A record that was set aside, as it travels: its own key, value and headers, and behind those what happened to it.
+
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use crate::engine::{Failure, RawRecord};
+use crate::librdkafka::Header;
+use crate::record::error::SendError;
+
+/// How many headers are added.
+pub(super) const OWN_HEADERS: usize = 9;
+/// Their names, in order.
+const NAMES: [&str; OWN_HEADERS] = [
+    "topology-topic",
+    "topology-partition",
+    "topology-offset",
+    "topology-timestamp",
+    "topology-tries",
+    "topology-kind",
+    "topology-error",
+    "topology-service",
+    "topology-failed-at",
+];
+/// What is kept of a message.
+const LONGEST_ERROR: usize = 4000;
+
+/// Where a record was read first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct SourcePosition<'a> {
+    pub(crate) topic: &'a str,
+    /// How often it was tried before it was set aside.
+    pub(crate) tries: u32,
+}
+
+/// The record as it was when it was read first, if it was set aside since.
+pub(crate) fn restored<'a>(raw: &RawRecord<'a>) -> Option<(SourcePosition<'a>, RawRecord<'a>)> {
+    let headers = raw.headers();
+    let own = headers.get(headers.len().checked_sub(OWN_HEADERS)?..)?;
+    let text = |place: usize| -> Option<&'a str> {
+        let (name, value): Header<'a> = own[place];
+        (name == NAMES[place].as_bytes()).then_some(())?;
+        str::from_utf8(value?).ok()
+    };
+    let origin = SourcePosition { topic: text(0)?, tries: text(4)?.parse().ok()? };
+    let mut original = raw.without_headers(OWN_HEADERS);
+    (original.partition, original.offset) = (text(1)?.parse().ok()?, text(2)?.parse().ok()?);
+    original.timestamp = text(3)?.parse().ok();
+    Some((origin, original))
+}
+
+/// What is written about a record that is set aside.
+#[derive(Debug)]
+pub(crate) struct FailureHistory(Vec<String>);
+
+impl FailureHistory {
+    /// `topic` is where the record was read just now, and `tries` how often it was tried there.
+    pub(crate) fn new(raw: &RawRecord<'_>, topic: &str, tries: u32, failure: &Failure, service: &str) -> Self {
+        let before = restored(raw);
+        let (origin, original) = before.unwrap_or((SourcePosition { topic, tries: 0 }, *raw));
+        let error: String = failure.to_string().chars().take(LONGEST_ERROR).collect();
+        let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
+        Self(vec![
+            origin.topic.to_owned(),
+            original.partition.to_string(),
+            original.offset.to_string(),
+            original.timestamp.map(|time| time.to_string()).unwrap_or_default(),
+            (origin.tries + tries).to_string(),
+            kind(failure).to_owned(),
+            error,
+            service.to_owned(),
+            now.to_string(),
+        ])
+    }
+
+    /// The same for a dead letter that lacks its value.
+    pub(crate) fn oversized(mut self) -> Self {
+        "oversized".clone_into(&mut self.0[5]);
+        self
+    }
+
+    /// The headers of the record: its own, and this.
+    pub(crate) fn headers<'a>(&'a self, raw: &RawRecord<'a>) -> Vec<Header<'a>> {
+        let mut headers = restored(raw).map_or_else(|| raw.headers(), |(_, original)| original.headers());
+        headers.extend(NAMES.iter().zip(&self.0).map(|(name, value)| (name.as_bytes(), Some(value.as_bytes()))));
+        headers
+    }
+}
+
+/// One word for why a record failed.
+fn kind(failure: &Failure) -> &'static str {
+    match failure {
+        Failure::Undecodable { .. } | Failure::UnknownSchema { .. } => "poison",
+        Failure::Handler(error) if error.is_retryable() => "failed",
+        Failure::Handler(_) | Failure::Timer { .. } | Failure::Due { .. } => "rejected",
+        Failure::Panicked(_) => "panicked",
+        Failure::Undelivered(SendError::Refused { .. }) => "refused",
+        Failure::Overdue(_) | Failure::Undelivered(_) => "failed",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::record::error::HandlerError;
+    use crate::record::owned::OwnedRecord;
+
+    fn given(headers: &[Header<'_>]) -> OwnedRecord {
+        let headers = headers.iter().map(|(name, value)| (name.to_vec(), value.map(<[u8]>::to_vec))).collect();
+        OwnedRecord {
+            partition: 3,
+            offset: 17,
+            timestamp: Some(5),
+            value: Some(b"v".to_vec()),
+            headers,
+            ..OwnedRecord::default()
+        }
+    }
+
+    #[test]
+    fn a_record_that_fails_twice_is_still_the_one_that_was_read_first() {
+        let own: [Header<'_>; 2] = [(b"trace", Some(b"1")), (b"\xff", None)];
+        let first = given(&own);
+        let raw = RawRecord::given(&first);
+        assert_eq!(restored(&raw).map(|(origin, _)| origin), None);
+        let failure = Failure::Handler(HandlerError::retry("busy"));
+        let story = FailureHistory::new(&raw, "orders", 3, &failure, "billing");
+        let second = OwnedRecord { partition: 0, offset: 1, timestamp: Some(900), ..given(&story.headers(&raw)) };
+        let story = FailureHistory::new(&RawRecord::given(&second), "billing-retry-1m", 2, &failure, "billing");
+        let third = OwnedRecord {
+            partition: 0,
+            offset: 8,
+            timestamp: None,
+            ..given(&story.headers(&RawRecord::given(&second)))
+        };
+        let third = RawRecord::given(&third);
+        let (origin, original) = restored(&third).expect("it was set aside");
+        assert_eq!(origin, SourcePosition { topic: "orders", tries: 5 });
+        assert_eq!((original.partition, original.offset, original.timestamp), (3, 17, Some(5)));
+        assert_eq!(original.headers(), own);
+    }
+
+    #[test]
+    fn a_record_without_a_time_has_none_afterwards() {
+        let first = OwnedRecord { timestamp: None, ..given(&[]) };
+        let raw = RawRecord::given(&first);
+        let story = FailureHistory::new(&raw, "orders", 1, &Failure::Panicked("panicked: boom".to_owned()), "billing");
+        let second = given(&story.headers(&raw));
+        assert_eq!(restored(&RawRecord::given(&second)).expect("it was set aside").1.timestamp, None);
+    }
+}

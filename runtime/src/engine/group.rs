@@ -1,0 +1,49 @@
+//! A member of a consumer group: one thread that owns the client, and one task for each assigned partition.
+//!
+//! The thread always polls, so that the group never considers a member with slow handlers dead. It sees events only: the records of
+//! a partition go from the client straight to its task, which takes no more than it can process. The thread commits the offsets that
+//! tasks report. A task whose partition was revoked cannot commit anything.
+
+mod assignment;
+mod callbacks;
+pub(crate) mod checkpointer;
+mod co_partitioning;
+mod fetch_watch;
+pub(crate) mod handle;
+mod member;
+mod positions;
+mod purge;
+pub(crate) mod recreated;
+mod start;
+
+use std::sync::Arc;
+
+use tokio::time::sleep;
+
+use super::Route;
+use crate::service::{Service, ServiceError, ShutdownDeadline};
+
+pub(crate) use member::{GroupHooks, Membership};
+
+/// Joins the group and processes records until the service shuts down.
+///
+/// The last commit and leaving the group wait for the coordinator without a timeout, so they are abandoned at a deadline.
+pub(crate) async fn run(
+    service: &Service,
+    membership: Membership,
+    routes: Vec<Arc<dyn Route>>,
+) -> Result<(), ServiceError> {
+    let (group, ending) = (membership.group, service.ending().clone());
+    // Handlers may block the timers of their own runtime.
+    let overdue = service.watch().spawn(async move {
+        ending.wait().await;
+        sleep(ShutdownDeadline::GROUP).await;
+    });
+    tokio::select! {
+        outcome = member::run(service, membership, routes) => outcome,
+        _ = overdue => {
+            tracing::warn!(group, "the group coordinator does not answer; uncommitted records are processed again after a restart");
+            Ok(())
+        }
+    }
+}

@@ -1,0 +1,221 @@
+//! The partitions that this member owns at the moment, each with its lane and task.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
+use tokio::runtime;
+use tokio::sync::Notify;
+use tokio::task::JoinHandle;
+use tokio::time::timeout;
+
+use crate::engine::partition_state::{PartitionProgress, PartitionState};
+use crate::service::readiness::Stuck;
+
+/// One owned partition.
+#[derive(Debug)]
+pub(crate) struct Owned {
+    pub(crate) partition_state: Arc<PartitionState>,
+    pub(crate) task: JoinHandle<()>,
+    /// Wakes the task as a record does.
+    pub(crate) waker: Arc<Notify>,
+    /// What was handed to the client for committing.
+    pub(crate) stored: Option<i64>,
+    /// What is committed, and the first record that the partition still has, as the client knows them. Of transactions it knows
+    /// nothing: there it is what was committed when the partition came.
+    pub(crate) committed: Option<i64>,
+    pub(crate) first: i64,
+    /// Where the partition ended when the client last fetched from it, and whether it fetches no more for now because
+    /// enough records wait.
+    pub(crate) end: i64,
+    pub(crate) is_full: bool,
+    /// Whether what is committed says that the partition is here.
+    pub(crate) is_announced: bool,
+    glance: Option<PartitionProgress>,
+}
+
+impl Owned {
+    pub(crate) fn new(partition_state: Arc<PartitionState>, task: JoinHandle<()>, waker: Arc<Notify>) -> Self {
+        let (stored, committed, glance) = (None, None, None);
+        Self {
+            partition_state,
+            task,
+            waker,
+            stored,
+            committed,
+            first: 0,
+            end: -1,
+            is_full: false,
+            is_announced: false,
+            glance,
+        }
+    }
+
+    /// How many records are not done with if the partition ends at `end`. Without any progress or commit the group
+    /// begins where the partition does.
+    pub(crate) fn lag(&self, end: i64) -> i64 {
+        let next = self.partition_state.next().or(self.committed).unwrap_or(0).max(self.first);
+        (end - next).max(0)
+    }
+
+    /// Whether what is done with lies before what is committed. A topic that was made anew or cut has begun again at a
+    /// lower offset, and the client commits by itself only what is higher.
+    fn has_gone_back(&self) -> bool {
+        self.partition_state.next().zip(self.committed).is_some_and(|(next, committed)| next < committed)
+    }
+}
+
+/// All owned partitions. Only the polling thread changes it.
+#[derive(Debug, Default)]
+pub(crate) struct Assignment(HashMap<&'static str, HashMap<i32, Owned>>);
+
+impl Assignment {
+    pub(crate) fn insert(&mut self, topic: &'static str, partition: i32, owned: Owned) {
+        self.0.entry(topic).or_default().insert(partition, owned);
+    }
+
+    /// Takes the listed partitions out.
+    pub(crate) fn remove(&mut self, list: &TopicPartitionList) -> Vec<(&'static str, i32, Owned)> {
+        let listed = list.elements();
+        let mut removed = Vec::new();
+        for (topic, partitions) in &mut self.0 {
+            for element in listed.iter().filter(|element| element.topic() == *topic) {
+                removed
+                    .extend(partitions.remove(&element.partition()).map(|owned| (*topic, element.partition(), owned)));
+            }
+        }
+        removed
+    }
+
+    pub(crate) fn remove_all(&mut self) -> Vec<(&'static str, i32, Owned)> {
+        let topics = self.0.drain();
+        topics
+            .flat_map(|(topic, all)| all.into_iter().map(move |(partition, owned)| (topic, partition, owned)))
+            .collect()
+    }
+
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (&'static str, i32, &Owned)> {
+        self.0.iter().flat_map(|(topic, all)| all.iter().map(|(partition, owned)| (*topic, *partition, owned)))
+    }
+
+    pub(crate) fn iter_mut(&mut self) -> impl Iterator<Item = (&'static str, i32, &mut Owned)> {
+        self.0.iter_mut().flat_map(|(topic, all)| all.iter_mut().map(|(partition, owned)| (*topic, *partition, owned)))
+    }
+
+    /// The partitions that are not fetched from now, each as the question where it ends.
+    pub(crate) fn full_ends(&self) -> TopicPartitionList {
+        let mut full = TopicPartitionList::new();
+        for (topic, partition, _) in self.iter().filter(|(_, _, owned)| owned.is_full) {
+            full.add_partition_offset(topic, partition, Offset::End).expect("`End` is an offset");
+        }
+        full
+    }
+
+    /// The partitions of which nothing was committed since they came here.
+    pub(crate) fn unannounced(&self) -> TopicPartitionList {
+        let mut list = TopicPartitionList::new();
+        let is_new = |owned: &Owned| {
+            !owned.is_announced && owned.partition_state.is_idle() && owned.partition_state.next().is_none()
+        };
+        for (topic, partition, _) in self.iter().filter(|(_, _, owned)| is_new(owned)) {
+            list.add_partition(topic, partition);
+        }
+        list
+    }
+
+    /// The offsets that moved since they were last taken; they count as stored from here on.
+    pub(crate) fn take_progress(&mut self) -> TopicPartitionList {
+        let mut progress = TopicPartitionList::new();
+        for (topic, partition, owned) in self.iter_mut() {
+            let next = owned.partition_state.next();
+            if let Some(offset) = next
+                && owned.stored != next
+            {
+                owned.stored = next;
+                add_offset(&mut progress, topic, partition, offset);
+            }
+        }
+        progress
+    }
+
+    /// The offsets that the client would not commit by itself, because higher ones are committed.
+    pub(crate) fn take_gone_back(&mut self) -> TopicPartitionList {
+        let mut gone_back = TopicPartitionList::new();
+        for (topic, partition, owned) in self.iter_mut().filter(|(_, _, owned)| owned.has_gone_back()) {
+            let (next, committed) = (owned.partition_state.next(), owned.committed.take());
+            tracing::warn!(
+                topic,
+                partition,
+                committed,
+                next,
+                "the topic was made anew or cut: its offsets have gone back"
+            );
+            add_offset(&mut gone_back, topic, partition, next.unwrap_or_default());
+        }
+        gone_back
+    }
+
+    /// The positions of all partitions that have one, to be committed once more.
+    pub(crate) fn positions(&self) -> TopicPartitionList {
+        let mut positions = TopicPartitionList::new();
+        for (topic, partition, owned) in self.iter() {
+            if let Some(offset) = owned.partition_state.next().or(owned.committed) {
+                add_offset(&mut positions, topic, partition, offset);
+            }
+        }
+        positions
+    }
+
+    /// The records that their handlers have been at for `limit` and longer.
+    pub(crate) fn stuck(&mut self, limit: Duration) -> Vec<Stuck> {
+        let owned = self.iter_mut().filter_map(|(topic, partition, owned)| {
+            let (offset, since) = owned.partition_state.stuck_at(&mut owned.glance, limit)?;
+            Some(Stuck { topic, partition, offset, since })
+        });
+        owned.collect()
+    }
+
+    /// The client did not take these: their offsets are taken again.
+    pub(crate) fn forget_stored(&mut self, list: &TopicPartitionList) {
+        for element in list.elements() {
+            let owned = self.0.get_mut(element.topic()).and_then(|all| all.get_mut(&element.partition()));
+            if let Some(owned) = owned {
+                owned.stored = None;
+            }
+        }
+    }
+}
+
+/// Lets the tasks of partitions that are given up finish their record in work, and drops those that take too long.
+/// Blocks. `clock` is a runtime whose threads no handler can block.
+pub(crate) fn finish(partitions: &mut [(&'static str, i32, Owned)], deadline: Duration, clock: &runtime::Handle) {
+    if partitions.is_empty() {
+        return;
+    }
+    for (_, _, owned) in partitions.iter() {
+        owned.partition_state.halt();
+    }
+    clock.block_on(async {
+        let all = async {
+            for (_, _, owned) in partitions.iter_mut() {
+                // A task panics only for a fault of this crate; what it finished before still counts.
+                (&mut owned.task).await.ok();
+            }
+        };
+        if timeout(deadline, all).await.is_err() {
+            for (topic, partition, owned) in partitions.iter().filter(|(_, _, owned)| !owned.task.is_finished()) {
+                tracing::warn!(topic, partition, "a record was still in work after {deadline:?}; it will come again");
+                owned.partition_state.lose();
+                owned.task.abort();
+            }
+        }
+    });
+}
+
+/// Adds an offset to a list. Only logical offsets can be refused, and these are numbers.
+pub(crate) fn add_offset(list: &mut TopicPartitionList, topic: &str, partition: i32, offset: i64) {
+    if let Err(error) = list.add_partition_offset(topic, partition, Offset::Offset(offset)) {
+        tracing::error!(topic, partition, offset, "the offset cannot be committed: {error}");
+    }
+}

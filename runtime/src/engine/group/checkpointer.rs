@@ -1,0 +1,41 @@
+//! What a group member needs from a stateful processor, whose input offsets are also stored with its state.
+
+use std::fmt::Debug;
+
+use rdkafka::error::KafkaResult;
+use rdkafka::topic_partition_list::{Offset, TopicPartitionListElem};
+
+use crate::client::producer::AckTracker;
+use crate::engine::transactions::ProcessedOffset;
+use crate::service::ServiceError;
+
+/// Stores the input offsets of a stateful processor in its changelogs, and recovers them from there.
+pub(crate) trait Checkpointer: Debug + Send + Sync {
+    /// Checks that the group's offsets belong with the changelogs, before the group is joined. Returns the topics that the processor
+    /// has read before. After the outer error it can be called again. Blocks.
+    fn verify(&self) -> KafkaResult<Result<Vec<&'static str>, ServiceError>>;
+
+    /// Replaces the offsets that are missing, or behind the state, with those of the checkpoints. Blocks.
+    fn recover(&self, offsets: &mut [GroupOffset]) -> KafkaResult<()>;
+
+    /// Adds the offset of a stateless task to the transaction that commits it.
+    fn record(&self, end: &ProcessedOffset, acks: &mut AckTracker);
+}
+
+/// What a group has committed in one partition.
+#[derive(Clone, Debug)]
+pub(crate) struct GroupOffset {
+    pub(crate) topic: String,
+    pub(crate) partition: i32,
+    pub(crate) offset: Option<i64>,
+    /// Empty unless a stateful processor has committed the offset.
+    pub(crate) metadata: String,
+}
+
+impl GroupOffset {
+    pub(crate) fn of(element: &TopicPartitionListElem<'_>) -> Self {
+        let offset = if let Offset::Offset(offset) = element.offset() { Some(offset) } else { None };
+        let metadata = element.metadata().to_owned();
+        Self { topic: element.topic().to_owned(), partition: element.partition(), offset, metadata }
+    }
+}

@@ -1,0 +1,60 @@
+//! What others ask a member: who it is in its group, and what that has committed.
+
+use std::sync::Weak;
+use std::time::Duration;
+
+use rdkafka::consumer::Consumer as _;
+use rdkafka::error::KafkaError;
+use rdkafka::topic_partition_list::{Offset, TopicPartitionList, TopicPartitionListElem};
+
+use super::member::{Client, PATIENCE};
+use crate::engine::transactions::GroupOffsets;
+use crate::librdkafka::GroupMetadata;
+
+/// How long one answer may keep whoever asks what a processor keeps.
+const ANSWER: Duration = Duration::from_secs(5);
+
+/// The member as whoever commits transactions sees it.
+#[derive(Debug)]
+pub(crate) struct GroupHandle(pub(super) Weak<Client>);
+
+impl GroupOffsets for GroupHandle {
+    fn metadata(&self) -> Option<GroupMetadata> {
+        GroupMetadata::of(&*self.0.upgrade()?)
+    }
+
+    fn committed(&self, partitions: &[(&'static str, i32)]) -> Option<Vec<Option<i64>>> {
+        let client = self.0.upgrade()?;
+        let mut asked = TopicPartitionList::new();
+        for (topic, partition) in partitions {
+            asked.add_partition(topic, *partition);
+        }
+        let told = client.committed_offsets(asked, PATIENCE).ok()?;
+        // A position that could not be told must not pass for one that was never committed.
+        told.elements().iter().try_for_each(TopicPartitionListElem::error).ok()?;
+        let offset = |(topic, partition): &(&str, i32)| match told.find_partition(topic, *partition)?.offset() {
+            Offset::Offset(offset) => Some(offset),
+            _ => None,
+        };
+        Some(partitions.iter().map(offset).collect())
+    }
+}
+
+impl GroupHandle {
+    /// The partition count of a topic.
+    pub(crate) fn partitions(&self, topic: &str) -> Result<i32, KafkaError> {
+        let client = self.0.upgrade().ok_or(KafkaError::Canceled)?;
+        let metadata = client.fetch_metadata(Some(topic), ANSWER)?;
+        let count = metadata.topics().first().map_or(0, |topic| topic.partitions().len());
+        Ok(i32::try_from(count).unwrap_or(i32::MAX))
+    }
+
+    /// The metadata of the committed offsets of these partitions.
+    pub(crate) fn offset_metadata(
+        &self,
+        partitions: &[(&'static str, i32)],
+    ) -> Result<Vec<Option<String>>, KafkaError> {
+        let client = self.0.upgrade().ok_or(KafkaError::Canceled)?;
+        crate::librdkafka::partitions::notes(&client, partitions, ANSWER)
+    }
+}

@@ -1,0 +1,567 @@
+//! The thread that owns the client: polls, hands out, pauses, commits, and answers rebalances.
+
+use std::collections::HashMap;
+use std::num::NonZeroUsize;
+use std::sync::mpsc::channel;
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use rdkafka::config::FromClientConfigAndContext as _;
+use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer as _};
+use rdkafka::error::{KafkaError, KafkaResult};
+use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
+use tokio::runtime;
+use tokio::sync::{Semaphore, oneshot};
+
+use super::assignment::{self, Assignment, Owned};
+use super::checkpointer::Checkpointer;
+use super::co_partitioning::CoPartitioning;
+use super::fetch_watch::FetchWatch;
+use super::handle::GroupHandle;
+use super::purge::Purge;
+use super::recreated::{RecreationWatch, TopicIdentity};
+use super::start;
+use crate::client::config;
+use crate::engine::Route;
+use crate::engine::failure_router::FailureRouter;
+use crate::engine::partition_state::PartitionState;
+use crate::engine::policy::{OnError, Start};
+use crate::engine::queue::{Assigned, GapReporter, PartitionClient, RecordQueue};
+use crate::engine::transactions::{ProcessedOffset, Transactions};
+use crate::engine::worker::TaskContext;
+use crate::librdkafka::{PartitionQueue, TopicId};
+use crate::service::metrics::Metrics;
+use crate::service::readiness::{Need, Readiness, Stuck};
+use crate::service::settings::OnGap;
+use crate::service::{Service, ServiceError, Shutdown, ShutdownDeadline};
+
+/// How long the thread sleeps at most when nothing happens.
+const POLL: Duration = Duration::from_millis(100);
+/// How often the tasks' progress is handed to the client, which commits it every second.
+const STORE_INTERVAL: Duration = Duration::from_millis(100);
+/// How often what is committed is committed again. Brokers forget positions some days after their last commit (7 by
+/// default), some of them also while the group is alive, and a partition without records has no other commits.
+const RENEW_INTERVAL: Duration = Duration::from_hours(1);
+/// How often the cluster is asked where partitions end that are not fetched from.
+const ENDS_INTERVAL: Duration = Duration::from_secs(2);
+/// How long a client may take to close.
+const CLOSING: Duration = Duration::from_secs(10);
+/// How long one answer may keep this thread.
+pub(super) const PATIENCE: Duration = Duration::from_secs(1);
+
+/// Which group, where it begins, and what happens to failing records.
+#[derive(Clone, Debug)]
+pub(crate) struct Membership {
+    pub(crate) group: &'static str,
+    pub(crate) start: Start,
+    pub(crate) on_error: OnError,
+    /// How many records are handled at a time, if not one of each partition.
+    pub(crate) concurrency: Option<NonZeroUsize>,
+    /// What commits, if a service wants what it reads and writes in one transaction.
+    pub(crate) transactions: Option<Arc<Transactions>>,
+    /// Where failing records can go.
+    pub(crate) failure_router: Option<FailureRouter>,
+    /// The topics that nobody else reads: what is committed can go.
+    pub(crate) own_topics: Vec<&'static str>,
+    pub(crate) hooks: GroupHooks,
+}
+
+/// How a stream processor takes part in its group. Other services use the default.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct GroupHooks {
+    /// Set for a stateful processor.
+    pub(crate) checkpointer: Option<Arc<dyn Checkpointer>>,
+    /// Receives the member's handle before it joins.
+    pub(crate) handle: Arc<OnceLock<GroupHandle>>,
+    /// Whether senders of commands find this instance by the metadata of its committed offsets.
+    pub(crate) has_callers: bool,
+}
+
+/// The client as this module uses it.
+pub(crate) type Client = BaseConsumer<Member>;
+
+/// Joins the group and handles records until the service ends.
+pub(crate) async fn run(
+    service: &Service,
+    membership: Membership,
+    mut routes: Vec<Arc<dyn Route>>,
+) -> Result<(), ServiceError> {
+    let Membership { group, start, .. } = membership;
+    let names = |routes: &[Arc<dyn Route>]| routes.iter().map(|route| route.schemas().topic).collect();
+    let sources: Vec<&'static str> = names(&routes);
+    if let Some(failure_router) = &membership.failure_router {
+        routes.extend(failure_router.routes(&routes));
+    }
+    let topics: Vec<&'static str> = names(&routes);
+    let mut config = config::consumer_config(service, group);
+    let beside = CoPartitioning::of(&routes);
+    if !beside.is_empty() {
+        config = config::reading_together(config, service);
+    }
+    if !beside.is_empty() || routes.iter().any(|route| route.needs_ends()) {
+        // Merging partitions, watermarks and the idle timeout all have to know when a partition has nothing more.
+        config.set("enable.partition.eof", "true");
+    }
+    let led: Vec<&'static str> = topics.iter().copied().filter(|topic| !beside.has(topic)).collect();
+    let (transactions, handle) = (membership.transactions.clone(), Arc::clone(&membership.hooks.handle));
+    if transactions.is_some() {
+        config.set("enable.auto.commit", "false");
+    }
+    let member = Member { beside, ..Member::new(service, membership, routes) };
+    let client = Arc::new(Client::from_config_and_context(&config, member).map_err(ServiceError::client)?);
+    client.context().client.set(Arc::downgrade(&client)).expect("this is the only place that sets it");
+    if let Some(transactions) = transactions {
+        transactions.of(GroupHandle(Arc::downgrade(&client)));
+    }
+    handle.set(GroupHandle(Arc::downgrade(&client))).ok();
+    let asked = Arc::clone(&client);
+    config::await_topics(service, topics.clone(), move |topic| config::topic_state(asked.client(), topic)).await?;
+    start::position(service, &client, start, &sources).await?;
+    service.waits_quietly(Need::Group, &format!("joining group `{group}`"));
+    service.readiness().started();
+    let (ending, stays) = (service.ending().clone(), config.get("group.instance.id").is_some());
+    let (ended, end) = oneshot::channel();
+    let polling = move || {
+        let outcome = poll_until_ended(&client, &led, &topics, &ending);
+        // Leaving the group happens here, on this thread, before the service is told.
+        if stays {
+            close(client)
+        } else {
+            leave(client)
+        }
+        ended.send(outcome).ok();
+    };
+    thread::Builder::new().name("consumer".to_owned()).spawn(polling).map_err(ServiceError::Threads)?;
+    end.await.unwrap_or_else(|_| Err(ServiceError::Fatal { reason: "the polling thread panicked".to_owned() }))
+}
+
+/// Leaves the group at once. A handler that never comes back holds the client, which would leave only when it is gone.
+fn leave(client: Arc<Client>) {
+    let Err(held) = Arc::try_unwrap(client) else { return };
+    held.unsubscribe();
+    let deadline = Instant::now() + PATIENCE;
+    while held.assignment().is_ok_and(|owned| owned.count() > 0) && Instant::now() < deadline {
+        held.poll(POLL);
+    }
+    close(held);
+}
+
+/// A client closes when it goes, and waits for brokers then, however long. A service that is asked to end does so all the same. A static
+/// member keeps its place in the group.
+fn close(client: Arc<Client>) {
+    let (gone, going) = channel::<()>();
+    let closing = move || {
+        drop(client);
+        drop(gone);
+    };
+    if thread::Builder::new().name("closing".to_owned()).spawn(closing).is_ok() {
+        going.recv_timeout(CLOSING).ok();
+    }
+}
+
+/// `led` are the topics whose partitions the group divides; the others come with them.
+fn poll_until_ended(client: &Client, led: &[&str], topics: &[&str], ending: &Shutdown) -> Result<(), ServiceError> {
+    if ending.is_set() {
+        return Ok(());
+    }
+    client.subscribe(led).map_err(ServiceError::client)?;
+    let member = Arc::clone(client.context());
+    let (mut stored, mut renewed, mut counted) = (Instant::now(), Instant::now(), Instant::now());
+    let mut purge = Purge::new(client.client());
+    let (mut remade, mut fetches) = (RecreationWatch::new(client, topics), FetchWatch::new());
+    while !ending.is_set() {
+        // Records do not come here: each partition has a queue of its own.
+        if let Some(Err(error)) = client.poll(POLL) {
+            member.judge(client, &error)?;
+        }
+        if stored.elapsed() >= STORE_INTERVAL {
+            stored = Instant::now();
+            member.store_progress(client);
+            member.announce(client);
+            member.report_stuck();
+            remade.take(&member.readiness).into_iter().for_each(|(topic, id, asked)| member.observe(&topic, id, asked));
+        }
+        if counted.elapsed() >= ENDS_INTERVAL {
+            counted = Instant::now();
+            member.count_full(client);
+            fetches.check(client);
+            // A task finds a gap that no record follows, and repeats a seek that has failed, only when it is woken.
+            member.assignment().iter().for_each(|(_, _, owned)| owned.waker.notify_one());
+        }
+        purge.request(|| member.committed_of_own());
+        purge.report(&member.metrics, &member.readiness);
+        if renewed.elapsed() >= RENEW_INTERVAL {
+            renewed = Instant::now();
+            member.renew(client);
+        }
+    }
+    member.give_up_all(client);
+    Ok(())
+}
+
+/// Commits for the last time before partitions are given up. Blocks.
+///
+/// The offsets are stored as well, because the client commits what it has stored once more when partitions go: an older
+/// offset there would take this commit back.
+fn commit_last(client: &Client, progress: &TopicPartitionList) -> KafkaResult<()> {
+    client.store_offsets(progress)?;
+    client.commit(progress, CommitMode::Sync)
+}
+
+/// A partition of the member's client.
+struct OwnedPartition {
+    client: Weak<Client>,
+    topic: &'static str,
+    partition: i32,
+}
+
+impl PartitionClient for OwnedPartition {
+    fn seek(&self, offset: Offset) -> KafkaResult<()> {
+        self.client.upgrade().ok_or(KafkaError::Canceled)?.seek(self.topic, self.partition, offset, PATIENCE)
+    }
+
+    fn topic_id(&self) -> Option<TopicId> {
+        RecreationWatch::fetch(&*self.client.upgrade()?, &[self.topic], PATIENCE).remove(self.topic)
+    }
+}
+
+/// What the client calls back, and the state behind it.
+pub(crate) struct Member {
+    pub(super) group: &'static str,
+    /// The client that calls back; it owns this.
+    client: OnceLock<Weak<Client>>,
+    pub(super) transactions: Option<Arc<Transactions>>,
+    pub(super) checkpointer: Option<Arc<dyn Checkpointer>>,
+    on_gap: OnGap,
+    pub(super) ending: Shutdown,
+    assignment: Mutex<Assignment>,
+    pub(super) beside: CoPartitioning,
+    own_topics: Vec<&'static str>,
+    routes: HashMap<&'static str, (Arc<dyn Route>, Arc<TaskContext>)>,
+    /// By the topics of the routes.
+    identities: HashMap<&'static str, TopicIdentity>,
+    /// Where handlers run, and a runtime whose clock they cannot stop.
+    handlers: runtime::Handle,
+    clock: runtime::Handle,
+    stuck_after: Option<Duration>,
+    /// Whether others have to find it before any record has come.
+    is_called: bool,
+    pub(super) metrics: Arc<Metrics>,
+    pub(super) readiness: Arc<Readiness>,
+}
+
+impl Member {
+    fn new(service: &Service, membership: Membership, routes: Vec<Arc<dyn Route>>) -> Self {
+        let permits = membership.concurrency.map(|concurrency| Arc::new(Semaphore::new(concurrency.get())));
+        let transactions = membership.transactions.clone();
+        let identities = routes.iter().map(|route| (route.schemas().topic, TopicIdentity::default())).collect();
+        let routes = routes.into_iter().map(|route| {
+            let topic = route.schemas().topic;
+            let task_context = TaskContext {
+                on_error: membership.on_error,
+                failure_router: membership.failure_router.clone(),
+                delay: route.delay(),
+                width: membership.concurrency.map_or(1, NonZeroUsize::get),
+                permits: permits.clone(),
+                transactions: membership.transactions.clone(),
+                quiet: None,
+                context: service.context(),
+                ending: service.ending().clone(),
+                registry: service.registry().clone(),
+                readiness: Arc::clone(service.readiness()),
+                metrics: service.metrics().consumed(topic),
+            };
+            (topic, (route, Arc::new(task_context)))
+        });
+        Self {
+            group: membership.group,
+            client: OnceLock::new(),
+            transactions,
+            checkpointer: membership.hooks.checkpointer,
+            on_gap: service.settings().on_gap(),
+            ending: service.ending().clone(),
+            assignment: Mutex::default(),
+            beside: CoPartitioning::default(),
+            own_topics: membership.own_topics,
+            routes: routes.collect(),
+            identities,
+            handlers: runtime::Handle::current(),
+            clock: service.watch().clone(),
+            stuck_after: service.settings().stuck_after(),
+            is_called: membership.hooks.has_callers,
+            metrics: Arc::clone(service.metrics()),
+            readiness: Arc::clone(service.readiness()),
+        }
+    }
+
+    /// The owned partitions. Never held across a call of the client that can call back.
+    pub(super) fn assignment(&self) -> MutexGuard<'_, Assignment> {
+        self.assignment.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Begins the tasks of partitions that are about to be fetched.
+    pub(super) fn own(&self, list: &TopicPartitionList) {
+        let Some(client) = self.client.get().and_then(Weak::upgrade) else { return };
+        let topics: Vec<&str> = self.routes.keys().copied().collect();
+        if list.count() > 0 {
+            let asked = crate::record::time::now();
+            RecreationWatch::fetch(&client, &topics, PATIENCE)
+                .into_iter()
+                .for_each(|(topic, id)| self.observe(&topic, id, asked));
+        }
+        let mut assignment = self.assignment();
+        for element in list.elements() {
+            let Some((&topic, (route, task_context))) = self.routes.get_key_value(element.topic()) else { continue };
+            let partition = element.partition();
+            let Some(queue) = PartitionQueue::open(&client, topic, partition) else { continue };
+            let start = if let Offset::Offset(offset) = element.offset() { Some(offset) } else { None };
+            let (partition_state, waker) = (self.partition_state(topic, partition), queue.waker());
+            let assigned = Assigned {
+                client: Box::new(OwnedPartition { client: Arc::downgrade(&client), topic, partition }),
+                partition_state: Arc::clone(&partition_state),
+                start,
+                is_internal: self.own_topics.contains(&topic),
+                gaps: GapReporter { topic, partition, on_gap: self.on_gap, task_context: Arc::clone(task_context) },
+            };
+            let record_queue = RecordQueue::fetched(queue, assigned);
+            let task = Arc::clone(route).spawn(
+                Arc::clone(&partition_state),
+                record_queue,
+                Arc::clone(task_context),
+                &self.handlers,
+            );
+            let mut owned = Owned::new(partition_state, task, waker);
+            owned.committed = start;
+            assignment.insert(topic, partition, owned);
+        }
+    }
+
+    fn partition_state(&self, topic: &str, partition: i32) -> Arc<PartitionState> {
+        let mut partition_state = PartitionState::new(partition);
+        partition_state.checkpointer.clone_from(&self.checkpointer);
+        self.identities[topic].id().into_iter().for_each(|id| partition_state.topic.observe(id));
+        // A service that is ending has not waited for the offsets, and would read from the wrong ones.
+        if self.ending.is_set() {
+            partition_state.halt();
+        }
+        Arc::new(partition_state)
+    }
+
+    pub(super) fn give_up(&self, client: &Client, list: &TopicPartitionList) {
+        let removed = self.assignment().remove(list);
+        self.release(client, removed);
+    }
+
+    fn give_up_all(&self, client: &Client) {
+        let removed = self.assignment().remove_all();
+        self.release(client, removed);
+    }
+
+    /// Finishes what is in work and commits it, unless the partitions are another's already.
+    fn release(&self, client: &Client, mut partitions: Vec<(&'static str, i32, Owned)>) {
+        if client.assignment_lost() {
+            partitions.iter().for_each(|(_, _, owned)| owned.partition_state.lose());
+        }
+        assignment::finish(&mut partitions, ShutdownDeadline::WORK, &self.clock);
+        let progress = self.last_offsets(client, &partitions);
+        for (topic, partition, owned) in &partitions {
+            // No task waits for a position that is only renewed. Committed later, it would take back what the next owner has done.
+            owned.partition_state.lose();
+            self.metrics.forget_lag(topic, *partition);
+        }
+        if client.assignment_lost() {
+            tracing::warn!(group = self.group, "partitions were lost; records since the last commit will come again");
+        } else if progress.count() > 0
+            && let Err(error) = commit_last(client, &progress)
+        {
+            self.metrics.commit_failed();
+            tracing::warn!(group = self.group, "the last commit failed, its records will come again: {error}");
+        }
+    }
+
+    /// What is left to commit for partitions whose tasks have ended. A topic may have been recreated since its id was last polled,
+    /// and an offset of the old topic would skip records of the new one.
+    fn last_offsets(&self, client: &Client, partitions: &[(&'static str, i32, Owned)]) -> TopicPartitionList {
+        let mut offsets = TopicPartitionList::new();
+        if partitions.is_empty() || client.assignment_lost() {
+            return offsets;
+        }
+        let ids = RecreationWatch::fetch(client, &self.routes.keys().copied().collect::<Vec<_>>(), PATIENCE);
+        for (topic, partition, owned) in partitions {
+            ids.get(*topic).into_iter().for_each(|id| owned.partition_state.topic.observe(*id));
+            let uncommitted = owned.partition_state.next().filter(|_| self.transactions.is_none());
+            if let Some(offset) = if owned.partition_state.topic.is_outdated() { Some(0) } else { uncommitted } {
+                assignment::add_offset(&mut offsets, topic, *partition, offset);
+            }
+        }
+        offsets
+    }
+
+    /// Hands progress to the client. Its own interval commits it and repeats commits that failed; an asynchronous
+    /// commit of ours would fail without a word, because librdkafka reports only its own to this callback.
+    fn store_progress(&self, client: &Client) {
+        if self.transactions.is_some() {
+            return;
+        }
+        let (progress, gone_back) = {
+            let mut assignment = self.assignment();
+            (assignment.take_progress(), assignment.take_gone_back())
+        };
+        if progress.count() > 0
+            && let Err(error) = client.store_offsets(&progress)
+        {
+            self.assignment().forget_stored(&progress);
+            tracing::debug!(group = self.group, "offsets cannot be stored now: {error}");
+        }
+        // If it fails, the client's next statistics show the higher offset again.
+        self.commit_in_background(client, &gone_back);
+    }
+
+    /// How far the topics are committed that nobody else reads.
+    fn committed_of_own(&self) -> Vec<(&'static str, i32, i64)> {
+        let assignment = self.assignment();
+        let own = assignment.iter().filter(|(topic, ..)| self.own_topics.contains(topic));
+        own.filter_map(|(topic, partition, owned)| Some((topic, partition, owned.partition_state.next()?))).collect()
+    }
+
+    /// Commits once more what is committed.
+    fn renew(&self, client: &Client) {
+        let Some(transactions) = &self.transactions else {
+            let positions = self.assignment().positions();
+            return self.commit_in_background(client, &positions);
+        };
+        for (topic, _, owned) in self.assignment().iter() {
+            // What is in work is committed soon, and in order.
+            if let Some(end) =
+                owned.partition_state.next().or(owned.committed).filter(|_| owned.partition_state.is_idle())
+            {
+                transactions.renew(ProcessedOffset {
+                    partition_state: Arc::clone(&owned.partition_state),
+                    topic,
+                    end,
+                    has_moved: false,
+                });
+            }
+        }
+    }
+
+    /// Lets what is committed say that partitions are here whose records do not, because none has come.
+    fn announce(&self, client: &Client) {
+        let Some(transactions) = self.transactions.as_ref().filter(|transactions| transactions.has_note()) else {
+            return;
+        };
+        let unannounced = self.assignment().unannounced();
+        if unannounced.count() == 0 {
+            return;
+        }
+        let committed = match client.committed_offsets(unannounced, PATIENCE) {
+            Ok(committed) => committed,
+            Err(error) => {
+                tracing::debug!(group = self.group, "positions cannot be asked for now: {error}");
+                return;
+            }
+        };
+        for (topic, partition, owned) in self.assignment().iter_mut() {
+            // A position that could not be told is asked for again: it must not pass for one that was never committed.
+            let found = committed.find_partition(topic, partition).filter(|found| found.error().is_ok());
+            let Some(found) = found else { continue };
+            owned.is_announced = true;
+            // Where nothing was ever committed, nothing is kept. But the first command for an aggregate may come from anywhere.
+            let first = (self.is_called && owned.partition_state.is_idle()).then_some(owned.first);
+            let found = if let Offset::Offset(end) = found.offset() { Some(end) } else { None };
+            // The offset of the assignment is ahead of the group's if it was recovered from a checkpoint.
+            if let Some(end) = found.max(owned.committed).or(first) {
+                transactions.renew(ProcessedOffset {
+                    partition_state: Arc::clone(&owned.partition_state),
+                    topic,
+                    end,
+                    has_moved: false,
+                });
+            }
+        }
+    }
+
+    /// Lets the tasks of a topic that was recreated read it from its beginning.
+    fn observe(&self, topic: &str, id: TopicId, asked: i64) {
+        let Some(identity) = self.identities.get(topic) else { return };
+        identity.observe(id);
+        if identity.is_outdated() {
+            const RECREATED: &str = "the topic was deleted and made anew; it is read from its beginning";
+            tracing::warn!(group = self.group, topic, "{RECREATED}");
+            self.readiness.note_error(format!("{topic}: {RECREATED}"));
+        }
+        let Some(newest) = identity.adopt() else { return };
+        for (_, _, owned) in self.assignment().iter().filter(|(name, ..)| *name == topic) {
+            owned.partition_state.topic.observe_as_of(newest, asked);
+            if owned.partition_state.topic.is_outdated() {
+                owned.waker.notify_one();
+            }
+        }
+    }
+
+    fn commit_in_background(&self, client: &Client, offsets: &TopicPartitionList) {
+        if offsets.count() > 0
+            && let Err(error) = client.commit(offsets, CommitMode::Async)
+        {
+            tracing::debug!(group = self.group, "offsets cannot be committed now: {error}");
+        }
+    }
+
+    /// Says which handlers hang, each once in the log and for as long as it lasts in `/ready`.
+    fn report_stuck(&self) {
+        let Some(limit) = self.stuck_after else { return };
+        let stuck = self.assignment().stuck(limit);
+        let before = self.readiness.set_stuck(stuck.clone());
+        for one in stuck.iter().filter(|one| !before.contains(one)) {
+            tracing::warn!(group = self.group, "{one}; the records behind it wait (TOPOLOGY_STUCK_AFTER)");
+        }
+        for one in before.iter().filter(|one| !stuck.contains(one)) {
+            let Stuck { topic, partition, offset, since } = *one;
+            let seconds = since.elapsed().as_secs();
+            tracing::info!(group = self.group, topic, partition, offset, "the handler has come back after {seconds} s");
+        }
+    }
+
+    /// Counts what waits in partitions that are not fetched from, because enough of their records wait here.
+    fn count_full(&self, client: &Client) {
+        let full = self.assignment().full_ends();
+        if full.count() == 0 {
+            return;
+        }
+        let ends = match client.offsets_for_times(full, PATIENCE) {
+            Ok(ends) => ends,
+            Err(error) => {
+                tracing::debug!(group = self.group, "the ends of partitions cannot be asked for now: {error}");
+                return;
+            }
+        };
+        for (topic, partition, owned) in self.assignment().iter() {
+            if let Some(Offset::Offset(end)) = ends.find_partition(topic, partition).map(|found| found.offset()) {
+                self.metrics.set_lag(topic, partition, owned.lag(end), owned.partition_state.behind());
+            }
+        }
+    }
+
+    /// Errors that polling returns: most pass by themselves, unless the client has given up for good.
+    fn judge(&self, client: &Client, error: &KafkaError) -> Result<(), ServiceError> {
+        if let Some((_, reason)) = client.client().fatal_error() {
+            return Err(ServiceError::Fatal { reason });
+        }
+        config::note_client_error(error, &error.to_string(), &self.readiness);
+        Ok(())
+    }
+
+    pub(super) fn log_refused(&self, what: &str, outcome: KafkaResult<()>) {
+        if let Err(error) = outcome {
+            tracing::warn!(group = self.group, "{what} partitions was refused: {error}");
+        }
+    }
+
+    pub(super) fn describe(&self) -> String {
+        let mut owned: Vec<String> =
+            self.assignment().iter().map(|(topic, partition, _)| format!("{topic}[{partition}]")).collect();
+        owned.sort_unstable();
+        if owned.is_empty() { "no partition".to_owned() } else { owned.join(" ") }
+    }
+}

@@ -1,0 +1,157 @@
+//! Notices topics that are deleted and recreated under the same name while they are read.
+//!
+//! The client continues at its old offset. If the new topic is shorter, that offset is out of range, and the client starts over; if
+//! it is longer, the records before that offset would be skipped. This module only tracks topic ids: `supply/once.rs` rewinds.
+
+use std::collections::{HashMap, VecDeque};
+use std::iter::{from_fn, repeat};
+use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use rdkafka::consumer::Consumer as _;
+
+use super::member::{Client, Member};
+use crate::librdkafka::{TopicId, TopicIds};
+use crate::record::time;
+use crate::service::readiness::{Readiness, Stall};
+
+/// How often the cluster is asked.
+const INTERVAL: Duration = Duration::from_secs(1);
+
+/// After how long without a report an id is in doubt, as it is after a pause of the process or an outage.
+pub(crate) const LEASE: Duration = Duration::from_millis(2_500);
+
+/// Polls the ids of the topics that a member reads.
+pub(super) struct RecreationWatch<'a> {
+    topics: &'a [&'a str],
+    ids: TopicIds<'a, Member>,
+    asked: Option<Instant>,
+    /// When each request without an answer was sent, by the wall clock.
+    unanswered: VecDeque<i64>,
+    /// The topics that do not exist at the moment.
+    missing: HashMap<String, Stall>,
+}
+
+/// Which topic a partition is read from, among those that have had its name.
+#[derive(Debug, Default)]
+pub(crate) struct TopicIdentity {
+    /// Whether the cluster has reported another id than the one that is being read.
+    is_outdated: AtomicBool,
+    /// When the id was last known to be current, by the wall clock, which also runs while the machine is suspended.
+    checked: AtomicI64,
+    ids: Mutex<Ids>,
+}
+
+#[derive(Debug, Default)]
+struct Ids {
+    read: Option<TopicId>,
+    /// In the order in which they were first reported. A broker whose metadata lags reports an earlier one again.
+    reported: Vec<TopicId>,
+}
+
+impl<'a> RecreationWatch<'a> {
+    pub(super) fn new(client: &'a Client, topics: &'a [&'a str]) -> Self {
+        Self {
+            topics,
+            ids: TopicIds::new(client.client()),
+            asked: None,
+            unanswered: VecDeque::new(),
+            missing: HashMap::new(),
+        }
+    }
+
+    /// The ids that have arrived since this was last called, each with the time of its request.
+    /// The service is unready while a topic is missing. Never waits.
+    pub(super) fn take(&mut self, readiness: &Arc<Readiness>) -> Vec<(String, TopicId, i64)> {
+        if self.asked.is_none_or(|asked| asked.elapsed() >= INTERVAL) {
+            self.asked = Some(Instant::now());
+            self.unanswered.push_back(time::now());
+            self.ids.ask(self.topics);
+        }
+        let mut found = Vec::new();
+        let answers =
+            from_fn(|| Some((self.ids.answer(Duration::ZERO)?, self.unanswered.pop_front().unwrap_or_default())));
+        for ((topic, id), asked) in answers.flat_map(|(ids, asked)| ids.into_iter().zip(repeat(asked))) {
+            if let Some(id) = id {
+                self.missing.remove(&topic);
+                found.push((topic, id, asked));
+            } else {
+                let reason = format!("topic `{topic}` was deleted; `topology apply` creates it");
+                self.missing.entry(topic).or_insert_with(|| readiness.stall(reason));
+            }
+        }
+        found
+    }
+
+    /// The ids that these topics have now. Blocks for at most `timeout`.
+    pub(super) fn fetch(client: &Client, topics: &[&str], timeout: Duration) -> HashMap<String, TopicId> {
+        let ids = TopicIds::fetch(client.client(), topics, timeout).into_iter();
+        ids.filter_map(|(topic, id)| Some((topic, id?))).collect()
+    }
+}
+
+impl TopicIdentity {
+    /// Records an id that the cluster has reported. The first one is the id of the topic that is being read.
+    pub(crate) fn observe(&self, id: TopicId) {
+        let mut ids = self.ids();
+        if !ids.reported.contains(&id) {
+            ids.reported.push(id);
+            let is_outdated = *ids.read.get_or_insert(id) != id;
+            self.is_outdated.store(is_outdated, Ordering::Release);
+        }
+    }
+
+    /// Asks for the id unless it was reported within `max_age`. An attempt without an answer is not repeated for a whole lease.
+    pub(crate) fn confirm(&self, max_age: Duration, ask: impl FnOnce() -> Option<TopicId>) {
+        let now = time::now();
+        if now.saturating_sub(self.checked.load(Ordering::Relaxed)) > time::milliseconds(max_age) {
+            match ask() {
+                Some(id) => self.observe_as_of(id, now),
+                None => self.checked.store(time::now() + time::milliseconds(LEASE), Ordering::Relaxed),
+            }
+        }
+    }
+
+    /// Records the answer to a request that was sent at `asked`. The process may have been paused before it read the answer.
+    pub(crate) fn observe_as_of(&self, id: TopicId, asked: i64) {
+        self.observe(id);
+        self.checked.fetch_max(asked, Ordering::Relaxed);
+    }
+
+    /// Whether the topic was recreated, and reading has not moved to the new one yet.
+    pub(crate) fn is_outdated(&self) -> bool {
+        self.is_outdated.load(Ordering::Acquire)
+    }
+
+    /// Records that the newest topic is read from now on, and returns its id.
+    pub(crate) fn adopt(&self) -> Option<TopicId> {
+        let mut ids = self.ids();
+        ids.read = ids.reported.last().copied();
+        self.is_outdated.store(false, Ordering::Release);
+        ids.read
+    }
+
+    /// The id of the topic that is being read.
+    pub(crate) fn id(&self) -> Option<TopicId> {
+        self.ids().read
+    }
+
+    fn ids(&self) -> MutexGuard<'_, Ids> {
+        self.ids.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_answer_from_before_a_pause_confirms_nothing() {
+        let (identity, old, new) = (TopicIdentity::default(), (1, 1), (2, 2));
+        identity.observe_as_of(old, time::now() - 2 * time::milliseconds(LEASE));
+        identity.confirm(LEASE, || Some(new));
+        assert!(identity.is_outdated());
+        identity.confirm(LEASE, || unreachable!("the id was just confirmed"));
+    }
+}

@@ -1,0 +1,127 @@
+//! Where a group begins: `Start::Latest` as positions that are committed before the group exists.
+//!
+//! Kafka's own `auto.offset.reset=latest` forgets: a member that restarts before its first commit, or that finds its
+//! offset deleted, jumps over records. A committed position does not, as long as brokers keep it: they delete positions
+//! some days after the group's last member has left. A group that comes back later looks like a new one, so whoever begins
+//! at an end is told what that means.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use rdkafka::consumer::{CommitMode, Consumer as _};
+use rdkafka::error::{KafkaError, RDKafkaErrorCode};
+use rdkafka::metadata::MetadataTopic;
+use rdkafka::topic_partition_list::{Offset, TopicPartitionList, TopicPartitionListElem};
+
+use super::assignment::add_offset;
+use super::member::Client;
+use crate::engine::policy::Start;
+use crate::service::backoff::Backoff;
+use crate::service::readiness::Need;
+use crate::service::{Service, ServiceError};
+
+/// How long one question to the cluster may take.
+const TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Verifies the checkpoints of a stateful processor, and commits the ends of every topic that the group has never read, if it begins
+/// at the latest.
+pub(crate) async fn position(
+    service: &Service,
+    client: &Arc<Client>,
+    start: Start,
+    topics: &[&'static str],
+) -> Result<(), ServiceError> {
+    let checkpointed = verify(service, client).await?;
+    if start == Start::Earliest {
+        return Ok(());
+    }
+    let topics: Vec<&'static str> = topics.iter().copied().filter(|topic| !checkpointed.contains(topic)).collect();
+    let mut backoff = Backoff::startup();
+    while !service.ending().is_set() {
+        let (client, topics) = (Arc::clone(client), topics.clone());
+        let asked = tokio::task::spawn_blocking(move || commit_ends(&client, &topics)).await;
+        let Err(error) = asked.map_err(ServiceError::client)? else { break };
+        service.waits(Need::Topics, &format!("waiting to commit the group's first positions: {error}"));
+        service.pause(backoff.pause()).await;
+    }
+    service.readiness().met(Need::Topics);
+    Ok(())
+}
+
+/// The topics that have a checkpoint.
+async fn verify(service: &Service, client: &Client) -> Result<Vec<&'static str>, ServiceError> {
+    let Some(checkpointer) = &client.context().checkpointer else { return Ok(Vec::new()) };
+    service.waits_quietly(Need::Topics, "verifying the group's offsets against the changelogs");
+    let mut backoff = Backoff::startup();
+    while !service.ending().is_set() {
+        let checkpointer = Arc::clone(checkpointer);
+        match tokio::task::spawn_blocking(move || checkpointer.verify()).await.map_err(ServiceError::client)? {
+            Ok(verified) => {
+                return verified.inspect(|_| {
+                    service.readiness().met(Need::Topics);
+                });
+            }
+            Err(error) => service.waits(Need::Topics, &format!("waiting to verify the group's offsets: {error}")),
+        }
+        service.pause(backoff.pause()).await;
+    }
+    Ok(Vec::new())
+}
+
+fn commit_ends(client: &Client, topics: &[&str]) -> Result<(), KafkaError> {
+    if topics.is_empty() {
+        return Ok(());
+    }
+    let mut partitions = TopicPartitionList::new();
+    for topic in topics {
+        let metadata = client.fetch_metadata(Some(topic), TIMEOUT)?;
+        for partition in
+            metadata.topics().iter().filter(|found| found.name() == *topic).flat_map(MetadataTopic::partitions)
+        {
+            partitions.add_partition(topic, partition.id());
+        }
+    }
+    let committed = client.committed_offsets(partitions, TIMEOUT)?;
+    let elements = committed.elements();
+    // Where a position is not known now, there may be one.
+    elements.iter().try_for_each(TopicPartitionListElem::error)?;
+    let is_known = |topic: &str| {
+        elements.iter().any(|element| element.topic() == topic && matches!(element.offset(), Offset::Offset(_)))
+    };
+    // In a topic that the group has read, partitions without an offset are new, and read from their beginning.
+    let new: Vec<&str> = topics.iter().copied().filter(|topic| !is_known(topic)).collect();
+    let mut ends = TopicPartitionList::new();
+    for element in elements.iter().filter(|element| new.contains(&element.topic())) {
+        let (_, end) = client.fetch_watermarks(element.topic(), element.partition(), TIMEOUT)?;
+        add_offset(&mut ends, element.topic(), element.partition(), end);
+    }
+    if ends.count() == 0 {
+        return Ok(());
+    }
+    match client.commit(&ends, CommitMode::Sync) {
+        // The group has members already: its first one has done this.
+        Err(error) if is_alive(&error) => Ok(()),
+        Err(error) => Err(error),
+        Ok(()) => {
+            tracing::warn!(
+                group = client.context().group,
+                "no position in {}: reading begins at the end (`start: latest`), and records from before are not read. If \
+                 the group has run before, its positions have expired: brokers delete them some days after its last member \
+                 has left (`offsets.retention.minutes`, 7 days by default)",
+                new.join(", ")
+            );
+            Ok(())
+        }
+    }
+}
+
+fn is_alive(error: &KafkaError) -> bool {
+    matches!(
+        error.rdkafka_error_code(),
+        Some(
+            RDKafkaErrorCode::UnknownMemberId
+                | RDKafkaErrorCode::IllegalGeneration
+                | RDKafkaErrorCode::RebalanceInProgress
+        )
+    )
+}

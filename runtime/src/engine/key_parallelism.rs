@@ -1,0 +1,175 @@
+//! Handles the records of one partition several at a time: those of one key one after the other.
+//!
+//! Keys are divided among strands, each a [`Worker`] with a lane of its own. The partition's offset moves only over records
+//! that are done with without a gap, so a slow one holds back the commit and nobody else.
+
+use std::collections::VecDeque;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
+use tokio::task::JoinHandle;
+use tokio::time::{sleep, timeout};
+
+use super::partition_state::{PartitionProgress, PartitionState};
+use super::queue::{RecordQueue, Records, Share};
+use super::worker::{TaskContext, Worker};
+use super::{EngineTask, Task};
+
+/// How many records of one partition may wait for their strands or be in work.
+const MAX_WAITING: usize = 2000;
+/// How many records are taken at once.
+const TAKEN: usize = 256;
+/// How often the strands' progress is looked at.
+const TICK: Duration = Duration::from_millis(20);
+
+/// The records of one partition on their way to the strands.
+pub(super) struct KeyParallelism<H: EngineTask> {
+    task: Arc<H>,
+    partition_state: Arc<PartitionState>,
+    record_queue: RecordQueue,
+    task_context: Arc<TaskContext>,
+    strands: Vec<KeyWorker>,
+    /// Where the next record without a key goes.
+    next: usize,
+    /// The offset behind the last record that was taken.
+    end: i64,
+}
+
+/// A part of the keys.
+struct KeyWorker {
+    partition_state: Arc<PartitionState>,
+    records: UnboundedSender<Share>,
+    /// The offsets that it was given and is not known to be done with.
+    waiting: VecDeque<i64>,
+    task: JoinHandle<()>,
+    glance: Option<PartitionProgress>,
+}
+
+impl KeyWorker {
+    fn begin<H: EngineTask>(handle: &Arc<H>, partition: i32, task_context: &Arc<TaskContext>) -> Self {
+        let partition_state = Arc::new(PartitionState::new(partition));
+        let (records, shares) = unbounded_channel();
+        let record_queue = RecordQueue::Shared(shares, None);
+        let worker =
+            Worker::new(Arc::clone(handle), Arc::clone(&partition_state), record_queue, Arc::clone(task_context));
+        Self { partition_state, records, waiting: VecDeque::new(), task: tokio::spawn(worker.run()), glance: None }
+    }
+
+    /// The first record that is not done with.
+    fn first(&mut self) -> Option<i64> {
+        let next = self.partition_state.next().unwrap_or_default();
+        while self.waiting.pop_front_if(|offset| *offset < next).is_some() {}
+        self.waiting.front().copied()
+    }
+}
+
+impl Drop for KeyWorker {
+    fn drop(&mut self) {
+        self.task.abort();
+    }
+}
+
+impl<H: EngineTask> KeyParallelism<H> {
+    /// `width` records of the partition are handled at a time at most.
+    pub(super) fn new(
+        task: Arc<H>,
+        partition_state: Arc<PartitionState>,
+        record_queue: RecordQueue,
+        task_context: Arc<TaskContext>,
+        width: usize,
+    ) -> Self {
+        let strands = (0..width).map(|_| KeyWorker::begin(&task, partition_state.partition(), &task_context)).collect();
+        Self { task, partition_state, record_queue, task_context, strands, next: 0, end: 0 }
+    }
+
+    /// Works until the partition is halted; then waits for what is in work.
+    pub(super) async fn run(mut self) {
+        while !self.partition_state.is_halted() {
+            let has_room = self.advance() < MAX_WAITING;
+            let records = if has_room { self.record_queue.take(TAKEN) } else { Records::none() };
+            if records.len() > 0 {
+                self.share(Arc::new(records)).await;
+                continue;
+            }
+            let is_idle = self.partition_state.is_idle();
+            tokio::select! {
+                filled = self.record_queue.filled(), if has_room => if filled.is_err() { break },
+                () = self.partition_state.halted() => break,
+                () = sleep(TICK), if !is_idle => {}
+            }
+        }
+        self.finish().await;
+    }
+
+    /// Gives each record to the strand of its key.
+    async fn share(&mut self, records: Arc<Records>) {
+        for index in 0..records.len() {
+            let raw = match records.get(index) {
+                Some(Ok(raw)) => raw,
+                Some(Err(code)) => {
+                    self.task_context.report(self.task.schemas().topic, code);
+                    continue;
+                }
+                None => return,
+            };
+            if raw.offset < self.end {
+                // The topic was made anew: what is done with is told by offsets, which begin again.
+                self.finish().await;
+                let (width, partition) = (self.strands.len(), self.partition_state.partition());
+                self.strands =
+                    (0..width).map(|_| KeyWorker::begin(&self.task, partition, &self.task_context)).collect();
+            }
+            self.partition_state.take(raw.offset);
+            self.end = raw.offset + 1;
+            let strand = self.strand_of(raw.key);
+            let strand = &mut self.strands[strand];
+            strand.waiting.push_back(raw.offset);
+            // A strand that has ended ends the service.
+            strand.records.send(Share { records: Arc::clone(&records), index }).ok();
+        }
+    }
+
+    fn strand_of(&mut self, key: Option<&[u8]>) -> usize {
+        let width = self.strands.len();
+        match key {
+            Some(key) => {
+                let hash = BuildHasherDefault::<DefaultHasher>::new().hash_one(key);
+                usize::try_from(hash % width as u64).unwrap_or_default()
+            }
+            None => {
+                self.next = (self.next + 1) % width;
+                self.next
+            }
+        }
+    }
+
+    /// Moves the partition's offset behind the records that are done with. Says how many are not.
+    fn advance(&mut self) -> usize {
+        if self.end > 0 {
+            let first = self.strands.iter_mut().filter_map(KeyWorker::first).min();
+            self.partition_state.advance_to(first.unwrap_or(self.end));
+        }
+        let at_work = self.strands.iter_mut().filter_map(|strand| strand.partition_state.at_work(&mut strand.glance));
+        self.partition_state.set_longest(at_work.min_by_key(|(_, since)| *since));
+        self.strands.iter().map(|strand| strand.waiting.len()).sum()
+    }
+
+    /// Lets the strands finish what they have begun.
+    async fn finish(&mut self) {
+        for strand in &self.strands {
+            strand.partition_state.halt();
+        }
+        for index in 0..self.strands.len() {
+            // Progress counts while others are still at work: whoever waits for this may stop waiting.
+            while timeout(TICK, &mut self.strands[index].task).await.is_err() {
+                self.advance();
+            }
+        }
+        self.advance();
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,93 @@
+//! Handles records of a partition outside any group: nobody assigns it, commits it or tries a record again.
+
+use std::path::PathBuf;
+use std::pin::Pin;
+use std::sync::Arc;
+
+use super::queue::RecordQueue;
+use super::{EngineTask, Failure, RawRecord, Task};
+use crate::client::producer::AckTracker;
+use crate::service::ServiceError;
+use crate::service::context::Context;
+
+/// Where a state is that may be larger than memory.
+#[derive(Clone, Debug)]
+pub(crate) struct SpillConfig {
+    pub(crate) folder: PathBuf,
+    /// How many values of each store are in memory.
+    pub(crate) values: usize,
+}
+
+/// A partition with what its task would keep from record to record. It has nothing at first.
+pub(crate) trait OfflineTask: Send {
+    /// Has as much as possible of that on disk. Called before the first record.
+    fn move_out(&mut self, partition: i32, room: &SpillConfig);
+
+    /// Combines its inputs. Called before the first record.
+    fn open(&mut self, partition: i32, inputs: Vec<RecordQueue>) -> RecordQueue;
+
+    /// Handles the next record once.
+    fn handle<'a>(
+        &'a mut self,
+        raw: &'a RawRecord<'a>,
+        context: &'a Context,
+        acks: &'a mut AckTracker,
+    ) -> Done<'a, Failure>;
+
+    /// A record is done with, whether it succeeded or not.
+    fn consume(&mut self, raw: &RawRecord<'_>);
+
+    /// See [`Task::catch_up`].
+    fn catch_up<'a>(&'a mut self, reached: StoreWatermarks<'a>, acks: &'a mut AckTracker) -> Done<'a, Failure, bool>;
+
+    /// Writes what has changed since this was last called.
+    fn finish<'a>(&'a mut self, partition: i32, acks: &'a mut AckTracker) -> Done<'a, ServiceError>;
+}
+
+/// The watermark of a store, by its changelog.
+pub(crate) type StoreWatermarks<'a> = &'a (dyn Fn(&'static str) -> Option<i64> + Sync);
+
+type Done<'a, E, T = ()> = Pin<Box<dyn Future<Output = Result<T, E>> + Send + 'a>>;
+
+/// That of any [`Task`].
+pub(crate) struct OfflineRunner<H: EngineTask> {
+    task: Arc<H>,
+    task_state: H::State,
+}
+
+impl<H: EngineTask> OfflineRunner<H> {
+    pub(crate) fn new(task: Arc<H>) -> Self {
+        Self { task_state: task.new_state(), task }
+    }
+}
+
+impl<H: EngineTask> OfflineTask for OfflineRunner<H> {
+    fn move_out(&mut self, partition: i32, room: &SpillConfig) {
+        self.task.spill(&mut self.task_state, partition, room);
+    }
+
+    fn open(&mut self, partition: i32, inputs: Vec<RecordQueue>) -> RecordQueue {
+        self.task.open(&mut self.task_state, partition, inputs)
+    }
+
+    fn consume(&mut self, raw: &RawRecord<'_>) {
+        self.task.consume(raw, &mut self.task_state);
+    }
+
+    fn catch_up<'a>(&'a mut self, reached: StoreWatermarks<'a>, acks: &'a mut AckTracker) -> Done<'a, Failure, bool> {
+        Box::pin(self.task.catch_up(reached, &mut self.task_state, acks))
+    }
+
+    fn handle<'a>(
+        &'a mut self,
+        raw: &'a RawRecord<'a>,
+        context: &'a Context,
+        acks: &'a mut AckTracker,
+    ) -> Done<'a, Failure> {
+        Box::pin(self.task.process(raw, context, &mut self.task_state, acks))
+    }
+
+    fn finish<'a>(&'a mut self, partition: i32, acks: &'a mut AckTracker) -> Done<'a, ServiceError> {
+        Box::pin(self.task.flush(&mut self.task_state, partition, acks))
+    }
+}

@@ -1,0 +1,67 @@
+//! The command that a record carries, and the reply that its sender gets.
+
+use super::Output;
+use crate::client::producer::Producer;
+use crate::engine::RawRecord;
+use crate::engine::reply::{CommandHeaders, CommandReply};
+use crate::record::error::SendError;
+
+/// Empty unless the task processes commands.
+#[derive(Default)]
+pub(super) struct CommandContext {
+    pub(super) headers: Option<CommandHeaders>,
+    pub(super) reply: Option<CommandReply>,
+    /// The aggregate version of the event that is being written.
+    pub(super) version: Option<u64>,
+}
+
+impl Output {
+    /// Begins with a command, whose sender may have terms.
+    pub(crate) fn command(&mut self, raw: &RawRecord<'_>) {
+        self.command.headers = Some(CommandHeaders::of(raw));
+    }
+
+    /// What came with the command in work.
+    pub(crate) fn terms(&self) -> CommandHeaders {
+        self.command.headers.unwrap_or_default()
+    }
+
+    /// Says what has become of the command in work.
+    pub(crate) fn answer(&mut self, answer: CommandReply) {
+        self.command.reply = Some(answer);
+    }
+
+    /// How many bytes a record that is written has at most.
+    pub(crate) fn room(&self) -> usize {
+        self.producer.as_ref().map_or(usize::MAX, Producer::room)
+    }
+
+    /// Whether the command in work found no earlier event of its aggregate.
+    pub(crate) fn was_for_new_aggregate(&self) -> bool {
+        self.command.reply.as_ref().is_some_and(|answer| answer.version <= self.records.len() as u64)
+    }
+
+    /// Refuses the command in work after all, because an event that follows from it cannot be written.
+    pub(crate) fn refuse(&mut self, error: &SendError) {
+        let events = std::mem::take(&mut self.records).len() as u64;
+        let version = self.command.reply.take().map_or(0, |answer| answer.version.saturating_sub(events));
+        self.command.reply = Some(CommandReply::rejected(version, format!("its effects cannot be written: {error}")));
+    }
+
+    /// What its sender is told.
+    pub(crate) fn take_answer(&mut self) -> Option<CommandReply> {
+        self.command.reply.take()
+    }
+
+    /// Writes an event that makes this version of its aggregate.
+    ///
+    /// # Errors
+    ///
+    /// As `write` does.
+    pub fn of_version<R>(&mut self, version: u64, write: impl FnOnce(&mut Self) -> R) -> R {
+        self.command.version = Some(version);
+        let written = write(self);
+        self.command.version = None;
+        written
+    }
+}

@@ -1,0 +1,156 @@
+//! The checks of a stateful task that let a record fail before its changes to the state are final.
+//!
+//! A step of the task first emits the results that are due, such as closed windows, and then processes its record. A due result that
+//! is refused is no fault of that record, and would be due again before the next one. So `on_error` is applied to the result itself.
+
+use super::{Output, STAMP};
+use crate::client::producer::{AckTracker, Producer};
+use crate::engine::policy::Then;
+use crate::engine::worker::TaskContext;
+use crate::engine::{Failure, RawRecord};
+use crate::librdkafka::Outgoing;
+use crate::record::error::{DisplayKey, SendError};
+use crate::record::owned::OwnedRecord;
+
+/// Appended to a changelog entry that is checked. Some entries hold a time difference, which grows until they are written.
+const HEADROOM: &[u8] = b"0123456789abcdef";
+
+/// What is checked of the step in flight.
+#[derive(Default)]
+pub(super) struct StepChecks {
+    /// How many of the staged records are due results, and the stage that fired last.
+    due: usize,
+    stage: &'static str,
+    entries: Vec<ChangelogEntry>,
+    /// The `on_error` of the task, and its partition. A replay has none.
+    task: Option<(TaskContext, i32)>,
+}
+
+/// A value that the step has changed.
+struct ChangelogEntry {
+    topic: usize,
+    key: Vec<u8>,
+    value: Vec<u8>,
+    time: i64,
+    is_due: bool,
+}
+
+impl StepChecks {
+    pub(super) fn clear(&mut self) {
+        self.due = 0;
+        self.entries.clear();
+    }
+
+    pub(super) fn has_entries(&self) -> bool {
+        !self.entries.is_empty()
+    }
+
+    /// Whether the staged record with this number is a due result.
+    pub(super) fn is_due(&self, number: usize) -> bool {
+        number < self.due
+    }
+
+    /// The failure of something that was due. Without a record, the task adds that context itself.
+    fn due_failure(&self, error: SendError, raw: Option<&RawRecord<'_>>) -> Failure {
+        if raw.is_some() { Failure::Due { stage: self.stage, cause: Box::new(error.into()) } } else { error.into() }
+    }
+}
+
+impl Output {
+    /// Applies the `on_error` of a task to the due results that a topic refuses.
+    pub(crate) fn attach(&mut self, task_context: &TaskContext, partition: i32) {
+        self.checks.task = Some((task_context.clone(), partition));
+    }
+
+    /// Marks all that the step has emitted and changed so far as due. `stage` fired last.
+    #[inline]
+    pub(crate) fn mark_due(&mut self, stage: &'static str) {
+        (self.checks.due, self.checks.stage) = (self.records.len(), stage);
+        self.checks.entries.iter_mut().for_each(|entry| entry.is_due = true);
+    }
+
+    /// Whether any topic may refuse a record.
+    #[inline]
+    pub(crate) fn watches_any(&self) -> bool {
+        self.producer.as_ref().is_some_and(Producer::watches_any)
+    }
+
+    /// The producer's number for a changelog that may refuse a record.
+    pub(crate) fn watched(&self, changelog: &'static str) -> Option<usize> {
+        let producer = self.producer.as_ref()?;
+        producer.number(changelog).ok().filter(|topic| producer.watches(*topic))
+    }
+
+    /// Has a changed value checked before the step's output is written, unless its changelog is certain to accept it.
+    pub(crate) fn check_entry(&mut self, topic: usize, key: &[u8], value: Option<&[u8]>, time: i64) {
+        let Some(producer) = &self.producer else { return };
+        let entry = Outgoing { topic, key: Some(key), value, timestamp: Some(time), ..Outgoing::default() };
+        if let Some(value) = value.filter(|_| !producer.is_certain(&entry, HEADROOM.len())) {
+            let (key, value) = (key.to_vec(), [value, HEADROOM].concat());
+            self.checks.entries.push(ChangelogEntry { topic, key, value, time, is_due: false });
+        }
+    }
+
+    /// Checks the collected values.
+    pub(super) async fn admit_state(&self, producer: &Producer, raw: Option<&RawRecord<'_>>) -> Result<(), Failure> {
+        for ChangelogEntry { topic, key, value, time, is_due } in &self.checks.entries {
+            let record = Outgoing {
+                topic: *topic,
+                partition: self.checks.task.as_ref().map(|(_, partition)| *partition),
+                key: Some(key),
+                value: Some(value),
+                timestamp: Some(*time),
+                ..Outgoing::default()
+            };
+            let Err(error) = producer.admit(&record).await else { continue };
+            let size = value.len() - HEADROOM.len();
+            let error = explained(error, &format!("the state of key {} would have {size} bytes", DisplayKey(key)));
+            return Err(if *is_due { self.checks.due_failure(error, raw) } else { error.into() });
+        }
+        Ok(())
+    }
+
+    /// Skips or dead-letters a due result that was not written. Returns what to report once the step has succeeded.
+    pub(super) async fn give_up_result(
+        &self,
+        (record, error): (&Outgoing<'_>, SendError),
+        raw: Option<&RawRecord<'_>>,
+        acks: &mut AckTracker,
+    ) -> Result<String, Failure> {
+        let SendError::Refused { topic, .. } = &error else { return Err(error.into()) };
+        let (topic, size) = (topic.clone(), record.value.map_or(0, <[u8]>::len));
+        let key = record.key.map(|key| format!(" of key {}", DisplayKey(key))).unwrap_or_default();
+        let error = explained(error, &format!("it is a result{key} with {size} bytes"));
+        let Some((task_context, partition)) =
+            self.checks.task.as_ref().filter(|(task_context, _)| task_context.on_error.then != Then::Stop)
+        else {
+            return Err(self.checks.due_failure(error, raw));
+        };
+        let headers = record.headers.iter().filter(|(name, _)| *name != STAMP.as_bytes());
+        let result = OwnedRecord {
+            partition: *partition,
+            offset: -1,
+            timestamp: record.timestamp,
+            key: record.key.map(<[u8]>::to_vec),
+            value: record.value.map(<[u8]>::to_vec),
+            headers: headers.map(|(name, value)| (name.to_vec(), value.map(<[u8]>::to_vec))).collect(),
+        };
+        let report = task_context.give_up_result(&topic, result, error, acks).await;
+        report.map_err(|error| self.checks.due_failure(error, raw))
+    }
+
+    /// Logs and counts the results that a successful step has skipped or dead-lettered.
+    pub(super) fn report_results(&self, reports: Vec<String>) {
+        if let Some((task_context, partition)) = &self.checks.task {
+            reports.into_iter().for_each(|report| task_context.report_result(*partition, report));
+        }
+    }
+}
+
+/// Adds to a refusal what the refused record is.
+fn explained(error: SendError, what: &str) -> SendError {
+    match error {
+        SendError::Refused { topic, reason } => SendError::Refused { topic, reason: format!("{reason}; {what}") },
+        other => other,
+    }
+}

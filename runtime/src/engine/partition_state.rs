@@ -1,0 +1,224 @@
+//! What the polling thread and the task of one partition share.
+//!
+//! The task writes here for every record, so everything is a plain store: the polling thread looks ten times a second.
+
+use std::ops::Range;
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant, SystemTime};
+
+use super::group::checkpointer::Checkpointer;
+use super::group::recreated::TopicIdentity;
+use crate::service::signal::StopSignal;
+
+/// The state of one assignment of one partition. A new assignment is a new lane.
+#[derive(Debug)]
+pub(crate) struct PartitionState {
+    partition: i32,
+    /// Set if the partition is an input of a stateful processor.
+    pub(crate) checkpointer: Option<Arc<dyn Checkpointer>>,
+    /// Which of the topics that have had its name is being read.
+    pub(crate) topic: TopicIdentity,
+    /// The offsets after the last fetched record that hold no record, such as those of transaction markers.
+    vacant: Mutex<Range<i64>>,
+    /// The offset behind the last record that is done with; -1 before the first.
+    next: AtomicI64,
+    /// The last record that the task has taken; -1 before the first.
+    last: AtomicI64,
+    /// When one of the last records was written that the task has taken, in milliseconds since 1970; -1 if that is not known.
+    time: AtomicI64,
+    /// One more whenever the handler begins with a record, and whenever it comes back: odd while it is at one.
+    turns: AtomicU64,
+    /// The record that several handlers have been at for longest, where there are several.
+    longest: Mutex<Option<(i64, Instant)>>,
+    /// Whether the partition may be another member's by now.
+    lost: AtomicBool,
+    halted: AtomicBool,
+    halt: StopSignal,
+}
+
+/// What a lane looked like when somebody looked last, to see whether its handler hangs.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct PartitionProgress {
+    turns: u64,
+    since: Instant,
+}
+
+impl PartitionState {
+    pub(crate) fn new(partition: i32) -> Self {
+        Self {
+            partition,
+            checkpointer: None,
+            topic: TopicIdentity::default(),
+            vacant: Mutex::default(),
+            next: AtomicI64::new(-1),
+            last: AtomicI64::new(-1),
+            time: AtomicI64::new(-1),
+            turns: AtomicU64::new(0),
+            longest: Mutex::new(None),
+            lost: AtomicBool::new(false),
+            halted: AtomicBool::new(false),
+            halt: StopSignal::new(),
+        }
+    }
+
+    pub(crate) fn partition(&self) -> i32 {
+        self.partition
+    }
+
+    /// All records before `offset` are done with.
+    pub(crate) fn advance_to(&self, offset: i64) {
+        self.next.store(offset, Ordering::Release);
+    }
+
+    /// The offset that may be committed, if any record is done with.
+    pub(crate) fn next(&self) -> Option<i64> {
+        let next = self.next.load(Ordering::Acquire);
+        (next >= 0).then(|| self.past_markers(next))
+    }
+
+    /// The offset to commit once all records before `end` are processed: the transaction markers that follow are included, so that
+    /// their deletion is not mistaken for lost records.
+    pub(crate) fn past_markers(&self, end: i64) -> i64 {
+        let vacant = self.vacant();
+        if vacant.contains(&end) { vacant.end } else { end }
+    }
+
+    /// Records that none of these offsets has a record left to process.
+    pub(crate) fn set_vacant(&self, offsets: Range<i64>) {
+        *self.vacant() = offsets;
+    }
+
+    fn vacant(&self) -> MutexGuard<'_, Range<i64>> {
+        self.vacant.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Forgets the progress in a topic that was deleted and recreated.
+    pub(crate) fn rewind(&self) {
+        self.set_vacant(0..0);
+        self.last.store(-1, Ordering::Relaxed);
+        self.advance_to(0);
+    }
+
+    /// The task takes the record at `offset`.
+    pub(crate) fn take(&self, offset: i64) {
+        self.last.store(offset, Ordering::Relaxed);
+    }
+
+    /// The task has read all offsets before `next`, in whatever order it processes them.
+    pub(crate) fn read_up_to(&self, next: i64) {
+        self.last.fetch_max(next - 1, Ordering::Relaxed);
+    }
+
+    /// The task has come to a record of this time.
+    pub(crate) fn reach(&self, time: i64) {
+        self.time.store(time, Ordering::Relaxed);
+    }
+
+    /// How long ago the record was written that the task has come to.
+    pub(crate) fn behind(&self) -> Option<Duration> {
+        let time = u64::try_from(self.time.load(Ordering::Relaxed)).ok()?;
+        let written = SystemTime::UNIX_EPOCH + Duration::from_millis(time);
+        Some(SystemTime::now().duration_since(written).unwrap_or_default())
+    }
+
+    /// Whether every record that was taken is done with.
+    pub(crate) fn is_idle(&self) -> bool {
+        let last = self.last.load(Ordering::Relaxed);
+        let next = self.next.load(Ordering::Acquire);
+        last < 0 || next == last + 1 || (next > last && self.vacant().contains(&(last + 1)))
+    }
+
+    /// The handler begins with the record that was taken last, or comes back from it.
+    pub(crate) fn turn(&self) {
+        // Only the task writes it.
+        self.turns.store(self.turns.load(Ordering::Relaxed) + 1, Ordering::Release);
+    }
+
+    /// Since when the handler has been at the same record, as far as `glance` can tell, and which one that is. To be
+    /// called often with the same glance.
+    pub(crate) fn at_work(&self, glance: &mut Option<PartitionProgress>) -> Option<(i64, Instant)> {
+        let turns = self.turns.load(Ordering::Acquire);
+        if turns.is_multiple_of(2) {
+            *glance = None;
+            return None;
+        }
+        let seen = glance
+            .filter(|seen| seen.turns == turns)
+            .unwrap_or_else(|| PartitionProgress { turns, since: Instant::now() });
+        *glance = Some(seen);
+        Some((self.last.load(Ordering::Relaxed), seen.since))
+    }
+
+    /// Of several handlers, one has been at this record for longest.
+    pub(crate) fn set_longest(&self, record: Option<(i64, Instant)>) {
+        *self.longest.lock().unwrap_or_else(PoisonError::into_inner) = record;
+    }
+
+    /// The record that the handler has been at for `limit` and longer, and since when.
+    pub(crate) fn stuck_at(&self, glance: &mut Option<PartitionProgress>, limit: Duration) -> Option<(i64, Instant)> {
+        let longest = *self.longest.lock().unwrap_or_else(PoisonError::into_inner);
+        longest.or_else(|| self.at_work(glance)).filter(|(_, since)| since.elapsed() >= limit)
+    }
+
+    /// Takes note that the partition is another's, and nothing of it may be committed here.
+    pub(crate) fn lose(&self) {
+        self.lost.store(true, Ordering::Release);
+    }
+
+    pub(crate) fn is_lost(&self) -> bool {
+        self.lost.load(Ordering::Acquire)
+    }
+
+    /// Tells the task to take no further record.
+    pub(crate) fn halt(&self) {
+        self.halted.store(true, Ordering::Release);
+        self.halt.set();
+    }
+
+    pub(crate) fn is_halted(&self) -> bool {
+        self.halted.load(Ordering::Acquire)
+    }
+
+    pub(crate) async fn halted(&self) {
+        self.halt.wait().await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn has_nothing_to_commit_before_a_record_is_done() {
+        let partition_state = PartitionState::new(0);
+        assert_eq!(partition_state.next(), None);
+        partition_state.advance_to(0);
+        assert_eq!(partition_state.next(), Some(0));
+    }
+
+    #[test]
+    fn commits_trailing_markers_only_after_the_record_before_them() {
+        let partition_state = PartitionState::new(0);
+        partition_state.set_vacant(5..7);
+        partition_state.take(4);
+        partition_state.advance_to(4);
+        assert_eq!(partition_state.next(), Some(4));
+        partition_state.advance_to(5);
+        assert_eq!((partition_state.next(), partition_state.is_idle()), (Some(7), true));
+    }
+
+    #[test]
+    fn names_the_record_that_a_handler_hangs_at_until_it_comes_back() {
+        let (partition_state, mut glance) = (PartitionState::new(0), None);
+        assert_eq!(partition_state.stuck_at(&mut glance, Duration::ZERO), None);
+        partition_state.take(5);
+        partition_state.turn();
+        let (offset, since) = partition_state.stuck_at(&mut glance, Duration::ZERO).expect("it is at work");
+        assert_eq!(offset, 5);
+        assert_eq!(partition_state.stuck_at(&mut glance, Duration::ZERO), Some((5, since)));
+        assert_eq!(partition_state.stuck_at(&mut glance, Duration::from_hours(1)), None);
+        partition_state.turn();
+        assert_eq!(partition_state.stuck_at(&mut glance, Duration::ZERO), None);
+    }
+}

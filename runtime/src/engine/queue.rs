@@ -1,0 +1,230 @@
+//! Where the records of a partition come from: the client, or whoever feeds them by hand.
+
+mod fetched;
+mod gaps;
+pub(crate) mod merged;
+mod recent;
+mod stored;
+
+use std::sync::Arc;
+use std::time::Instant;
+
+use rdkafka::error::RDKafkaErrorCode;
+use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
+
+use super::RawRecord;
+use crate::librdkafka::{Batch, Fetched, PartitionQueue};
+use crate::record::owned::OwnedRecord;
+use fetched::FetchedQueue;
+use merged::MergedInputs;
+
+pub(crate) use fetched::{Assigned, PartitionClient};
+pub(crate) use gaps::GapReporter;
+pub(crate) use stored::MemoryPartition;
+
+/// The records of one partition that wait to be handled.
+#[derive(Debug)]
+pub(crate) enum RecordQueue {
+    /// What the client has fetched. It fetches no further than its limits.
+    Fetched(Box<FetchedQueue>),
+    /// What a test gives; the first of the next records, if it was looked at already.
+    Given(UnboundedReceiver<OwnedRecord>, Option<OwnedRecord>),
+    /// Some of the records of a partition that several handle; likewise.
+    Shared(UnboundedReceiver<Share>, Option<Share>),
+    /// A partition of a replay or a simulation.
+    Stored(MemoryPartition),
+    /// The inputs of a task in event-time order.
+    Sequenced(Box<dyn MergedInputs>),
+}
+
+/// One record of those that were taken together.
+#[derive(Debug)]
+pub(crate) struct Share {
+    pub(crate) records: Arc<Records>,
+    pub(crate) index: usize,
+}
+
+/// Records that were taken together, and when.
+#[derive(Debug)]
+pub(crate) struct Records {
+    from: RecordSource,
+    pub(crate) arrived: Instant,
+}
+
+#[derive(Debug)]
+enum RecordSource {
+    Fetched(Batch),
+    Given(Vec<OwnedRecord>),
+    Shared(Vec<Share>),
+    Sequenced(merged::MergedBatch),
+}
+
+/// No further record will ever come.
+#[derive(Debug)]
+pub(crate) struct Closed;
+
+impl RecordQueue {
+    pub(crate) fn fetched(queue: PartitionQueue, assigned: Assigned) -> Self {
+        Self::Fetched(Box::new(FetchedQueue::new(queue, assigned)))
+    }
+
+    /// One without records.
+    pub(crate) fn closed() -> Self {
+        Self::Given(unbounded_channel().1, None)
+    }
+
+    /// The inputs that [`Handle::open`](super::Task::open) has combined, without the records that were read ahead.
+    pub(crate) fn into_inputs(self) -> Vec<Self> {
+        if let Self::Sequenced(sequencer) = self {
+            return sequencer.into_inputs();
+        }
+        vec![self]
+    }
+
+    /// Reads again from `committed`, or from where it began if nothing was committed since.
+    pub(crate) fn rewind(&mut self, committed: Option<i64>) {
+        match self {
+            Self::Fetched(queue) => queue.rewind(committed),
+            Self::Stored(stored) => stored.seek(committed.unwrap_or_default()),
+            // Their tasks have no transactions, and are never rolled back.
+            _ => {}
+        }
+    }
+
+    /// Whether all inputs and their upstream tasks are at their ends. Only a sequencer knows that.
+    pub(crate) fn is_drained(&self) -> bool {
+        if let Self::Sequenced(sequencer) = self {
+            return sequencer.is_drained();
+        }
+        false
+    }
+
+    /// For each input, the offset to commit once all that was taken is processed.
+    pub(crate) fn positions(&self) -> Vec<Option<i64>> {
+        match self {
+            Self::Fetched(queue) => vec![queue.position()],
+            Self::Sequenced(sequencer) => sequencer.positions(),
+            _ => Vec::new(),
+        }
+    }
+
+    /// Up to `limit` records that are there. Never waits.
+    pub(crate) fn take(&mut self, limit: usize) -> Records {
+        let from = match self {
+            Self::Fetched(queue) => RecordSource::Fetched(queue.take(limit)),
+            Self::Given(records, first) => RecordSource::Given(received(records, first, limit)),
+            Self::Shared(records, first) => RecordSource::Shared(received(records, first, limit)),
+            Self::Stored(stored) => RecordSource::Given(stored.take(limit)),
+            Self::Sequenced(sequencer) => RecordSource::Sequenced(sequencer.take(limit)),
+        };
+        Records { from, arrived: Instant::now() }
+    }
+
+    /// Resolves when there may be records again. Cancel-safe.
+    pub(crate) async fn filled(&mut self) -> Result<(), Closed> {
+        match self {
+            Self::Fetched(queue) => queue.filled().await,
+            Self::Given(_, Some(_)) | Self::Shared(_, Some(_)) => {}
+            Self::Given(records, first) => *first = Some(records.recv().await.ok_or(Closed)?),
+            Self::Shared(records, first) => *first = Some(records.recv().await.ok_or(Closed)?),
+            Self::Stored(stored) => stored.filled().await,
+            Self::Sequenced(sequencer) => sequencer.filled().await?,
+        }
+        Ok(())
+    }
+}
+
+/// What a sequencer needs of its inputs.
+impl RecordQueue {
+    /// Whether it reports its end in the place of a record.
+    pub(crate) fn is_fetched(&self) -> bool {
+        matches!(self, Self::Fetched(_))
+    }
+
+    /// Whether one that is not fetched is at its end when it has no record, and the end offset if that is known.
+    pub(crate) fn stored_end(&self) -> Option<Option<i64>> {
+        match self {
+            Self::Fetched(_) => None,
+            Self::Stored(stored) => stored.end().map(Some),
+            _ => Some(None),
+        }
+    }
+
+    /// Starts no earlier than the offset of a checkpoint. Returns false if that is for an earlier topic of the same name.
+    pub(crate) fn resume(&mut self, offset: i64, id: Option<crate::librdkafka::TopicId>) -> bool {
+        if let Self::Fetched(queue) = self { queue.resume(offset, id) } else { true }
+    }
+
+    /// Continues at `offset`.
+    pub(crate) fn seek(&mut self, offset: i64) -> rdkafka::error::KafkaResult<()> {
+        match self {
+            Self::Fetched(queue) => return queue.seek(offset),
+            Self::Stored(stored) => stored.seek(offset),
+            // Their sequencers have an unlimited buffer.
+            _ => {}
+        }
+        Ok(())
+    }
+}
+
+fn received<T>(records: &mut UnboundedReceiver<T>, first: &mut Option<T>, limit: usize) -> Vec<T> {
+    let mut received: Vec<T> = first.take().into_iter().collect();
+    while received.len() < limit
+        && let Ok(next) = records.try_recv()
+    {
+        received.push(next);
+    }
+    received
+}
+
+impl Records {
+    pub(crate) fn none() -> Self {
+        Self { from: RecordSource::Given(Vec::new()), arrived: Instant::now() }
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        match &self.from {
+            RecordSource::Fetched(batch) => batch.len(),
+            RecordSource::Given(records) => records.len(),
+            RecordSource::Shared(shares) => shares.len(),
+            RecordSource::Sequenced(batch) => batch.len(),
+        }
+    }
+
+    /// Which of the partitions that are read together the record at `index` is from.
+    pub(crate) fn input(&self, index: usize) -> usize {
+        if let RecordSource::Sequenced(batch) = &self.from {
+            return batch.input(index);
+        }
+        0
+    }
+
+    /// Whether they show that the input has moved, which a repeated marker does not.
+    pub(crate) fn has_news(&self) -> bool {
+        if let RecordSource::Sequenced(batch) = &self.from {
+            return batch.has_news();
+        }
+        true
+    }
+
+    /// The offset at which the client has something to say in the place of a record.
+    pub(crate) fn offset(&self, index: usize) -> Option<i64> {
+        if let RecordSource::Fetched(batch) = &self.from { batch.get(index).map(Fetched::offset) } else { None }
+    }
+
+    /// The record at `index`, or what the client has to say in its place.
+    pub(crate) fn get(&self, index: usize) -> Option<Result<RawRecord<'_>, RDKafkaErrorCode>> {
+        match &self.from {
+            RecordSource::Fetched(batch) => {
+                let fetched = batch.get(index)?;
+                Some(fetched.error().map_or_else(|| Ok(RawRecord::fetched(fetched)), Err))
+            }
+            RecordSource::Given(records) => records.get(index).map(|given| Ok(RawRecord::given(given))),
+            RecordSource::Shared(shares) => {
+                let share = shares.get(index)?;
+                share.records.get(share.index)
+            }
+            RecordSource::Sequenced(batch) => batch.get(index),
+        }
+    }
+}

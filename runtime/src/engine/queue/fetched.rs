@@ -1,0 +1,395 @@
+//! Hands out each record of a partition once, although the client does not, and notices the records that it skips.
+//!
+//! While a group rebalances, librdkafka pauses the partitions that stay with a member, and goes on behind the last record
+//! that was taken. It notes that place only when a whole batch is taken. So a batch that another thread takes at that very
+//! moment is fetched a second time, and a processor would write its results twice, in transactions that both count.
+//!
+//! That place also never moves back, except by a seek. After the client has started over in a recreated topic, every rebalance would
+//! return to the offset of the old one. All seeks are made here, between two batches, so that none meets a batch.
+
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+use rdkafka::error::{KafkaResult, RDKafkaErrorCode};
+use rdkafka::topic_partition_list::Offset;
+
+use super::gaps::{self, GapReporter};
+use super::recent::{Duplicates, RecentRecords};
+use crate::engine::group::recreated;
+use crate::engine::partition_state::PartitionState;
+use crate::librdkafka::{Batch, Fetched, PartitionQueue, TopicId};
+
+/// How long the leader may take to confirm a gap.
+const QUERY_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Recreating and refilling a topic interrupts its records for longer than this. An exactly-once service confirms the topic id
+/// after such a silence, which adds one request to the several of a transaction.
+const QUIET: Duration = Duration::from_millis(150);
+
+/// What a partition needs of its client besides the records. The calls block.
+pub(crate) trait PartitionClient: Send + Sync {
+    /// Makes the client fetch from an offset, and discards what it has fetched ahead.
+    fn seek(&self, offset: Offset) -> KafkaResult<()>;
+
+    /// The id that the topic has now.
+    fn topic_id(&self) -> Option<TopicId>;
+}
+
+/// An assigned partition.
+pub(crate) struct Assigned {
+    pub(crate) client: Box<dyn PartitionClient>,
+    pub(crate) partition_state: Arc<PartitionState>,
+    /// The offset at which it is assigned; none at its beginning.
+    pub(crate) start: Option<i64>,
+    /// Whether the service itself deletes the records of the topic, up to the offset that it has committed.
+    pub(crate) is_internal: bool,
+    pub(crate) gaps: GapReporter,
+}
+
+/// The fetched records of a partition, without those that come again.
+pub(crate) struct FetchedQueue {
+    queue: PartitionQueue,
+    assigned: Assigned,
+    /// What was handed out last. Nothing older comes again.
+    latest: Option<OffsetRange>,
+    /// The offset after everything that was taken from the client.
+    next: Option<i64>,
+    /// The offset after the last record that was handed out.
+    handed_out: Option<i64>,
+    /// Where the client has to continue before anything more is taken.
+    pending_seek: Option<Offset>,
+    /// Whether the client may have moved since the queue was last found empty.
+    may_have_moved: bool,
+    /// Whether a gap has stopped the service.
+    is_stopped: bool,
+    recent: RecentRecords,
+    duplicates: Option<Duplicates>,
+}
+
+/// Records that were handed out together.
+#[derive(Clone, Copy, Debug)]
+struct OffsetRange {
+    first: i64,
+    time_of_first: Option<i64>,
+    last: i64,
+}
+
+impl FetchedQueue {
+    pub(crate) fn new(queue: PartitionQueue, assigned: Assigned) -> Self {
+        Self {
+            queue,
+            latest: None,
+            next: assigned.start,
+            handed_out: assigned.start,
+            pending_seek: None,
+            may_have_moved: true,
+            is_stopped: false,
+            recent: RecentRecords::new(),
+            duplicates: None,
+            assigned,
+        }
+    }
+
+    /// The offset to commit once all records that were handed out are processed.
+    pub(crate) fn position(&self) -> Option<i64> {
+        self.handed_out
+    }
+
+    /// Hands out the records from `offset` on next, even if they were handed out before.
+    pub(crate) fn seek(&mut self, offset: i64) -> KafkaResult<()> {
+        self.restart_at(offset);
+        self.assigned.client.seek(Offset::Offset(offset))
+    }
+
+    /// Reads again from `committed`, or else from where the partition was assigned.
+    pub(crate) fn rewind(&mut self, committed: Option<i64>) {
+        let start = committed.or(self.assigned.start);
+        self.restart_at(start.unwrap_or_default());
+        (self.next, self.handed_out) = (start, start);
+        self.pending_seek = Some(start.map_or(Offset::Beginning, Offset::Offset));
+    }
+
+    /// Makes sure that no record before the `offset` of a checkpoint is handed out, unless the checkpoint is for an earlier topic of
+    /// this name. Returns whether it is for this one. To be called before the first batch.
+    pub(crate) fn resume(&mut self, offset: i64, id: Option<TopicId>) -> bool {
+        let Some((checkpointed, current)) = id.zip(self.assigned.partition_state.topic.id()) else { return true };
+        if checkpointed != current {
+            self.assigned.gaps.report_recreated(offset);
+            return false;
+        }
+        if let Some(start) = self.handed_out.filter(|start| *start < offset) {
+            let GapReporter { topic, partition, .. } = self.assigned.gaps;
+            tracing::warn!(
+                topic,
+                partition,
+                "the group's offset is {start}, behind the state; continuing at offset {offset}, where the state was checkpointed"
+            );
+            self.restart_at(offset);
+            self.pending_seek = Some(Offset::Offset(offset));
+        }
+        true
+    }
+
+    /// Up to `limit` records that are there; none only if the queue is empty. Waits only for a seek, and to confirm a gap or a topic id.
+    pub(crate) fn take(&mut self, limit: usize) -> Batch {
+        loop {
+            if !self.is_positioned() {
+                return self.queue.none();
+            }
+            let mut batch = self.queue.take(limit);
+            let taken = batch.len();
+            if taken > 0 {
+                // The client continues at its old offset in a recreated topic that is long enough.
+                let Assigned { client, partition_state, gaps, .. } = &self.assigned;
+                let was_quiet = self.recent.is_quiet_for(QUIET) && gaps.task_context.transactions.is_some();
+                partition_state.topic.confirm(if was_quiet { QUIET } else { recreated::LEASE }, || client.topic_id());
+                if partition_state.topic.is_outdated() {
+                    continue;
+                }
+            }
+            if self.begins_with_repeats(&batch)
+                && let Some(latest) = self.latest
+            {
+                batch.retain(|fetched| !is_record(fetched) || fetched.offset() > latest.last);
+            }
+            self.follow(&mut batch);
+            self.latest = OffsetRange::of(&batch).or(self.latest);
+            if let Some(duplicates) = &mut self.duplicates {
+                batch.retain(|fetched| !is_record(fetched) || !duplicates.contains(fetched));
+                self.duplicates.take_if(|duplicates| self.next.is_some_and(|next| duplicates.ends_before(next)));
+            }
+            if let Some(last) = records(&batch).next_back() {
+                self.handed_out = Some(last.offset() + 1);
+                self.recent.add(records(&batch));
+            }
+            self.may_have_moved |= taken > 0;
+            if taken < limit && self.may_have_moved && self.pending_seek.is_none() && !self.is_stopped {
+                self.may_have_moved = false;
+                self.follow_to_end();
+            }
+            if batch.len() > 0 || taken == 0 {
+                return batch;
+            }
+        }
+    }
+
+    /// Resolves when records may have come since the queue was last found empty. Cancel-safe.
+    pub(crate) async fn filled(&mut self) {
+        self.queue.filled().await;
+        self.may_have_moved = true;
+    }
+
+    /// Makes the seek that is due. Returns whether records may be taken. The polling thread wakes the task for the next attempt.
+    fn is_positioned(&mut self) -> bool {
+        if self.assigned.partition_state.topic.is_outdated() {
+            self.read_new_topic();
+        }
+        if let Some(offset) = self.pending_seek {
+            match self.assigned.client.seek(offset) {
+                Ok(()) => self.pending_seek = None,
+                Err(error) => tracing::debug!(topic = self.assigned.gaps.topic, "cannot seek now: {error}"),
+            }
+        }
+        self.pending_seek.is_none() && !self.is_stopped
+    }
+
+    /// Reads a recreated topic from its beginning, without the records that were handed out of it already.
+    fn read_new_topic(&mut self) {
+        self.assigned.partition_state.topic.adopt();
+        self.assigned.partition_state.rewind();
+        let recent = std::mem::replace(&mut self.recent, RecentRecords::new());
+        self.duplicates = self.handed_out.map(|end| recent.into_duplicates(end));
+        self.restart_at(0);
+        self.pending_seek = Some(Offset::Beginning);
+    }
+
+    fn restart_at(&mut self, offset: i64) {
+        (self.latest, self.next, self.handed_out) = (None, Some(offset), Some(offset));
+        self.recent = RecentRecords::new();
+    }
+
+    /// Checks that a batch continues the last one, and cuts it off at a gap that stops the service.
+    fn follow(&mut self, batch: &mut Batch) {
+        let (mut has_gone_back, mut log_start, mut allowed) = (false, None, 0);
+        for fetched in (0..batch.len()).filter_map(|index| batch.get(index)) {
+            let (offset, error) = (fetched.offset(), fetched.error());
+            if error.is_none_or(|error| error == RDKafkaErrorCode::PartitionEOF) {
+                let next = self.next.unwrap_or(offset);
+                has_gone_back |= offset < next && error.is_none();
+                if offset > next && !self.jump(&(next..offset), &mut log_start) {
+                    break;
+                }
+                self.next = Some(if error.is_none() { offset + 1 } else { offset.max(next) });
+            }
+            allowed += 1;
+        }
+        if self.is_stopped {
+            let mut indices = 0..;
+            batch.retain(|_| indices.next() < Some(allowed));
+        } else if has_gone_back {
+            self.start_over();
+        }
+    }
+
+    /// The client has started over by itself, because the topic was recreated or its log was truncated.
+    fn start_over(&mut self) {
+        let Assigned { client, partition_state, .. } = &self.assigned;
+        client.topic_id().into_iter().for_each(|id| partition_state.topic.observe(id));
+        partition_state.topic.adopt();
+        partition_state.set_vacant(0..0);
+        (self.recent, self.duplicates) = (RecentRecords::new(), None);
+        self.pending_seek = self.next.map(Offset::Offset);
+        self.is_positioned();
+    }
+
+    /// Passes the transaction markers after the last record, and a gap that no record follows. The queue is empty.
+    fn follow_to_end(&mut self) {
+        let Some(mut next) = self.next else { return };
+        let mut log_start = self.queue.cached_log_start();
+        if let Some(position) = self.queue.position().filter(|position| *position > next) {
+            if !self.jump(&(next..position - 1), &mut log_start) {
+                return;
+            }
+            next = position;
+        }
+        if let Some(gap) = log_start.and_then(|start| self.confirmed(&(next..start), start)) {
+            self.is_stopped = !self.assigned.gaps.report(&gap);
+            next = gap.end;
+        }
+        if self.is_stopped {
+            return;
+        }
+        self.next = Some(next);
+        if let Some(first) = self.handed_out.filter(|_| !self.assigned.is_internal) {
+            self.assigned.partition_state.set_vacant(first..next);
+        }
+    }
+
+    /// Reports a jump over these offsets if it is a gap. Returns whether reading continues.
+    fn jump(&mut self, offsets: &Range<i64>, log_start: &mut Option<i64>) -> bool {
+        *log_start = log_start.or_else(|| self.queue.cached_log_start());
+        if let Some(gap) = log_start.and_then(|start| self.confirmed(offsets, start)) {
+            self.is_stopped = !self.assigned.gaps.report(&gap);
+        }
+        !self.is_stopped
+    }
+
+    /// The gap in a jump. The cached log start offset can be that of a deleted topic with the same name, so the leader is asked too.
+    fn confirmed(&self, jump: &Range<i64>, cached: i64) -> Option<Range<i64>> {
+        gaps::deleted(jump, cached)?;
+        gaps::deleted(jump, self.queue.query_log_start(QUERY_TIMEOUT).map_or(cached, |start| start.min(cached)))
+    }
+
+    fn begins_with_repeats(&self, batch: &Batch) -> bool {
+        let both = self.latest.zip(records(batch).next());
+        both.is_some_and(|(latest, first)| latest.has(first.offset(), first.timestamp()))
+    }
+}
+
+impl std::fmt::Debug for FetchedQueue {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Once").field("latest", &self.latest).finish_non_exhaustive()
+    }
+}
+
+impl OffsetRange {
+    fn of(batch: &Batch) -> Option<Self> {
+        let (first, last) = (records(batch).next()?, records(batch).next_back()?);
+        Some(Self { first: first.offset(), time_of_first: first.timestamp(), last: last.offset() })
+    }
+
+    /// Whether this is one of the records. A topic that was made anew begins before them, or with a record of another time.
+    fn has(self, offset: i64, time: Option<i64>) -> bool {
+        if offset == self.first { time == self.time_of_first } else { (self.first..=self.last).contains(&offset) }
+    }
+}
+
+fn records(batch: &Batch) -> impl DoubleEndedIterator<Item = Fetched<'_>> {
+    (0..batch.len()).filter_map(|index| batch.get(index)).filter(|fetched| is_record(*fetched))
+}
+
+fn is_record(fetched: Fetched<'_>) -> bool {
+    fetched.error().is_none()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+    use std::time::{Duration, Instant};
+
+    use rdkafka::consumer::{BaseConsumer, Consumer as _};
+    use rdkafka::mocking::MockCluster;
+    use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
+    use rdkafka::{ClientConfig, Offset, TopicPartitionList};
+
+    use super::*;
+    use crate::engine::worker::TaskContext;
+    use crate::service::context::ServiceInfo;
+    use crate::service::metrics::Metrics;
+    use crate::service::settings::OnGap;
+    use crate::testing::context;
+
+    const PATIENCE: Duration = Duration::from_mins(1);
+
+    impl PartitionClient for Arc<BaseConsumer> {
+        fn seek(&self, offset: Offset) -> KafkaResult<()> {
+            (**self).seek("orders", 0, offset, PATIENCE)
+        }
+
+        fn topic_id(&self) -> Option<TopicId> {
+            None
+        }
+    }
+
+    /// Writes a record for each of `times` to `topic`.
+    fn write(config: &ClientConfig, topic: &str, times: impl Iterator<Item = i64>) {
+        let producer: BaseProducer = config.create().unwrap();
+        for time in times {
+            producer.send(BaseRecord::<(), str>::to(topic).partition(0).payload("v").timestamp(time)).unwrap();
+        }
+        producer.flush(PATIENCE).unwrap();
+    }
+
+    fn offsets(once: &mut FetchedQueue, count: usize, limit: usize) -> Vec<i64> {
+        let (mut offsets, began) = (Vec::new(), Instant::now());
+        while offsets.len() < count {
+            assert!(began.elapsed() < PATIENCE, "only {offsets:?} have come");
+            offsets.extend(records(&once.take(limit.min(count - offsets.len()))).map(Fetched::offset));
+        }
+        offsets
+    }
+
+    /// No broker can make a rebalance meet a batch on demand. A seek does to the queue what that meeting does.
+    #[test]
+    fn a_batch_that_is_fetched_again_is_handed_out_once_and_a_new_beginning_is_not_held_back() {
+        let cluster = MockCluster::new(1).unwrap();
+        cluster.create_topic("orders", 1, 1).unwrap();
+        let mut config = ClientConfig::new();
+        write(config.set("bootstrap.servers", cluster.bootstrap_servers()), "orders", 1..=20);
+        let client: Arc<BaseConsumer> = Arc::new(config.set("group.id", "shop").create().unwrap());
+        let info = ServiceInfo { topology: "shop", name: "billing" };
+        let task_context = Arc::new(TaskContext::plain(context(info), Metrics::new().consumed("orders")));
+        let gaps = GapReporter { topic: "orders", partition: 0, on_gap: OnGap::Warn, task_context };
+        let (seeking, partition_state) = (Box::new(Arc::clone(&client)), Arc::new(PartitionState::new(0)));
+        let assigned = Assigned { client: seeking, partition_state, start: None, is_internal: false, gaps };
+        let mut once = FetchedQueue::new(PartitionQueue::open(&client, "orders", 0).unwrap(), assigned);
+        let mut assigned = TopicPartitionList::new();
+        assigned.add_partition_offset("orders", 0, Offset::Beginning).unwrap();
+        client.assign(&assigned).unwrap();
+        let go_back_to = |offset: i64| PartitionClient::seek(&client, Offset::Offset(offset)).unwrap();
+
+        assert_eq!(offsets(&mut once, 10, 5), Vec::from_iter(0..10));
+        go_back_to(once.latest.unwrap().first);
+        assert_eq!(offsets(&mut once, 10, 2), Vec::from_iter(10..20));
+        go_back_to(0);
+        assert_eq!(offsets(&mut once, 3, 5), [0, 1, 2]);
+    }
+
+    #[test]
+    fn the_first_record_of_a_topic_that_was_made_anew_is_no_repeat() {
+        let latest = OffsetRange { first: 0, time_of_first: Some(100), last: 4 };
+        assert!(latest.has(0, Some(100)) && latest.has(4, Some(104)));
+        assert!(!latest.has(0, Some(900)) && !latest.has(5, Some(105)));
+    }
+}

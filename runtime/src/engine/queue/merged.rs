@@ -1,0 +1,167 @@
+//! Records and control items in the order in which a task processes them.
+
+use std::fmt;
+use std::pin::Pin;
+use std::sync::Arc;
+
+use rdkafka::error::RDKafkaErrorCode;
+
+use super::{Closed, RecordQueue, Records};
+use crate::engine::RawRecord;
+use crate::engine::partition_state::PartitionState;
+use crate::engine::watermark::{Marker, Stamp, UNBOUNDED, UNKNOWN};
+use crate::record::owned::OwnedRecord;
+
+/// The inputs of a task, merged into one order that is not that of their offsets.
+pub(crate) trait MergedInputs: fmt::Debug + Send + Sync {
+    /// Gives the inputs back, and discards what was read from them.
+    fn into_inputs(self: Box<Self>) -> Vec<RecordQueue>;
+
+    /// Releases all that has arrived from now on. A replay ends with this, because it cannot leave records in a shuffle.
+    fn force(&mut self);
+
+    /// Up to `limit` items whose turn has come. Never waits.
+    fn take(&mut self, limit: usize) -> MergedBatch;
+
+    /// Whether items wait for their turn.
+    fn has_items(&self) -> bool;
+
+    /// Whether a call of [`take`](Self::take) stopped reading before it had all that has arrived.
+    fn has_more(&self) -> bool;
+
+    /// Whether this task and all upstream tasks have processed all their input.
+    fn is_drained(&self) -> bool;
+
+    /// The offset of each input that may be committed once all released items are processed.
+    fn positions(&self) -> Vec<Option<i64>>;
+
+    /// Tells the lanes of shuffles how far they are read, and `report` what the client had to say about them. An error has to end the
+    /// service.
+    fn check(
+        &mut self,
+        partition_states: &[Arc<PartitionState>],
+        report: &mut dyn FnMut(usize, RDKafkaErrorCode),
+    ) -> Result<(), String>;
+
+    /// Resolves when there may be items again. Cancel-safe.
+    fn filled(&mut self) -> Pin<Box<dyn Future<Output = Result<(), Closed>> + Send + '_>>;
+}
+
+/// The output of [`MergedInputs`].
+#[derive(Debug, Default)]
+pub(crate) struct MergedBatch {
+    pub(crate) items: Vec<Item>,
+    /// For each item, one for each input; empty if the task does not track event time.
+    pub(crate) bounds: Vec<Bound>,
+    pub(crate) partition: i32,
+}
+
+/// A record, or something else that happened in an input.
+#[derive(Debug)]
+pub(crate) struct Item {
+    pub(crate) input: usize,
+    pub(crate) payload: Payload,
+    pub(crate) kind: Kind,
+    pub(crate) offset: i64,
+    /// The event time by which it was merged.
+    pub(crate) time: i64,
+    /// The offset that may be committed once it is processed. For a shuffle, that of the oldest record that is still buffered.
+    pub(crate) resume: i64,
+}
+
+#[derive(Debug)]
+pub(crate) enum Payload {
+    None,
+    /// A position in what was fetched.
+    Fetched(Arc<Records>, usize),
+    Buffered(Box<OwnedRecord>),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Kind {
+    /// A record of a direct input.
+    Direct,
+    /// A record of a shuffle.
+    Shuffled(Option<Stamp>),
+    Marker(Marker),
+    /// A control record of a shuffle that is skipped.
+    Skipped,
+    /// The end of a direct input.
+    End,
+    /// A record whose schema has to be fetched before its event time is known. It comes again after that.
+    Probe,
+}
+
+/// How far one input lets watermarks advance.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Bound {
+    /// The minimum watermark of its partitions or channels that are not idle.
+    pub(crate) active: i64,
+    /// The minimum hold of its idle channels.
+    pub(crate) hold: i64,
+}
+
+impl Bound {
+    pub(crate) const NONE: Self = Self { active: UNBOUNDED, hold: UNBOUNDED };
+    pub(crate) const BLOCKED: Self = Self::at(UNKNOWN);
+
+    pub(crate) const fn at(active: i64) -> Self {
+        Self { active, hold: UNBOUNDED }
+    }
+}
+
+/// The place of a record in its batch.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Sequenced<'a> {
+    batch: &'a MergedBatch,
+    index: usize,
+}
+
+impl Kind {
+    /// Whether the stages of the flow see it.
+    pub(crate) fn is_record(&self) -> bool {
+        matches!(self, Self::Direct | Self::Shuffled(_))
+    }
+
+    /// Whether it comes from a shuffle, whose offsets are not processed in order.
+    pub(crate) fn is_reordered(&self) -> bool {
+        matches!(self, Self::Shuffled(_) | Self::Marker(_) | Self::Skipped)
+    }
+}
+
+impl MergedBatch {
+    pub(crate) fn len(&self) -> usize {
+        self.items.len()
+    }
+
+    pub(crate) fn input(&self, index: usize) -> usize {
+        self.items.get(index).map_or(0, |item| item.input)
+    }
+
+    /// Whether anything in it shows that the input has moved.
+    pub(crate) fn has_news(&self) -> bool {
+        self.items.iter().any(|item| !matches!(item.kind, Kind::Marker(Marker { is_repeat: true, .. })))
+    }
+
+    #[inline]
+    pub(crate) fn get(&self, index: usize) -> Option<Result<RawRecord<'_>, RDKafkaErrorCode>> {
+        let item = self.items.get(index)?;
+        let raw = match &item.payload {
+            Payload::None => Ok(RawRecord::empty(self.partition, item.offset)),
+            Payload::Fetched(records, index) => records.get(*index)?,
+            Payload::Buffered(record) => Ok(RawRecord::given(record)),
+        };
+        Some(raw.map(|raw| raw.sequenced(item.input, Sequenced { batch: self, index })))
+    }
+}
+
+impl<'a> Sequenced<'a> {
+    pub(crate) fn item(self) -> &'a Item {
+        &self.batch.items[self.index]
+    }
+
+    /// The bounds of all inputs just before the item.
+    pub(crate) fn bounds(self, inputs: usize) -> &'a [Bound] {
+        &self.batch.bounds[self.index * inputs..][..inputs]
+    }
+}

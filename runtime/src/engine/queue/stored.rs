@@ -1,0 +1,77 @@
+//! A partition in memory that can be read again and reports its end, as one of a cluster does.
+
+use std::collections::VecDeque;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use tokio::sync::Notify;
+
+use crate::record::owned::OwnedRecord;
+
+/// The writing and the reading side of such a partition; clones share it.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct MemoryPartition(Arc<(Mutex<MemoryLog>, Notify)>);
+
+#[derive(Debug, Default)]
+struct MemoryLog {
+    records: VecDeque<OwnedRecord>,
+    /// The position of the reader among them.
+    next: usize,
+    /// The end offset, if no more records are on their way.
+    end: Option<i64>,
+    /// Whether records stay after they are read, so that the reader can seek.
+    is_retained: bool,
+}
+
+impl MemoryPartition {
+    /// One whose reader can seek.
+    #[cfg(test)]
+    pub(crate) fn retained() -> Self {
+        let new = Self::default();
+        new.log().is_retained = true;
+        new
+    }
+
+    fn log(&self) -> MutexGuard<'_, MemoryLog> {
+        self.0.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Appends a record, whose offset is above those before it.
+    pub(crate) fn push(&self, record: OwnedRecord) {
+        let mut log = self.log();
+        log.records.push_back(record);
+        log.end = None;
+        self.0.1.notify_one();
+    }
+
+    /// Says where the partition ends for now, or that more records are on their way.
+    pub(crate) fn set_end(&self, end: Option<i64>) {
+        if std::mem::replace(&mut self.log().end, end) != end {
+            self.0.1.notify_one();
+        }
+    }
+
+    pub(super) fn take(&self, limit: usize) -> Vec<OwnedRecord> {
+        let mut log = self.log();
+        let (first, end) = (log.next, log.records.len().min(log.next + limit));
+        if !log.is_retained {
+            return log.records.drain(..end).collect();
+        }
+        log.next = end;
+        log.records.range(first..end).cloned().collect()
+    }
+
+    pub(super) fn seek(&self, offset: i64) {
+        let mut log = self.log();
+        log.next = log.records.partition_point(|record| record.offset < offset);
+    }
+
+    /// The end offset, if the reader is there.
+    pub(super) fn end(&self) -> Option<i64> {
+        let log = self.log();
+        log.end.filter(|_| log.next == log.records.len())
+    }
+
+    pub(super) async fn filled(&self) {
+        self.0.1.notified().await;
+    }
+}

@@ -1,0 +1,208 @@
+//! A consumed record as bytes, where the client has put them.
+
+use std::sync::Arc;
+
+use super::failure::{Failure, Side};
+use super::queue::merged::Sequenced;
+use crate::librdkafka::{self, Fetched, Header};
+use crate::record::message::{Headers, Message};
+use crate::record::owned::OwnedRecord;
+use crate::schema::format::Format;
+use crate::schema::topic::Topic;
+use crate::schema::topic_schemas::{SideSchemas, TopicSchemas, Undecodable};
+
+/// One record, not decoded. Its bytes stay until it is done with, so that every try begins from the same ones.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct RawRecord<'a> {
+    /// Which of the topics it is from that are read together.
+    pub(crate) input: usize,
+    pub(crate) partition: i32,
+    pub(crate) offset: i64,
+    pub(crate) timestamp: Option<i64>,
+    pub(crate) key: Option<&'a [u8]>,
+    pub(crate) value: Option<&'a [u8]>,
+    headers: RawHeaders<'a>,
+    /// How many of the last headers are nobody's business.
+    hidden_headers: usize,
+    /// Its place among the merged inputs of its task, if they were merged.
+    pub(crate) sequence: Option<Sequenced<'a>>,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum RawHeaders<'a> {
+    Fetched(librdkafka::Headers<'a>),
+    Given(&'a [(Vec<u8>, Option<Vec<u8>>)]),
+}
+
+impl<'a> RawRecord<'a> {
+    pub(crate) fn fetched(record: Fetched<'a>) -> Self {
+        Self {
+            input: 0,
+            partition: record.partition(),
+            offset: record.offset(),
+            timestamp: record.timestamp(),
+            key: record.key(),
+            value: record.value(),
+            headers: RawHeaders::Fetched(record.headers()),
+            hidden_headers: 0,
+            sequence: None,
+        }
+    }
+
+    pub(crate) fn given(record: &'a OwnedRecord) -> Self {
+        let OwnedRecord { partition, offset, timestamp, key, value, headers } = record;
+        Self {
+            input: 0,
+            partition: *partition,
+            offset: *offset,
+            timestamp: *timestamp,
+            key: key.as_deref(),
+            value: value.as_deref(),
+            headers: RawHeaders::Given(headers),
+            hidden_headers: 0,
+            sequence: None,
+        }
+    }
+
+    /// The headers as they are, in order.
+    pub(crate) fn headers(&self) -> Vec<Header<'a>> {
+        let mut headers: Vec<Header<'a>> = match self.headers {
+            RawHeaders::Fetched(headers) => headers.iter().collect(),
+            RawHeaders::Given(headers) => {
+                headers.iter().map(|(name, value)| (name.as_slice(), value.as_deref())).collect()
+            }
+        };
+        headers.truncate(headers.len().saturating_sub(self.hidden_headers));
+        headers
+    }
+
+    /// The same record without the last `count` headers.
+    pub(crate) fn without_headers(&self, count: usize) -> Self {
+        Self { hidden_headers: self.hidden_headers + count, ..*self }
+    }
+
+    /// Whether it is data, and not a control item of a sequencer.
+    #[inline]
+    pub(crate) fn is_record(&self) -> bool {
+        if let Some(sequence) = self.sequence {
+            return sequence.item().kind.is_record();
+        }
+        true
+    }
+
+    /// Whether it directly follows the last processed record of its partition.
+    #[inline]
+    pub(crate) fn is_in_order(&self) -> bool {
+        if let Some(sequence) = self.sequence {
+            return sequence.item().kind == crate::engine::queue::merged::Kind::Direct;
+        }
+        true
+    }
+
+    /// The offset that may be committed once it is processed.
+    #[inline]
+    pub(crate) fn resume(&self) -> i64 {
+        if let Some(sequence) = self.sequence {
+            return sequence.item().resume;
+        }
+        self.offset + 1
+    }
+
+    /// Decodes both sides for as long as `take` looks at them: a text or bytes are not copied for that.
+    #[inline]
+    pub(crate) fn lend<K: Format, V: Format, R>(
+        &self,
+        _: &Topic<K, V>,
+        schemas: &TopicSchemas,
+        take: impl FnOnce(&K::Borrowed, &V::Borrowed) -> R,
+    ) -> Result<R, Failure> {
+        let lent = K::lend(self.key, &schemas.key, |key| {
+            let value = V::lend(self.value, &schemas.value, |value| take(key, value));
+            value.map_err(|cause| failure(Side::Value, &schemas.value, cause))
+        });
+        lent.map_err(|cause| failure(Side::Key, &schemas.key, cause))?
+    }
+
+    /// Decodes both sides.
+    #[inline]
+    pub(crate) fn decode<K: Format, V: Format>(
+        &self,
+        topic: &Topic<K, V>,
+        schemas: &TopicSchemas,
+    ) -> Result<Message<K::Value, V::Value>, Failure> {
+        let key = K::decode(self.key, &schemas.key);
+        let value = V::decode(self.value, &schemas.value);
+        Ok(Message {
+            key: key.map_err(|cause| failure(Side::Key, &schemas.key, cause))?,
+            value: value.map_err(|cause| failure(Side::Value, &schemas.value, cause))?,
+            topic: topic.name(),
+            partition: self.partition,
+            offset: self.offset,
+            timestamp: self.timestamp,
+            headers: self.decoded_headers(),
+        })
+    }
+
+    /// The headers as a person sees them.
+    pub(crate) fn decoded_headers(&self) -> Headers {
+        if matches!(self.headers, RawHeaders::Fetched(headers) if headers.is_empty()) {
+            return Headers::default();
+        }
+        let text = |name: &[u8]| String::from_utf8_lossy(name).into_owned();
+        self.headers().into_iter().map(|(name, value)| (text(name), value.map(<[u8]>::to_vec))).collect()
+    }
+}
+
+impl<'a> RawRecord<'a> {
+    /// One that stands for a control item.
+    pub(crate) fn empty(partition: i32, offset: i64) -> Self {
+        let headers = RawHeaders::Given(&[]);
+        Self {
+            input: 0,
+            partition,
+            offset,
+            timestamp: None,
+            key: None,
+            value: None,
+            headers,
+            hidden_headers: 0,
+            sequence: None,
+        }
+    }
+
+    /// The same record as an item of a sequencer.
+    #[inline]
+    pub(crate) fn sequenced(self, input: usize, sequence: Sequenced<'a>) -> Self {
+        Self { input, sequence: Some(sequence), ..self }
+    }
+
+    fn each_header(&self) -> impl Iterator<Item = Header<'a>> + use<'a> {
+        let (fetched, given) = match self.headers {
+            RawHeaders::Fetched(headers) => (Some(headers.iter()), &[][..]),
+            RawHeaders::Given(headers) => (None, headers),
+        };
+        fetched.into_iter().flatten().chain(given.iter().map(|(name, value)| (name.as_slice(), value.as_deref())))
+    }
+
+    /// The value of the last header of this name; empty if it is null.
+    pub(crate) fn header(&self, name: &str) -> Option<&'a [u8]> {
+        let last = self.each_header().filter(|(other, _)| *other == name.as_bytes()).last();
+        last.map(|(_, value)| value.unwrap_or_default())
+    }
+
+    /// A copy that owns its bytes, without the headers of one name.
+    pub(crate) fn to_given(self, without: &str) -> OwnedRecord {
+        let headers = self.each_header().filter(|(name, _)| *name != without.as_bytes());
+        let headers = headers.map(|(name, value)| (name.to_vec(), value.map(<[u8]>::to_vec))).collect();
+        let (key, value) = (self.key.map(<[u8]>::to_vec), self.value.map(<[u8]>::to_vec));
+        OwnedRecord { partition: self.partition, offset: self.offset, timestamp: self.timestamp, key, value, headers }
+    }
+}
+
+#[cold]
+fn failure(side: Side, schemas: &Arc<SideSchemas>, cause: Undecodable) -> Failure {
+    match cause {
+        Undecodable::UnknownId(id) => Failure::UnknownSchema { schemas: Arc::clone(schemas), id },
+        cause => Failure::Undecodable { side, cause },
+    }
+}

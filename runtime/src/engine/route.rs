@@ -1,0 +1,101 @@
+//! Connects a subscribed topic to the tasks that process its partitions, whatever their type.
+
+use std::pin::Pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::runtime;
+use tokio::task::JoinHandle;
+
+use super::key_parallelism::KeyParallelism;
+use super::partition_state::PartitionState;
+use super::queue::RecordQueue;
+use super::task::Lifecycle;
+use super::worker::{TaskContext, Worker};
+use super::{EngineTask, Failure, RawRecord, Task, offline};
+use crate::client::producer::AckTracker;
+use crate::schema::topic_schemas::TopicSchemas;
+use crate::service::context::Context;
+
+/// A [`Task`] of any type.
+pub(crate) trait Route: Send + Sync {
+    fn schemas(&self) -> &TopicSchemas;
+
+    fn delay(&self) -> Duration;
+
+    /// The topics that are read together with this one, itself included: a task begins with a partition of each.
+    fn together(&self) -> Vec<&'static str> {
+        vec![self.schemas().topic]
+    }
+
+    /// Whether time passes for its tasks without records.
+    fn passes_time(&self) -> bool {
+        false
+    }
+
+    /// Whether its tasks have to be told where their partitions end.
+    fn needs_ends(&self) -> bool;
+
+    /// Handles one record that was read elsewhere.
+    fn handle_once<'a>(
+        &'a self,
+        raw: &'a RawRecord<'a>,
+        context: &'a Context,
+        acks: &'a mut AckTracker,
+    ) -> Pin<Box<dyn Future<Output = Result<(), Failure>> + Send + 'a>>;
+
+    /// Begins the task of one partition on `runtime`.
+    fn spawn(
+        self: Arc<Self>,
+        partition_state: Arc<PartitionState>,
+        record_queue: RecordQueue,
+        task_context: Arc<TaskContext>,
+        runtime: &runtime::Handle,
+    ) -> JoinHandle<()>;
+
+    /// One partition, and those that are read together with it, for whoever handles their records without a group.
+    fn bench(self: Arc<Self>) -> Box<dyn offline::OfflineTask>;
+}
+
+impl<H: EngineTask> Route for H {
+    fn schemas(&self) -> &TopicSchemas {
+        Task::schemas(self)
+    }
+
+    fn delay(&self) -> Duration {
+        Task::delay(self)
+    }
+
+    fn needs_ends(&self) -> bool {
+        Lifecycle::needs_ends(self)
+    }
+
+    fn handle_once<'a>(
+        &'a self,
+        raw: &'a RawRecord<'a>,
+        context: &'a Context,
+        acks: &'a mut AckTracker,
+    ) -> Pin<Box<dyn Future<Output = Result<(), Failure>> + Send + 'a>> {
+        Box::pin(async move { self.process(raw, context, &mut self.new_state(), acks).await })
+    }
+
+    fn spawn(
+        self: Arc<Self>,
+        partition_state: Arc<PartitionState>,
+        record_queue: RecordQueue,
+        task_context: Arc<TaskContext>,
+        runtime: &runtime::Handle,
+    ) -> JoinHandle<()> {
+        match task_context.width {
+            1 => runtime.spawn(Worker::new(self, partition_state, record_queue, task_context).run()),
+            // What calls this is a thread of the client, on which no task can be begun.
+            width => runtime.spawn(async move {
+                KeyParallelism::new(self, partition_state, record_queue, task_context, width).run().await
+            }),
+        }
+    }
+
+    fn bench(self: Arc<Self>) -> Box<dyn offline::OfflineTask> {
+        Box::new(offline::OfflineRunner::new(self))
+    }
+}

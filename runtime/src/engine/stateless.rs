@@ -1,0 +1,85 @@
+//! The task of a stateless flow: a function that turns each record into any number of records.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use super::application::TaskResources;
+use super::output::Output;
+use super::queue::Records;
+use super::task::SimpleTask;
+use super::{Failure, RawRecord, Task};
+use crate::client::producer::AckTracker;
+use crate::record::error::HandlerError;
+use crate::schema::topic_schemas::TopicSchemas;
+use crate::service::context::Context;
+use crate::service::panics;
+
+/// Reads a record and gives it to the flow; the inner result is the flow's.
+pub(crate) trait RecordFn:
+    Fn(&RawRecord<'_>, &TopicSchemas, &mut Output) -> Result<Result<(), HandlerError>, Failure> + Send + Sync + 'static
+{
+}
+
+impl<F> RecordFn for F where
+    F: Fn(&RawRecord<'_>, &TopicSchemas, &mut Output) -> Result<Result<(), HandlerError>, Failure>
+        + Send
+        + Sync
+        + 'static
+{
+}
+
+/// A stateless sub-topology.
+pub(crate) struct StatelessTask<P> {
+    pub(crate) schemas: TopicSchemas,
+    pub(crate) pass: P,
+    pub(crate) resources: TaskResources,
+}
+
+impl<P: RecordFn> StatelessTask<P> {
+    /// Passes a record through the stages, and leaves their output to be written.
+    #[inline]
+    pub(crate) async fn apply(&self, raw: &RawRecord<'_>, output: &mut Output) -> Result<(), Failure> {
+        output.enrichment.take(raw, &self.schemas).await?;
+        output.clear();
+        match catch_unwind(AssertUnwindSafe(|| (self.pass)(raw, &self.schemas, output))) {
+            Ok(passed) => passed?.map_err(Failure::Handler),
+            Err(payload) => Err(Failure::Handler(HandlerError::reject(panics::message(&*payload)))),
+        }
+    }
+}
+
+impl<P: RecordFn> SimpleTask for StatelessTask<P> {}
+
+impl<P: RecordFn> Task for StatelessTask<P> {
+    type State = Output;
+
+    fn new_state(&self) -> Output {
+        self.resources.output()
+    }
+
+    fn schemas(&self) -> &TopicSchemas {
+        &self.schemas
+    }
+
+    fn may_wait(&self) -> bool {
+        false
+    }
+
+    fn publish(&self, output: &mut Output) {
+        output.tell_counts();
+    }
+
+    fn look_ahead(&self, records: &Records, output: &mut Output) {
+        output.enrichment.look_ahead(records, |_| &self.schemas);
+    }
+
+    async fn process(
+        &self,
+        raw: &RawRecord<'_>,
+        _: &Context,
+        output: &mut Output,
+        acks: &mut AckTracker,
+    ) -> Result<(), Failure> {
+        self.apply(raw, output).await?;
+        output.write(Some(raw), acks).await
+    }
+}

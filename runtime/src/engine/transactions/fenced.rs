@@ -1,0 +1,124 @@
+//! Replaces transactional clients that are fenced or have failed, and finds out whether their last commit succeeded.
+//!
+//! Brokers fence a producer when its transaction times out, as after a pause or an outage, and when another process starts with its
+//! transactional id. The error is the same. A timeout fences only the client whose transaction was open, whereas another process
+//! fences both clients. The first fencing is always recovered. Between two processes with one id, the earlier one is therefore the
+//! first to be fenced twice, and it exits.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::writers::Writers;
+use super::{Committing, PendingCommit, ProcessedOffset, STEP, TICK};
+use crate::client::producer::acks::AckBatch;
+use crate::engine::worker::RollbackCause;
+use crate::service::ServiceError;
+use crate::service::backoff::Backoff;
+
+/// A fencing within this time of the last recovery may be the work of another process.
+const RIVALRY: Duration = Duration::from_mins(10);
+/// How long another process is given to initialize its second client.
+const RIVAL_START: Duration = Duration::from_secs(3);
+/// The shortest time between two recoveries.
+const MIN_INTERVAL: Duration = Duration::from_secs(1);
+
+/// A topic and the number of one of its partitions.
+type Partition = (&'static str, i32);
+
+impl Committing {
+    /// Replaces both clients after `error`, which ends their open transaction. Returns an error if the service has to end.
+    pub(super) fn recover(&mut self, error: ServiceError) -> Result<(), ServiceError> {
+        let ServiceError::Fatal { reason } = &error else { return Err(error) };
+        // During a shutdown the id may belong to the process that succeeds this one.
+        if self.writer().is_rejected() || (self.writer().is_fenced() && self.ending.is_set()) {
+            return Err(error);
+        }
+        if self.has_rival() {
+            let help =
+                "another process uses the same transactional id. Give each process on a host its own TOPOLOGY_INSTANCE";
+            return Err(ServiceError::Fatal { reason: format!("{reason}\n  help: {help}") });
+        }
+        tracing::warn!("the transactional producer has failed and is replaced: {reason}");
+        self.producer.shared.client.note_error(reason);
+        if let Some(since) = self.writers.since {
+            self.pause(MIN_INTERVAL.saturating_sub(self.writer().now() - since));
+        }
+        let mut backoff = Backoff::startup();
+        loop {
+            self.writers = Writers::successors(&self.producer, self.writer().now())?;
+            match self.init() {
+                Ok(()) => break,
+                Err(cause) if self.writer().is_rejected() || self.ending.is_set() => return Err(super::fatal(&cause)),
+                Err(cause) => tracing::warn!("the new transactional producer cannot be initialized yet: {cause}"),
+            }
+            self.pause(backoff.pause());
+        }
+        self.forget_failures();
+        self.resolve_attempted();
+        Ok(())
+    }
+
+    /// Whether this is a repeated fencing that has also hit the client without an open transaction.
+    fn has_rival(&mut self) -> bool {
+        let is_repeated = self.writers.since.is_some_and(|since| self.writer().now() - since < RIVALRY);
+        let Some(end) = self.open.iter().flat_map(|unit| &unit.ends).next() else { return false };
+        if !is_repeated || !self.writer().is_fenced() {
+            return false;
+        }
+        let offsets = [(end.topic, end.partition_state.partition(), end.end)];
+        self.pause(RIVAL_START);
+        let group = loop {
+            match self.group.get().and_then(|group| group.metadata()) {
+                Some(group) => break group,
+                None if self.ending.is_set() => return false,
+                None => self.pause(TICK),
+            }
+        };
+        // The coordinator checks the epoch of a client that adds offsets. They are never committed.
+        self.writers.next();
+        let writer = self.writer();
+        writer.begin().and_then(|()| self.persist(|| writer.send_offsets(&offsets, &self.note, &group, STEP))).ok();
+        self.persist(|| writer.abort(STEP)).ok();
+        writer.is_fenced()
+    }
+
+    /// The last commit may have succeeded, with only its response lost. No transaction is open any more, so the group's offsets
+    /// tell, provided that the transaction moved one. If they do not, its tasks restart from what is committed.
+    fn resolve_attempted(&mut self) {
+        let count = std::mem::take(&mut self.attempted).min(self.open.len());
+        let attempted = &self.open[..count];
+        let partitions: Vec<Partition> = ends(attempted, |_| true).into_keys().collect();
+        let committed: BTreeMap<Partition, Option<i64>> = loop {
+            if partitions.is_empty() {
+                return;
+            }
+            match self.group.get().and_then(|group| group.committed(&partitions)) {
+                Some(committed) => break partitions.into_iter().zip(committed).collect(),
+                None if self.ending.is_set() => return self.open.drain(..).for_each(PendingCommit::abandon),
+                None => self.pause(TICK),
+            }
+        };
+        // The offsets have to be equal, not merely as high: they go back when a topic is recreated.
+        let moved = ends(attempted, |handled| handled.has_moved);
+        let matches = moved.iter().filter(|(partition, end)| committed[*partition] == Some(**end)).count();
+        let has_output = attempted.iter().any(|unit| unit.written.len() > 0);
+        if matches == 0 && !(moved.is_empty() && has_output) {
+            return;
+        }
+        let mut settling = AckBatch::new(self.producer.shared.client.ack_registry());
+        for unit in self.open.drain(..count) {
+            if matches > 0 && matches == moved.len() {
+                settling.settle(unit.receipt, Ok(()));
+            } else if let Some(rollback) = unit.rollback {
+                rollback.request(RollbackCause::InDoubt { committed: committed.clone() });
+            }
+        }
+        self.open.retain(|unit| !unit.is_lost());
+    }
+}
+
+/// The last offset of each partition, among the ends that `is_wanted` holds for.
+fn ends(units: &[PendingCommit], is_wanted: fn(&ProcessedOffset) -> bool) -> BTreeMap<Partition, i64> {
+    let all = units.iter().flat_map(|unit| &unit.ends).filter(|handled| is_wanted(handled));
+    all.map(|handled| ((handled.topic, handled.partition_state.partition()), handled.end)).collect()
+}

@@ -1,0 +1,96 @@
+//! Finds the record that a broker refuses, and probes doubtful records.
+//!
+//! A broker refuses a whole batch, and that aborts the transaction. The units are then committed one at a time, first in small batches
+//! and then, from the refused batch on, record by record.
+
+use super::{Aborted, Committing};
+use crate::client::producer::probe::Probe;
+use crate::engine::worker::RollbackCause;
+use crate::record::error::{DisplayKey, SendError};
+use crate::service::ServiceError;
+
+/// The size of those batches.
+const BATCH_BYTES: usize = 16 << 10;
+const BATCH_RECORDS: usize = 128;
+
+/// The record of the first unit that a topic refuses.
+pub(super) struct RefusedOutput {
+    /// The place of the input record behind it.
+    place: usize,
+    key: Option<Vec<u8>>,
+    pub(super) error: SendError,
+}
+
+impl Committing {
+    /// Writes the first unit in small batches, and each record from number `singly_from` on in a batch of its own.
+    pub(super) fn write_first(&self, singly_from: usize) -> Result<(), Aborted> {
+        let unit = &self.open[0];
+        // A unit with origins is short.
+        let singly_from = if unit.origins.is_some() { 0 } else { singly_from };
+        let in_batch = |first| {
+            move |aborted| {
+                if let Aborted::Refused(refusal) = aborted { Aborted::Batch(first, refusal) } else { aborted }
+            }
+        };
+        let (mut first, mut next, mut bytes) = (0, 0, 0);
+        unit.written.each(|place, record| {
+            let is_alone = next >= singly_from;
+            if next > first && (is_alone || next - first >= BATCH_RECORDS || bytes + record.bytes() > BATCH_BYTES) {
+                self.flush().map_err(in_batch(first))?;
+                (first, bytes) = (next, 0);
+            }
+            (next, bytes) = (next + 1, bytes + record.bytes());
+            if !is_alone {
+                return self.write_one(record).map_err(in_batch(first));
+            }
+            first = next;
+            self.write_one(record).and_then(|()| self.flush()).map_err(|aborted| {
+                let Aborted::Refused(refusal) = aborted else { return aborted };
+                let error = self.producer.error_of(refusal);
+                if let SendError::Refused { .. } = error {
+                    self.producer.shared.client.limits().learn(record, refusal.code, unit.written.len());
+                }
+                Aborted::Record(RefusedOutput { place, key: record.key.map(<[u8]>::to_vec), error })
+            })
+        })?;
+        self.flush().map_err(in_batch(first))
+    }
+
+    /// Skips or dead-letters the input record behind a refused output.
+    ///
+    /// If that record cannot be separated from its unit, or has to stop the service, its task is rolled back. The record then fails
+    /// when it is processed again, and those before it are committed.
+    pub(super) fn fail_origin(
+        &mut self,
+        RefusedOutput { place, key, error }: RefusedOutput,
+    ) -> Result<(), ServiceError> {
+        let unit = &mut self.open[0];
+        match unit.origins.as_ref().map(|origins| origins.give_up(place, error.clone(), &mut unit.written)) {
+            Some(Err(_)) if matches!(error, SendError::Refused { .. }) => {}
+            Some(outcome) => return outcome,
+            None => {}
+        }
+        let Some(rollback) = &unit.rollback else { return Err(ServiceError::Lost(error)) };
+        rollback.request(RollbackCause::Refused { error, key: key.map(|key| DisplayKey(&key).to_string()) });
+        Ok(())
+    }
+
+    /// Answers the probes that wait. No transaction is open.
+    pub(super) fn answer_probes(&mut self) -> Result<(), ServiceError> {
+        while let Some(Probe { record, answer }) = self.probes.pop() {
+            self.attempted = 0;
+            let begun = self.writer().begin().map_err(Aborted::from);
+            let written = begun.and_then(|()| record.each(|_, record| self.write_one(record)));
+            // The task may have ended meanwhile.
+            match written.and_then(|()| self.flush()) {
+                Ok(()) => drop(answer.send(Ok(()))),
+                Err(Aborted::Refused(refusal)) => drop(answer.send(Err(refusal))),
+                Err(Aborted::Fatal(error)) => return Err(error),
+                Err(_) => {}
+            }
+            self.abort()?;
+            self.writers.next();
+        }
+        Ok(())
+    }
+}

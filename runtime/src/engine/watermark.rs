@@ -1,0 +1,162 @@
+//! Stamps and markers as record headers in an internal topic.
+//!
+//! A data record has the header `topology-origin`. A marker has a null key, a null value and the header `topology-watermark`. Both
+//! values are a version byte followed by Avro `long`s.
+
+use topology_codec::{Cursor, Decode as _, Encode as _};
+
+use super::RawRecord;
+
+pub(crate) use crate::record::headers::{MARKER, STAMP};
+
+/// The event time before any record: nothing is known yet.
+pub(crate) const UNKNOWN: i64 = i64::MIN;
+
+/// A bound on event time that limits nothing.
+pub(crate) const UNBOUNDED: i64 = i64::MAX;
+
+const VERSION: u8 = 1;
+
+/// An upstream task.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct TaskId {
+    pub(crate) writer: u32,
+    pub(crate) partition: i32,
+}
+
+impl TaskId {
+    /// Stands for the writer of records without a stamp.
+    pub(crate) const UNSTAMPED: Self = Self { writer: 0, partition: -1 };
+}
+
+/// How far an upstream task had come when it wrote a record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Stamp {
+    pub(crate) task: TaskId,
+    /// The latest event time that it had processed. Downstream tasks merge by this.
+    pub(crate) time: i64,
+    /// Its watermark, which is earlier than `time` while an input holds it back.
+    pub(crate) watermark: i64,
+}
+
+/// How far an upstream task had come at the end of a transaction.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Marker {
+    pub(crate) stamp: Stamp,
+    /// The latest watermark that is safe while the task is idle: it still has delayed records to emit after that.
+    pub(crate) hold: i64,
+    /// The sum of the source offsets that it has processed, directly or through other tasks.
+    pub(crate) position: i64,
+    /// Whether it only repeats the previous marker.
+    pub(crate) is_repeat: bool,
+}
+
+/// What a record of an internal topic is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Framing {
+    /// Data from a release or a flow without watermarks.
+    Unstamped,
+    Stamped(Stamp),
+    Marker(Marker),
+    /// A control record that this release cannot read.
+    Unknown,
+}
+
+impl Framing {
+    pub(crate) fn of(raw: &RawRecord<'_>) -> Self {
+        if raw.key.is_none()
+            && let Some(value) = raw.header(MARKER)
+        {
+            return Marker::read(value).map_or(Self::Unknown, Self::Marker);
+        }
+        raw.header(STAMP).and_then(Stamp::read).map_or(Self::Unstamped, Self::Stamped)
+    }
+
+    pub(crate) fn is_control(self) -> bool {
+        matches!(self, Self::Marker(_) | Self::Unknown)
+    }
+}
+
+impl Stamp {
+    pub(crate) fn write(&self, out: &mut Vec<u8>) {
+        let Self { task, time, watermark } = *self;
+        write([task.writer.into(), task.partition.into(), time, time.wrapping_sub(watermark)], out);
+    }
+
+    fn read(bytes: &[u8]) -> Option<Self> {
+        Self::of(read(bytes)?)
+    }
+
+    fn of([writer, partition, time, lag]: [i64; 4]) -> Option<Self> {
+        let task = TaskId { writer: writer.try_into().ok()?, partition: partition.try_into().ok()? };
+        Some(Self { task, time, watermark: time.wrapping_sub(lag) })
+    }
+}
+
+impl Marker {
+    pub(crate) fn write(&self, out: &mut Vec<u8>) {
+        self.stamp.write(out);
+        [self.hold, self.position, self.is_repeat.into()].iter().for_each(|number: &i64| number.encode(out));
+    }
+
+    pub(crate) fn read(bytes: &[u8]) -> Option<Self> {
+        let [writer, partition, time, lag, hold, position, is_repeat] = read(bytes)?;
+        Some(Self { stamp: Stamp::of([writer, partition, time, lag])?, hold, position, is_repeat: is_repeat != 0 })
+    }
+}
+
+fn write(numbers: [i64; 4], out: &mut Vec<u8>) {
+    out.push(VERSION);
+    numbers.iter().for_each(|number| number.encode(out));
+}
+
+fn read<const N: usize>(bytes: &[u8]) -> Option<[i64; N]> {
+    let (mut cursor, mut numbers) = (Cursor::new(bytes.strip_prefix(&[VERSION])?), [0; N]);
+    for number in &mut numbers {
+        *number = i64::decode(&mut cursor).ok()?;
+    }
+    cursor.finish().is_ok().then_some(numbers)
+}
+
+/// Reports a control record that is skipped.
+pub(crate) fn warn_unknown(topic: &str, raw: &RawRecord<'_>) {
+    tracing::warn!(
+        topic,
+        partition = raw.partition,
+        offset = raw.offset,
+        "skipped a control record with an unreadable `{MARKER}` header. It carries no data, but the watermark does not advance \
+         with it: check that all instances run the same release, and that no other client writes this topic"
+    );
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::record::owned::OwnedRecord;
+    use crate::streams::watermark::{UNBOUNDED, UNKNOWN};
+
+    fn framing(name: &str, value: &[u8]) -> Framing {
+        Framing::of(&RawRecord::given(&OwnedRecord {
+            headers: vec![(name.into(), Some(value.to_vec()))],
+            ..OwnedRecord::default()
+        }))
+    }
+
+    #[test]
+    fn format_1_stays_readable() {
+        let stamp = Stamp { task: TaskId { writer: 3, partition: 2 }, time: 100, watermark: 99 };
+        assert_eq!(framing(STAMP, &[1, 6, 4, 200, 1, 2]), Framing::Stamped(stamp));
+        let marker = Marker { stamp, hold: 5, position: 7, is_repeat: true };
+        assert_eq!(framing(MARKER, &[1, 6, 4, 200, 1, 2, 10, 14, 2]), Framing::Marker(marker));
+    }
+
+    #[test]
+    fn extreme_times_round_trip_and_other_versions_are_unknown() {
+        let stamp = Stamp { task: TaskId { writer: u32::MAX, partition: 0 }, time: 7, watermark: UNKNOWN };
+        let (marker, mut bytes) = (Marker { stamp, hold: UNBOUNDED, position: 0, is_repeat: false }, Vec::new());
+        marker.write(&mut bytes);
+        assert_eq!(framing(MARKER, &bytes), Framing::Marker(marker));
+        bytes[0] = 2;
+        assert_eq!(framing(MARKER, &bytes), Framing::Unknown);
+    }
+}

@@ -1,0 +1,89 @@
+//! Records that a handler takes many at a time.
+
+use std::sync::Arc;
+
+use super::{Halted, Worker};
+use crate::client::producer::AckTracker;
+use crate::engine::failure::Failure;
+use crate::engine::queue::Records;
+use crate::engine::raw::RawRecord;
+use crate::engine::{EngineTask, Task};
+
+impl<H: EngineTask> Worker<H> {
+    /// Hands over up to `count` records at a time. When that fails they are handled one by one, so that the fault of one
+    /// record is not that of all.
+    pub(super) async fn work_together(&mut self, records: &Arc<Records>, count: usize) -> Result<(), Halted> {
+        let mut index = 0;
+        while index < records.len() {
+            if self.partition_state().is_halted() {
+                return Err(Halted);
+            }
+            self.settle().await?;
+            let end = records.len().min(index + count);
+            let (mut places, mut raws) = (Vec::with_capacity(end - index), Vec::with_capacity(end - index));
+            for place in index..end {
+                if let Some(Ok(raw)) = records.get(place) {
+                    places.push(place);
+                    raws.push(raw);
+                }
+            }
+            index = end;
+            if raws.is_empty() {
+                continue;
+            }
+            raws.iter().for_each(|raw| self.partition_states[raw.input].take(raw.offset));
+            let mut run = self.run_of(records);
+            raws.iter().for_each(|raw| run.add(raw));
+            run.together.clone_from(&places);
+            run.acks.at(places[0]);
+            if let Err(failure) = self.try_together(&raws, records, &mut run.acks).await? {
+                if raws.len() > 1 {
+                    tracing::info!(
+                        topic = self.task.topic(0),
+                        "{} records failed together and are tried one by one: {failure}",
+                        raws.len()
+                    );
+                }
+                // A record that was alone has had its first try.
+                let mut first = Some(failure).filter(|_| raws.len() == 1);
+                run = self.run_of(records);
+                for (place, raw) in places.iter().zip(&raws) {
+                    run.acks.at(*place);
+                    let outcome = match first.take() {
+                        Some(failure) => Box::pin(self.persist(raw, failure, records.arrived, &mut run.acks)).await,
+                        None => self.handle(raw, records.arrived, &mut run.acks).await,
+                    };
+                    if outcome.is_err() {
+                        return self.close(run).await.and(outcome);
+                    }
+                    run.add(raw);
+                }
+            } else {
+                self.succeeded();
+            }
+            self.latency.alone(&self.task_context.metrics);
+            self.close(run).await?;
+        }
+        self.settle().await
+    }
+
+    /// Tries all once, after asking the registry for whatever they need.
+    async fn try_together(
+        &mut self,
+        raws: &[RawRecord<'_>],
+        records: &Records,
+        acks: &mut AckTracker,
+    ) -> Result<Result<(), Failure>, Halted> {
+        loop {
+            let _permit = self.permit().await;
+            self.context.set_attempt(1);
+            self.partition_states[0].turn();
+            let outcome = self.task.process_batch(raws, &self.context, &mut self.task_state, acks).await;
+            self.partition_states[0].turn();
+            match outcome {
+                Err(Failure::UnknownSchema { schemas, id }) => self.learn(records.arrived, &schemas, id).await?,
+                outcome => return Ok(outcome),
+            }
+        }
+    }
+}

@@ -1,0 +1,119 @@
+//! Time that passes without records.
+//!
+//! A task that has nothing to do asks its flow every second what is due. What follows is committed as if a record had led to it, with
+//! the positions as they are: by them the group tells whether the partition is still this member's.
+
+use std::future::pending;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use tokio::time::sleep_until;
+
+use super::{Halted, Worker};
+use crate::engine::failure::Failure;
+use crate::engine::queue::Records;
+use crate::engine::{EngineTask, Task};
+use crate::service::ServiceError;
+
+/// How often a flow is asked.
+const TICK: Duration = Duration::from_secs(1);
+
+/// Since when a task knows that no record has come.
+#[derive(Debug)]
+pub(super) struct IdleTimer {
+    since: Instant,
+    asked: Instant,
+    /// How often what is due has failed in a row.
+    failures: u32,
+}
+
+impl IdleTimer {
+    pub(super) fn new() -> Self {
+        Self { since: Instant::now(), asked: Instant::now(), failures: 0 }
+    }
+
+    /// A record has come, or may have.
+    pub(super) fn begin_anew(&mut self) {
+        self.since = Instant::now();
+    }
+
+    pub(super) fn next_tick(&self) -> Instant {
+        self.asked + TICK
+    }
+}
+
+/// Resolves at a moment, or never.
+pub(super) async fn until(moment: Option<Instant>) {
+    match moment {
+        Some(moment) => sleep_until(moment.into()).await,
+        None => pending().await,
+    }
+}
+
+impl<H: EngineTask> Worker<H> {
+    /// Lets the time pass for which nothing has come. While the service lacks anything, or records are on their way, none does.
+    pub(super) async fn tick(&mut self) -> Result<(), Halted> {
+        let Some(quiet) = &mut self.quiet else { return Ok(()) };
+        let is_drained = self.record_queue.is_drained() && self.task_context.readiness.report().reasons.is_empty();
+        // A process that has stood still has not seen what has come meanwhile.
+        if !is_drained || quiet.asked.elapsed() > 3 * TICK {
+            quiet.begin_anew();
+        }
+        quiet.asked = Instant::now();
+        let (lasts, positions) = (quiet.since.elapsed(), self.record_queue.positions());
+        if !is_drained || positions.iter().all(Option::is_none) {
+            return Ok(());
+        }
+        self.pass_time(lasts, positions).await
+    }
+
+    /// Commits what the task owes its downstream tasks, once it has an offset to commit it with.
+    pub(super) async fn commit_without_records(&mut self) -> Result<(), Halted> {
+        let mut run = self.run_of(&Arc::new(Records::none()));
+        run.ends = self.record_queue.positions();
+        if run.ends().next().is_none() { Ok(()) } else { self.send_off(run).await }
+    }
+
+    /// Whether an input has passed transaction markers, or was rewound to a recreated topic, since its last transaction.
+    pub(super) fn has_moved_without_records(&self) -> bool {
+        let mut inputs = self.record_queue.positions().into_iter().zip(&self.sent).zip(&self.partition_states);
+        inputs.any(|((position, sent), partition_state)| {
+            position.zip(*sent).is_some_and(|(position, sent)| {
+                let end = partition_state.past_markers(position);
+                (end > position && end > sent) || (end == 0 && sent > 0)
+            })
+        })
+    }
+
+    /// Does what is due when nothing has come for so long, and commits it with a position for each input that has one.
+    pub(super) async fn pass_time(&mut self, lasts: Duration, positions: Vec<Option<i64>>) -> Result<(), Halted> {
+        let mut run = self.run_of(&Arc::new(Records::none()));
+        run.ends = positions;
+        let is_due = match self.task.punctuate(lasts, &mut self.task_state, &mut run.acks).await {
+            Ok(is_due) => is_due,
+            Err(failure) => return self.fail_to_pass(&failure),
+        };
+        self.quiet.iter_mut().for_each(|quiet| quiet.failures = 0);
+        self.task.publish(&mut self.task_state);
+        if is_due { self.send_off(run).await } else { Ok(()) }
+    }
+
+    /// There is no record to give up: after its tries, one at each tick, the service stops.
+    fn fail_to_pass(&mut self, failure: &Failure) -> Result<(), Halted> {
+        let Some(quiet) = &mut self.quiet else { return Ok(()) };
+        quiet.failures += 1;
+        let (tries, partition) = (quiet.failures, self.partition_states[0].partition());
+        if failure.is_retryable() && tries <= self.task_context.on_error.retries {
+            tracing::warn!(partition, "try {tries} of what is due without a record failed: {failure}");
+            return Ok(());
+        }
+        self.task_context.ending.fail(ServiceError::Record {
+            record: format!(
+                "a result that was due in idle partition {}[{partition}] has failed: {failure}",
+                self.task.topic(0)
+            ),
+            help: "fix the stage and start again: nothing was committed, and the result is due again".to_owned(),
+        });
+        Err(Halted)
+    }
+}

@@ -1,0 +1,204 @@
+//! What follows when a record is given up: what the service's `on_error` says.
+//!
+//! Mostly that is known while the record is handled. With transactions a topic may refuse an output long after, when many
+//! records are written together by another thread; [`Origins`] leads from there back to the record.
+
+use std::pin::pin;
+use std::sync::Arc;
+use std::task;
+use std::task::{Poll, Waker};
+
+use tokio::sync::Notify;
+
+use super::TaskContext;
+use crate::client::producer::{AckTracker, RecordBuffer};
+use crate::engine::failure::Failure;
+use crate::engine::failure_router::{FailedPosition, FailureRouter};
+use crate::engine::policy::Then;
+use crate::engine::queue::Records;
+use crate::engine::raw::RawRecord;
+use crate::record::error::{DisplayKey, SendError};
+use crate::service::ServiceError;
+
+impl TaskContext {
+    /// Does with a record what `on_error` says; it is done with when `tally` says so. An error has to end the service.
+    pub(super) async fn give_up(
+        &self,
+        topic: &str,
+        raw: &RawRecord<'_>,
+        (tries, failure): (u32, &Failure),
+        acks: &mut AckTracker,
+    ) -> Result<(), ServiceError> {
+        if !failure.is_the_records_fault() {
+            return Err(self.refusal(topic, raw, failure));
+        }
+        if let Some(failure_router) = &self.failure_router
+            && !failure_router.is_refused_by(failure)
+            && let Some(place) = failure_router.place(topic, failure)
+        {
+            return self.set_aside((failure_router, place), topic, raw, (tries, failure), acks).await;
+        }
+        if self.on_error.then != Then::Skip {
+            return Err(self.refusal(topic, raw, failure));
+        }
+        self.metrics.skipped();
+        self.tell(topic, raw, &format!("skipped: {failure}"));
+        Ok(())
+    }
+
+    async fn set_aside(
+        &self,
+        (failure_router, place): (&FailureRouter, FailedPosition),
+        topic: &str,
+        raw: &RawRecord<'_>,
+        (tries, failure): (u32, &Failure),
+        acks: &mut AckTracker,
+    ) -> Result<(), ServiceError> {
+        if let Err(error) = failure_router.put(place, raw, (topic, tries, failure), acks).await {
+            // A source accepts any value that compresses well enough.
+            let may_omit_value = matches!(error, SendError::Refused { .. }) && self.on_error.then == Then::DeadLetter;
+            if !may_omit_value || failure_router.put_oversized(raw, (topic, tries, failure), acks).await.is_err() {
+                return Err(self.refusal(topic, raw, &error.into()));
+            }
+            self.metrics.dead();
+            self.tell(topic, raw, &format!("dead-lettered without its value ({error}): {failure}"));
+            return Ok(());
+        }
+        if place == FailedPosition::DeadLetters {
+            self.metrics.dead();
+            self.tell(topic, raw, &format!("given up after {tries} tries, and written to the dead letters: {failure}"));
+        } else {
+            self.metrics.postponed();
+            self.tell(topic, raw, &format!("set aside after {tries} tries, to be tried again later: {failure}"));
+        }
+        Ok(())
+    }
+
+    /// Skips or dead-letters a due result that `topic` has refused. Returns the text for [`report_result`](Self::report_result).
+    pub(crate) async fn give_up_result(
+        &self,
+        topic: &str,
+        mut result: crate::record::owned::OwnedRecord,
+        error: SendError,
+        acks: &mut AckTracker,
+    ) -> Result<String, SendError> {
+        let failure = Failure::from(error);
+        let Some(failure_router) = self.failure_router.as_ref().filter(|_| self.on_error.then == Then::DeadLetter)
+        else {
+            return Ok(format!("a result was skipped: {failure}"));
+        };
+        if failure_router
+            .put(FailedPosition::DeadLetters, &RawRecord::given(&result), (topic, 1, &failure), acks)
+            .await
+            .is_ok()
+        {
+            return Ok(format!("a result was dead-lettered: {failure}"));
+        }
+        result.value = None;
+        failure_router.put(FailedPosition::DeadLetters, &RawRecord::given(&result), (topic, 1, &failure), acks).await?;
+        Ok(format!("a result was dead-lettered without its value, which is too large: {failure}"))
+    }
+
+    /// Logs and counts a due result that was skipped or dead-lettered.
+    pub(crate) fn report_result(&self, partition: i32, report: String) {
+        self.metrics.failed();
+        if self.failure_router.is_some() && self.on_error.then == Then::DeadLetter {
+            self.metrics.dead();
+        } else {
+            self.metrics.skipped();
+        }
+        tracing::warn!(partition, "{report}");
+        self.readiness.note_error(report);
+    }
+
+    /// Why the service ends at a record, which comes again at its next start.
+    fn refusal(&self, topic: &str, raw: &RawRecord<'_>, failure: &Failure) -> ServiceError {
+        let RawRecord { partition, offset, .. } = raw;
+        let help = match failure {
+            Failure::Timer { .. } => {
+                "fix the function and start again: nothing was committed, and the timer fires again before any record"
+                    .to_owned()
+            }
+            Failure::Due { cause, .. } if matches!(**cause, Failure::Undelivered(_)) => {
+                "raise the limit of that topic or fix the stage, and start again: nothing was committed, and the result is due \
+                 again. With `on_error: { then: dead_letter }`, a result that a sink refuses is dead-lettered"
+                    .to_owned()
+            }
+            Failure::Due { .. } => {
+                "fix the stage and start again: nothing was committed, and the result is due again".to_owned()
+            }
+            _ if crate::record::partial_aggregate::is_subtotal(topic, raw.value) => format!(
+                "fix the cause and start again: nothing was committed. This record is a subtotal of one or more source records, \
+                 and `topology offsets skip {} {topic}:{partition}:{offset}` would drop all of them",
+                self.context.service().name
+            ),
+            _ if !raw.is_in_order() => format!(
+                "fix the cause and start again: the record was not committed and comes again. To continue without it, set \
+                 `on_error: {{ then: dead_letter }}`. `topology offsets skip {} {topic}:{partition}:{offset}` works only if no \
+                 earlier offset is still waiting, because this topic is processed in event-time order",
+                self.context.service().name
+            ),
+            _ => format!(
+                "repair the cause and start again: the record was not committed and comes again. To leave it behind, run \
+                 `topology offsets skip {} {topic}:{partition}:{offset}`; to leave all such records behind, set `on_error: \
+                 {{ then: dead_letter }}`",
+                self.context.service().name
+            ),
+        };
+        let key = raw.key.map(|key| format!(" with key {}", DisplayKey(key))).unwrap_or_default();
+        ServiceError::Record { record: format!("record at {topic}[{partition}] offset {offset}{key}: {failure}"), help }
+    }
+
+    /// Says what happened to a record, in the log and as the service's last error.
+    pub(super) fn tell(&self, topic: &str, raw: &RawRecord<'_>, what: &str) {
+        tracing::warn!(topic, partition = raw.partition, offset = raw.offset, "{what}");
+        self.readiness.note_error(format!("{topic}[{}] offset {}: {what}", raw.partition, raw.offset));
+    }
+}
+
+/// The records of a run whose outputs are in a transaction.
+#[derive(Debug)]
+pub(crate) struct Origins {
+    /// The topic of each input.
+    topics: Vec<&'static str>,
+    records: Arc<Records>,
+    task_context: Arc<TaskContext>,
+}
+
+impl Origins {
+    pub(super) fn new(topics: Vec<&'static str>, records: Arc<Records>, task_context: Arc<TaskContext>) -> Self {
+        Self { topics, records, task_context }
+    }
+
+    /// Gives up the record at `place`, because a topic never takes what it has led to. In `outputs` stands afterwards what
+    /// is written instead: a dead letter or nothing.
+    ///
+    /// # Errors
+    ///
+    /// If the service has to end.
+    pub(crate) fn give_up(
+        &self,
+        place: usize,
+        refused: SendError,
+        outputs: &mut RecordBuffer,
+    ) -> Result<(), ServiceError> {
+        let Some(Ok(raw)) = self.records.get(place) else { return Err(ServiceError::Lost(refused)) };
+        let (failure, mut acks) = (Failure::from(refused), AckTracker::new(&Arc::new(Notify::new())));
+        // This thread is the one that would answer a probe.
+        let task_context = TaskContext {
+            failure_router: self.task_context.failure_router.clone().map(FailureRouter::without_probes),
+            ..TaskContext::clone(&self.task_context)
+        };
+        acks.at(place);
+        // What is written in a transaction is only kept until then, and that waits for nothing.
+        match pin!(task_context.give_up(self.topics[raw.input], &raw, (1, &failure), &mut acks))
+            .poll(&mut task::Context::from_waker(Waker::noop()))
+        {
+            Poll::Ready(outcome) => outcome?,
+            Poll::Pending => unreachable!("a record is kept at once"),
+        }
+        task_context.metrics.failed();
+        outputs.replace(place, &acks.take_kept());
+        Ok(())
+    }
+}

@@ -1,0 +1,182 @@
+//! What follows when a try of a record fails: more tries, and questions to the registry.
+
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+
+use tokio::time::{sleep, timeout};
+
+use super::{Halted, Worker};
+use crate::client::producer::AckTracker;
+use crate::engine::failure::Failure;
+use crate::engine::failure_router::FailureRouter;
+use crate::engine::policy::OnError;
+use crate::engine::raw::RawRecord;
+use crate::engine::{EngineTask, Task};
+use crate::record::error::Chain;
+use crate::schema::registry::RegistryError;
+use crate::schema::topic_schemas::{Reading, SideSchemas};
+use crate::service::backoff::Backoff;
+
+/// For how long the registry is asked for an id that it does not have, since the record came: a schema reaches the
+/// followers of a registry after its leader, and may so be newer than what they know. Records that wait behind it have
+/// waited as long, so bytes that only look like ids do not add up.
+const PATIENCE: Duration = Duration::from_secs(5);
+/// The pauses between such questions.
+const SOON: Duration = Duration::from_millis(250);
+
+impl<H: EngineTask> Worker<H> {
+    /// Tries a record again until it succeeds or is given up. `failure` is how its first try ended.
+    pub(super) async fn persist(
+        &mut self,
+        raw: &RawRecord<'_>,
+        mut failure: Failure,
+        arrived: Instant,
+        acks: &mut AckTracker,
+    ) -> Result<(), Halted> {
+        let OnError { retries, backoff_min, backoff_max, .. } = self.task_context.on_error;
+        let mut backoff = Backoff::new(backoff_min, backoff_max);
+        let mut tries = 1;
+        // Whether it was tried once more because everything fails.
+        let mut was_last = false;
+        loop {
+            if let Failure::UnknownSchema { schemas, id } = &failure {
+                self.learn(arrived, schemas, *id).await?;
+                tries -= 1;
+            } else {
+                self.topics[raw.input].metrics.failed();
+                if was_last || !failure.is_retryable() || tries > retries {
+                    if was_last || !self.trips_breaker(raw, &failure) {
+                        return self.give_up(raw, &failure, tries, acks).await;
+                    }
+                    was_last = self.turn().await?;
+                    self.outage.take_if(|_| !was_last);
+                } else {
+                    let pause = backoff.pause();
+                    self.topics[raw.input].metrics.retried();
+                    self.task_context.tell(
+                        self.task.topic(raw.input),
+                        raw,
+                        &format!("try {tries} failed, next in {pause:?}: {failure}"),
+                    );
+                    self.pause(pause).await?;
+                }
+            }
+            tries += 1;
+            self.latency.alone(&self.task_context.metrics);
+            match self.try_once(raw, tries, acks).await {
+                Ok(()) => {
+                    self.succeeded();
+                    return Ok(());
+                }
+                Err(next) => failure = next,
+            }
+        }
+    }
+
+    /// Whether the circuit breaker holds a record back. The service is unready until this task succeeds or runs out of records.
+    fn trips_breaker(&mut self, raw: &RawRecord<'_>, failure: &Failure) -> bool {
+        let topic = self.task.topic(raw.input);
+        if !self
+            .task_context
+            .failure_router
+            .as_ref()
+            .is_some_and(|failure_router| failure_router.trips_breaker(topic, failure))
+        {
+            return false;
+        }
+        let reason = "all records fail: the circuit breaker is open, and the service tries one record at intervals until one \
+                      succeeds. `last_error` has the cause";
+        self.task_context.tell(topic, raw, &format!("held back by the circuit breaker: {failure}"));
+        self.outage = Some(self.task_context.readiness.stall(reason.to_owned()));
+        true
+    }
+
+    /// Waits until the record may be tried for the last time, or until another one has succeeded: says which.
+    async fn turn(&self) -> Result<bool, Halted> {
+        let Some(failure_router) = &self.task_context.failure_router else { return Ok(true) };
+        tokio::select! {
+            is_last = failure_router.turn(self.task_context.on_error.backoff_max) => Ok(is_last),
+            () = self.partition_states[0].halted() => Err(Halted),
+        }
+    }
+
+    /// A record has succeeded, perhaps after many that failed.
+    pub(super) fn succeeded(&mut self) {
+        self.outage = None;
+        if self.task_context.failure_router.as_ref().is_some_and(FailureRouter::succeeded) {
+            tracing::info!("records succeed again");
+        }
+    }
+
+    async fn give_up(
+        &mut self,
+        raw: &RawRecord<'_>,
+        failure: &Failure,
+        tries: u32,
+        acks: &mut AckTracker,
+    ) -> Result<(), Halted> {
+        let given_up = self.topics[raw.input].give_up(self.task.topic(raw.input), raw, (tries, failure), acks).await;
+        if let Err(error) = given_up {
+            self.task_context.ending.fail(error);
+            return Err(Halted);
+        }
+        self.task.reply_failure(raw, failure, acks);
+        self.has_given_up = true;
+        Ok(())
+    }
+
+    /// Asks the registry what `id` is until it answers. A registry that is down is no fault of the record.
+    pub(super) async fn learn(&self, arrived: Instant, schemas: &SideSchemas, id: u32) -> Result<(), Halted> {
+        let (mut backoff, mut stall) = (Backoff::startup(), None);
+        loop {
+            match self.task_context.registry.schema(id).await {
+                Ok(writer) => {
+                    let reading = Reading::of(schemas, &writer);
+                    tracing::info!(side = schemas.name(), id, "first record with another schema: {reading}");
+                    schemas.learn(id, reading);
+                    return Ok(());
+                }
+                Err(RegistryError::NotFound { .. }) if arrived.elapsed() < PATIENCE => self.pause(SOON).await?,
+                Err(RegistryError::NotFound { .. }) => {
+                    schemas.learn(id, Reading::unregistered());
+                    return Ok(());
+                }
+                Err(error) => {
+                    let reason = format!("waiting for the registry to tell schema id {id}: {}", Chain(&error));
+                    self.task_context.readiness.note_error(&reason);
+                    stall.replace(self.task_context.readiness.stall(reason));
+                    self.pause(backoff.pause()).await?;
+                }
+            }
+        }
+    }
+
+    /// Waits until a record that was set aside is due.
+    pub(super) async fn await_its_time(&mut self, raw: &RawRecord<'_>) -> Result<(), Halted> {
+        let written =
+            Duration::from_millis(raw.timestamp.and_then(|time| u64::try_from(time).ok()).unwrap_or_default());
+        let due = UNIX_EPOCH + written + self.task_context.delay;
+        // A clock that is wrong makes nobody wait for longer than that.
+        let left = due.duration_since(SystemTime::now()).unwrap_or_default().min(self.task_context.delay);
+        let due = Instant::now() + left;
+        loop {
+            self.settle().await?;
+            let left = due.saturating_duration_since(Instant::now());
+            if left.is_zero() {
+                return Ok(());
+            }
+            tokio::select! {
+                () = self.settled.notified() => {}
+                () = sleep(left) => {}
+                () = self.partition_states[0].halted() => return Err(Halted),
+            }
+        }
+    }
+
+    /// Sleeps, unless the partition is halted.
+    async fn pause(&self, pause: Duration) -> Result<(), Halted> {
+        match timeout(pause, self.partition_states[0].halted()).await {
+            Ok(()) => Err(Halted),
+            Err(_) => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,115 @@
+//! Restarts a task from its last commit, within the process.
+//!
+//! State is committed for many records at once, so a refusal by the broker arrives when the record that caused it can no longer be
+//! undone. The task then discards its uncommitted state, restores the committed state and reads its inputs again. The producer has
+//! learned from the refusal, so this time the record fails while it is processed.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, OnceLock};
+
+use tokio::sync::Notify;
+
+use super::{Halted, IdleTimer, Worker};
+use crate::engine::partition_state::PartitionState;
+use crate::engine::queue::RecordQueue;
+use crate::engine::{EngineTask, Task};
+use crate::record::error::SendError;
+use crate::service::ServiceError;
+
+/// How many refusals in a row may roll a task back without a commit in between.
+const MAX_ROLLBACKS: u32 = 10;
+
+/// Lets the committing thread roll a task back. Once it has, nothing that the task has handed over is committed.
+#[derive(Debug)]
+pub(crate) struct Rollback {
+    cause: OnceLock<RollbackCause>,
+    wake: Arc<Notify>,
+}
+
+/// Why a task is rolled back.
+#[derive(Clone, Debug)]
+pub(crate) enum RollbackCause {
+    /// An output or a changelog entry cannot be written. The key is that of the refused record, for display.
+    Refused { error: SendError, key: Option<String> },
+    /// It is unknown whether a transaction was committed. These are the group's offsets, by topic and partition.
+    InDoubt { committed: BTreeMap<(&'static str, i32), Option<i64>> },
+}
+
+impl Rollback {
+    pub(super) fn new(wake: &Arc<Notify>) -> Arc<Self> {
+        Arc::new(Self { cause: OnceLock::new(), wake: Arc::clone(wake) })
+    }
+
+    pub(crate) fn request(&self, cause: RollbackCause) {
+        self.cause.set(cause).ok();
+        self.wake.notify_one();
+    }
+
+    pub(crate) fn cause(&self) -> Option<&RollbackCause> {
+        self.cause.get()
+    }
+}
+
+impl<H: EngineTask> Worker<H> {
+    /// Discards all that is not committed, and rewinds the inputs. The state is then ready to be restored.
+    pub(super) fn roll_back(&mut self, cause: RollbackCause) -> Result<(), Halted> {
+        if self.partition_state().is_halted() || self.task_context.ending.is_set() {
+            return Err(Halted);
+        }
+        let (topic, partition) = (self.task.topic(0), self.partition_state().partition());
+        match cause {
+            RollbackCause::Refused { error, key } => {
+                self.rollbacks += 1;
+                if self.rollbacks > MAX_ROLLBACKS || !matches!(error, SendError::Refused { .. }) {
+                    self.task_context.ending.fail(self.unattributed(&error, key));
+                    return Err(Halted);
+                }
+                tracing::warn!(topic, partition, "rolling back to the last commit to find the input record: {error}");
+            }
+            RollbackCause::InDoubt { committed } => {
+                tracing::warn!(
+                    topic,
+                    partition,
+                    "the outcome of a transaction is unknown; restarting from the last commit"
+                );
+                for (input, partition_state) in self.partition_states.iter().enumerate() {
+                    if let Some(Some(offset)) = committed.get(&(self.task.topic(input), partition)) {
+                        partition_state.advance_to(*offset);
+                    }
+                }
+            }
+        }
+        self.in_flight.clear();
+        self.sent.fill(None);
+        (self.has_failed, self.unacknowledged, self.outage) = (false, None, None);
+        self.rollback = Rollback::new(&self.settled);
+        self.quiet = self.task.punctuates().then(IdleTimer::new);
+        self.task_state = self.task.new_state();
+        self.inputs = std::mem::replace(&mut self.record_queue, RecordQueue::closed()).into_inputs();
+        self.inputs
+            .iter_mut()
+            .zip(&self.partition_states)
+            .for_each(|(input, partition_state)| input.rewind(partition_state.next()));
+        Ok(())
+    }
+
+    /// The error for a refusal that cannot be traced to one input record.
+    fn unattributed(&self, error: &SendError, key: Option<String>) -> ServiceError {
+        let range = |(input, partition_state): (usize, &Arc<PartitionState>)| {
+            let from = partition_state
+                .next()
+                .map_or_else(|| "the committed offset".to_owned(), |next| format!("offset {next}"));
+            let to = self.in_flight.front().and_then(|run| run.ends[input]);
+            let to = to.map(|end| format!(" up to offset {}", end - 1)).unwrap_or_default();
+            format!("{}[{}] from {from}{to}", self.task.topic(input), partition_state.partition())
+        };
+        let ranges: Vec<String> = self.partition_states.iter().enumerate().map(range).collect();
+        let key = key.map(|key| format!(" with key {key}")).unwrap_or_default();
+        ServiceError::Record {
+            record: format!("the records at {} cause a write{key} that fails: {error}", ranges.join(" and ")),
+            help: "compare the configuration and the partitions of that topic with the manifest (`topology plan`), and start \
+                   again: none of these records was committed"
+                .to_owned(),
+        }
+    }
+}

@@ -1,0 +1,273 @@
+//! Aggregates: an account, an order, a basket, each of which is what its events have made of it.
+//!
+//! Commands of one aggregate are decided about one after the other. What follows from a command, events or a refusal, is known
+//! before anything is written; its events, what they make of the aggregate and the position behind the command are committed
+//! together. The last commands that had ids are remembered with it, so that one that comes again has no second effect.
+//!
+//! * `aggregates`: the state store.
+//! * `deduplication`: the ids of commands before the last 100.
+
+mod aggregates;
+mod deduplication;
+
+use std::fmt;
+
+use topology_codec::{Cursor, Decode, DecodeError, Encode, encode};
+
+use crate::engine::output::Output;
+use crate::engine::reply::{CommandReply, fingerprint};
+use crate::record::error::HandlerError;
+use crate::streams::operator::table::Table;
+use crate::streams::state::key::Key;
+use crate::streams::state::store::Store as _;
+use deduplication::OlderCommands;
+
+pub use aggregates::Aggregates;
+
+/// How many commands with ids an aggregate remembers.
+const REMEMBERED: usize = 100;
+
+/// What decides, and what events make of an aggregate. Generated code implements it with what a person has written.
+pub trait Decider: 'static {
+    /// What tells aggregates apart.
+    type Id: ?Sized;
+    /// What an aggregate is.
+    type State: Encode + Decode + Clone + Send + Sync + 'static;
+    /// What is asked of it.
+    type Command: ?Sized;
+    /// What has happened to it.
+    type Event;
+
+    /// What follows from a command. There is no state before the first event.
+    ///
+    /// # Errors
+    ///
+    /// When the command is refused.
+    fn decide(
+        id: &Self::Id,
+        state: Option<&Self::State>,
+        command: &Self::Command,
+    ) -> Result<Vec<Self::Event>, Rejection>;
+
+    /// What an event makes of the aggregate.
+    fn evolve(state: Option<Self::State>, event: &Self::Event) -> Self::State;
+}
+
+/// Why a command is refused, for whoever has sent it: `Err("the account is closed".into())`, or with `?` from a text.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Rejection(String);
+
+impl Rejection {
+    /// The reason.
+    pub fn reason(&self) -> &str {
+        &self.0
+    }
+}
+
+impl<T: Into<String>> From<T> for Rejection {
+    fn from(reason: T) -> Self {
+        Self(reason.into())
+    }
+}
+
+impl fmt::Display for Rejection {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+/// An aggregate as state keeps it.
+#[derive(Clone, Debug, PartialEq)]
+pub struct AggregateState<S> {
+    /// How many events it has had.
+    pub(crate) version: u64,
+    /// What it is; none before the first event.
+    pub(crate) state: Option<S>,
+    /// The last commands that had ids, by their fingerprints, each with the version behind it.
+    recent: Vec<(u64, u64)>,
+    /// Whether events that it has written itself have happened again. That is not kept.
+    is_written: bool,
+}
+
+impl<S> Default for AggregateState<S> {
+    fn default() -> Self {
+        Self { version: 0, state: None, recent: Vec::new(), is_written: false }
+    }
+}
+
+impl<S> AggregateState<S> {
+    /// What it is.
+    ///
+    /// # Panics
+    ///
+    /// Before the first event. Nothing is kept of an aggregate then.
+    pub fn state(&self) -> &S {
+        self.state.as_ref().expect("an aggregate is kept from its first event on")
+    }
+
+    /// The next event has happened.
+    pub(crate) fn happen<R: Decider<State = S>>(&mut self, event: &R::Event) {
+        self.state = Some(R::evolve(self.state.take(), event));
+        self.version += 1;
+    }
+
+    /// The version behind a command that was handled before.
+    fn behind(&self, command: u64) -> Option<u64> {
+        self.recent.iter().find(|(known, _)| *known == command).map(|(_, version)| *version)
+    }
+
+    /// The command that the next one pushes out, with the version after it.
+    fn next_to_forget(&self) -> Option<(u64, u64)> {
+        self.recent.first().copied().filter(|_| self.recent.len() >= REMEMBERED)
+    }
+
+    /// Remembers the command behind the last event. It may have led to the one before, too.
+    fn remember(&mut self, command: u64) {
+        if let Some((last, version)) = self.recent.last_mut().filter(|(last, _)| *last == command) {
+            (*last, *version) = (command, self.version);
+            return;
+        }
+        if self.recent.len() >= REMEMBERED {
+            self.recent.remove(0);
+        }
+        self.recent.push((command, self.version));
+    }
+}
+
+impl<S: Encode> Encode for AggregateState<S> {
+    fn encode(&self, out: &mut Vec<u8>) {
+        number(self.version, out);
+        self.state.encode(out);
+        encode::index(self.recent.len(), out);
+        for (command, version) in &self.recent {
+            out.extend_from_slice(&command.to_le_bytes());
+            number(*version, out);
+        }
+    }
+}
+
+impl<S: Decode> Decode for AggregateState<S> {
+    fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
+        let (version, state) = (cursor.long()?.cast_unsigned(), Option::decode(cursor)?);
+        let count = usize::try_from(cursor.long()?).unwrap_or_default().min(REMEMBERED);
+        let recent = (0..count).map(|_| Ok((u64::from_le_bytes(cursor.fixed()?), cursor.long()?.cast_unsigned())));
+        let recent = recent.collect::<Result<_, DecodeError>>()?;
+        Ok(Self { version, state, recent, is_written: false })
+    }
+}
+
+fn number(number: u64, out: &mut Vec<u8>) {
+    encode::long(number.cast_signed(), out);
+}
+
+/// Decides about a command: what follows from it, each event with the version that it makes. Whoever waits is answered once all
+/// of that is committed.
+///
+/// A plain table deduplicates only the last 100 commands of an aggregate. Generated code uses [`Aggregates::decide`].
+pub fn decide<R: Decider, K: Key<Borrowed = R::Id>>(
+    aggregates: &mut Table<K, AggregateState<R::State>>,
+    id: &R::Id,
+    command: &R::Command,
+    output: &mut Output,
+) -> Vec<(u64, R::Event)> {
+    handle::<R, K>((aggregates, None), id, command, output)
+}
+
+type Stores<'a, K, S> = (&'a mut Table<K, AggregateState<S>>, Option<&'a mut OlderCommands>);
+
+fn handle<R: Decider, K: Key<Borrowed = R::Id>>(
+    (aggregates, older): Stores<'_, K, R::State>,
+    id: &R::Id,
+    command: &R::Command,
+    output: &mut Output,
+) -> Vec<(u64, R::Event)> {
+    let known = aggregates.get(id);
+    let version = known.map_or(0, |known| known.version);
+    let terms = output.terms();
+    // Older ids exist only once the aggregate's own list is full.
+    let oldest = known.zip(terms.id).and_then(|(known, _)| known.next_to_forget());
+    let older = older.zip(oldest).map(|(older, oldest)| (older, key_fingerprint::<K>(id), oldest));
+    let repeated = known.zip(terms.id).and_then(|(known, command)| {
+        known.behind(command).or_else(|| older.as_ref().and_then(|(older, key, _)| older.version((*key, command))))
+    });
+    if let Some(version) = repeated {
+        output.answer(CommandReply::repeated(version));
+        return Vec::new();
+    }
+    if terms.version.is_some_and(|expected| expected != version) {
+        output.answer(CommandReply::outdated(version));
+        return Vec::new();
+    }
+    let events = match R::decide(id, known.and_then(|known| known.state.as_ref()), command) {
+        Ok(events) => events,
+        Err(rejection) => {
+            output.answer(CommandReply::rejected(version, rejection.reason()));
+            return Vec::new();
+        }
+    };
+    if !events.is_empty() {
+        aggregates.update(id, output.time(), |aggregate| {
+            events.iter().for_each(|event| aggregate.happen::<R>(event));
+            terms.id.into_iter().for_each(|command| aggregate.remember(command));
+        });
+        let (bytes, room) = (aggregates.bytes(id), output.room());
+        if bytes > room {
+            aggregates.undo();
+            let reason = format!("it would have {bytes} bytes then, and a record of Kafka takes {room}");
+            output.answer(CommandReply::rejected(version, reason));
+            return Vec::new();
+        }
+        if let Some((older, key, (command, version))) = older {
+            older.stage((key, command), version);
+        }
+    }
+    let versions = version + 1..;
+    output.answer(CommandReply::accepted(version + events.len() as u64));
+    versions.zip(events).collect()
+}
+
+fn key_fingerprint<K: Key>(id: &K::Borrowed) -> u64 {
+    let mut bytes = Vec::new();
+    K::write(id, &mut bytes);
+    fingerprint(&bytes)
+}
+
+/// An event of the history happens again. One without a version was written by somebody else: it counts where it was there
+/// before the aggregate was, and has been taken over by making anew what is kept; otherwise the aggregate knows nothing of it.
+///
+/// # Errors
+///
+/// When it is not the next one of its aggregate.
+pub fn apply<R: Decider, K: Key<Borrowed = R::Id>>(
+    aggregates: &mut Table<K, AggregateState<R::State>>,
+    id: &R::Id,
+    event: &R::Event,
+    output: &mut Output,
+) -> Result<(), HandlerError> {
+    let (terms, known) = (output.terms(), aggregates.get(id));
+    let (version, is_written) = known.map_or((0, false), |known| (known.version, known.is_written));
+    if terms.made.is_none() && is_written {
+        return Ok(());
+    }
+    let begins = terms.made == Some(1) && !is_written;
+    let next = if begins { 1 } else { version + 1 };
+    if let Some(made) = terms.made.filter(|made| *made != next) {
+        return Err(HandlerError::reject(match made - next.min(made) {
+            0 => format!("it is event {made} of its aggregate, which has had that already"),
+            1 => format!("it is event {made} of its aggregate, and event {next} is missing"),
+            _ => format!("it is event {made} of its aggregate, and events {next} to {} are missing", made - 1),
+        }));
+    }
+    aggregates.update(id, output.time(), |aggregate| {
+        if begins {
+            *aggregate = AggregateState::default();
+        }
+        aggregate.is_written = terms.made.is_some();
+        aggregate.happen::<R>(event);
+        terms.id.into_iter().for_each(|command| aggregate.remember(command));
+    });
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests;

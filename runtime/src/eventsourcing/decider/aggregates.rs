@@ -1,0 +1,149 @@
+//! The state store of an event-sourced aggregate: the state of each key, and the ids that deduplicate commands.
+
+use std::fmt;
+use std::io;
+use std::path::PathBuf;
+
+use topology_codec::{Decode, Encode};
+
+use super::deduplication::OlderCommands;
+use super::{AggregateState, Decider};
+use crate::engine::output::Output;
+use crate::record::error::HandlerError;
+use crate::streams::operator::table::Table;
+use crate::streams::state::key::Key;
+use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, StateFingerprint, Store};
+
+/// The aggregates of one partition.
+pub struct Aggregates<K, S> {
+    table: Table<K, AggregateState<S>>,
+    older: OlderCommands,
+}
+
+impl<K: Key, S: Encode + Decode + Clone + Send + Sync> Aggregates<K, S> {
+    /// An empty store. `form` is the fingerprint of the state's schema.
+    pub fn new(form: u32) -> Self {
+        Self { table: Table::new(form), older: OlderCommands::new(StateFingerprint(form)) }
+    }
+
+    /// The same with the states on disk; see [`Table::on_disk`].
+    #[must_use]
+    pub fn on_disk(self) -> Self {
+        Self { table: self.table.on_disk(), ..self }
+    }
+
+    /// Handles a command as [`decide`](super::decide()) does, and deduplicates it for five minutes however busy its aggregate is.
+    pub fn decide<R: Decider<State = S, Id = K::Borrowed>>(
+        &mut self,
+        id: &R::Id,
+        command: &R::Command,
+        output: &mut Output,
+    ) -> Vec<(u64, R::Event)> {
+        self.older.observe(output.time());
+        super::handle::<R, K>((&mut self.table, Some(&mut self.older)), id, command, output)
+    }
+
+    /// Applies an event of the history.
+    ///
+    /// # Errors
+    ///
+    /// When it is not the next event of its aggregate.
+    pub fn happen<R: Decider<State = S, Id = K::Borrowed>>(
+        &mut self,
+        id: &R::Id,
+        event: &R::Event,
+        output: &mut Output,
+    ) -> Result<(), HandlerError> {
+        super::apply::<R, K>(&mut self.table, id, event, output)
+    }
+}
+
+impl<K: Key, S: Encode + Decode + Clone + Send + Sync> Store for Aggregates<K, S> {
+    fn keep(&mut self) {
+        self.table.keep();
+        self.older.keep();
+    }
+
+    fn undo(&mut self) {
+        self.table.undo();
+        self.older.undo();
+    }
+
+    fn changes(&mut self, tell: ChangeSink<'_>) {
+        self.older.changes(tell);
+        self.table.changes(tell);
+    }
+
+    fn uncommitted(&mut self, tell: ChangeSink<'_>) {
+        self.table.uncommitted(tell);
+    }
+
+    fn all(&mut self, tell: ChangeSink<'_>) {
+        self.older.all(tell);
+        self.table.all(tell);
+    }
+
+    fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
+        if OlderCommands::owns(key) {
+            self.older.restore(key, value, time)
+        } else {
+            self.table.restore(key, value, time)
+        }
+    }
+
+    fn expect(&mut self, keys: usize) {
+        self.table.expect(keys);
+    }
+
+    fn load(&mut self, key: &[u8], value: &[u8], time: i64) -> Result<(), IncompatibleState> {
+        if OlderCommands::owns(key) {
+            self.older.restore(key, Some(value), time)
+        } else {
+            self.table.load(key, value, time)
+        }
+    }
+
+    fn loaded(&mut self) {
+        self.table.loaded();
+    }
+
+    fn move_out(&mut self, most: usize) {
+        self.table.move_out(most);
+    }
+
+    fn settle(&mut self, path: &mut dyn FnMut() -> Option<PathBuf>) -> bool {
+        self.table.settle(path)
+    }
+
+    fn take_fault(&mut self) -> Option<io::Error> {
+        self.table.take_fault()
+    }
+
+    fn has_clock(&self) -> bool {
+        false
+    }
+
+    fn len(&self) -> usize {
+        self.table.len()
+    }
+}
+
+impl<K: Key, S: Encode + Decode + Clone + Send + Sync> Readable for Aggregates<K, S> {
+    type Key = K;
+    type Kept = AggregateState<S>;
+    type Span = ();
+
+    fn keys(&self, see: &mut dyn FnMut(&[u8], ())) {
+        self.table.keys(see);
+    }
+
+    fn values(&self, key: &[u8], see: See<'_, (), AggregateState<S>>) {
+        self.table.values(key, see);
+    }
+}
+
+impl<K, S> fmt::Debug for Aggregates<K, S> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Aggregates").field(&self.table).finish()
+    }
+}

@@ -1,0 +1,184 @@
+//! The ids of recent commands that no longer fit into the state of their aggregate.
+//!
+//! An aggregate stores the ids of its last 100 commands. A busy one pushes them out within moments, while a retry may still be on
+//! its way, so they move here until the deduplication window has passed. The changelog has them in segments under reserved keys:
+//! one record for the ids of a commit, and a tombstone when they expire.
+
+use std::collections::BTreeMap;
+
+use hashbrown::HashMap;
+use topology_codec::{Cursor, Decode, DecodeError, Encode};
+
+use crate::record::time;
+use crate::streams::state::store::{ChangeSink, IncompatibleState, StateFingerprint};
+
+/// The deduplication window in milliseconds. The last internal retry of a command is written within a minute of the first.
+pub(super) const WINDOW: i64 = 5 * 60 * 1000;
+/// The start of the key of a segment, with the format version. Its sequence number follows.
+const PREFIX: &[u8] = b"\xff\xfftopology-commands\x01";
+/// The most ids in a segment, which keeps its record below 10 kB.
+const SEGMENT: usize = 400;
+
+/// How many ids a partition holds beyond their window, for up to one window of wall-clock time. Timestamps are those of producers,
+/// and on a backlog one that is ahead would expire ids whose duplicates are still to come.
+const MAX_HELD: usize = 500_000;
+
+/// The fingerprints of an aggregate's key and of a command's id.
+pub(super) type CommandKey = (u64, u64);
+
+/// The ids of one partition.
+#[derive(Debug)]
+pub(super) struct OlderCommands {
+    /// The fingerprint of the aggregate's state. Every value in a changelog begins with it, and `plan` reads it from the last.
+    form: StateFingerprint,
+    /// The version of the aggregate after each command.
+    versions: HashMap<CommandKey, u64>,
+    segments: BTreeMap<u64, CommandSegment>,
+    /// The commands that are in no segment yet.
+    unwritten: Vec<OlderCommand>,
+    /// The one that the record in progress has pushed out.
+    staged: Option<OlderCommand>,
+    /// The latest timestamp of a command, so that a backlog is deduplicated as it would have been live.
+    clock: i64,
+}
+
+#[derive(Debug)]
+struct CommandSegment {
+    time: i64,
+    /// When this process wrote or restored it, by the wall clock.
+    since: i64,
+    commands: Vec<OlderCommand>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct OlderCommand {
+    key: CommandKey,
+    version: u64,
+}
+
+impl OlderCommands {
+    pub(super) fn new(form: StateFingerprint) -> Self {
+        let (versions, segments) = (HashMap::new(), BTreeMap::new());
+        Self { form, versions, segments, unwritten: Vec::new(), staged: None, clock: 0 }
+    }
+
+    /// Whether a key of the changelog is that of a segment.
+    pub(super) fn owns(key: &[u8]) -> bool {
+        key.starts_with(PREFIX)
+    }
+
+    /// The version of the aggregate after a command, if the command is known.
+    pub(super) fn version(&self, key: CommandKey) -> Option<u64> {
+        self.versions.get(&key).copied()
+    }
+
+    /// Advances the clock to the timestamp of a command. One from the future must not expire everything.
+    pub(super) fn observe(&mut self, timestamp: i64) {
+        if timestamp > self.clock {
+            self.clock = timestamp.min(time::now()).max(self.clock);
+        }
+    }
+
+    /// Adds a command, unless the record in progress is rolled back.
+    pub(super) fn stage(&mut self, key: CommandKey, version: u64) {
+        self.staged = Some(OlderCommand { key, version });
+    }
+
+    pub(super) fn keep(&mut self) {
+        if let Some(command) = self.staged.take() {
+            self.versions.insert(command.key, command.version);
+            self.unwritten.push(command);
+        }
+    }
+
+    pub(super) fn undo(&mut self) {
+        self.staged = None;
+    }
+
+    /// Emits the new segments, and a tombstone for each that has expired.
+    pub(super) fn changes(&mut self, tell: ChangeSink<'_>) {
+        for commands in std::mem::take(&mut self.unwritten).chunks(SEGMENT) {
+            let number = self.segments.last_key_value().map_or(0, |(last, _)| last + 1);
+            let segment = CommandSegment { time: self.clock, since: time::now(), commands: commands.to_vec() };
+            self.emit(number, &segment, tell);
+            self.segments.insert(number, segment);
+        }
+        while let Some((&number, oldest)) = self.segments.first_key_value()
+            && oldest.time.saturating_add(WINDOW) < self.clock
+            && (oldest.since + WINDOW < time::now() || self.versions.len() > MAX_HELD)
+        {
+            self.remove(number);
+            tell(&key(number), None, self.clock);
+        }
+    }
+
+    pub(super) fn all(&self, tell: ChangeSink<'_>) {
+        self.segments.iter().for_each(|(number, segment)| self.emit(*number, segment, tell));
+    }
+
+    /// Applies a record of the changelog. Segments outlive a rebuild for a new state schema, so their fingerprint is ignored.
+    pub(super) fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
+        let number = key.strip_prefix(PREFIX).and_then(|number| number.try_into().ok()).ok_or(IncompatibleState)?;
+        let number = u64::from_be_bytes(number);
+        self.remove(number);
+        let Some(value) = value else { return Ok(()) };
+        let mut cursor = Cursor::new(value.get(size_of::<StateFingerprint>()..).ok_or(IncompatibleState)?);
+        let commands: Vec<OlderCommand> = Decode::decode(&mut cursor).map_err(|_| IncompatibleState)?;
+        self.versions.extend(commands.iter().map(|command| (command.key, command.version)));
+        self.segments.insert(number, CommandSegment { time, since: time::now(), commands });
+        self.clock = self.clock.max(time);
+        Ok(())
+    }
+
+    fn emit(&self, number: u64, segment: &CommandSegment, tell: ChangeSink<'_>) {
+        let mut value = Vec::new();
+        self.form.write(&segment.commands, &mut value);
+        tell(&key(number), Some(&value), segment.time);
+    }
+
+    fn remove(&mut self, number: u64) {
+        for command in self.segments.remove(&number).into_iter().flat_map(|segment| segment.commands) {
+            self.versions.remove(&command.key);
+        }
+    }
+}
+
+fn key(number: u64) -> Vec<u8> {
+    [PREFIX, &number.to_be_bytes()].concat()
+}
+
+impl Encode for OlderCommand {
+    fn encode(&self, out: &mut Vec<u8>) {
+        out.extend_from_slice(&self.key.0.to_le_bytes());
+        out.extend_from_slice(&self.key.1.to_le_bytes());
+        self.version.cast_signed().encode(out);
+    }
+}
+
+impl Decode for OlderCommand {
+    fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
+        let key = (u64::from_le_bytes(cursor.fixed()?), u64::from_le_bytes(cursor.fixed()?));
+        Ok(Self { key, version: cursor.long()?.cast_unsigned() })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ids_expire_once_their_window_has_passed_by_timestamps_and_by_the_clock() {
+        let mut older = OlderCommands::new(StateFingerprint(1));
+        older.observe(1);
+        older.stage((1, 2), 3);
+        older.keep();
+        let mut is_known_after = |timestamp, waited| {
+            older.observe(timestamp);
+            older.segments.values_mut().for_each(|segment| segment.since -= waited);
+            older.changes(&mut |_, _, _| {});
+            older.version((1, 2)).is_some()
+        };
+        assert!(is_known_after(1, 0) && is_known_after(2 * WINDOW, 0));
+        assert!(!is_known_after(2 * WINDOW, WINDOW + 1));
+    }
+}

@@ -1,0 +1,202 @@
+//! The history of aggregates, gone through again: what their events make of them, without any command.
+
+use std::borrow::Borrow as _;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+
+use crate::engine::output::Output;
+use crate::engine::{Failure, RawRecord};
+use crate::record::error::HandlerError;
+use crate::schema::topic::Topic;
+use crate::schema::topic_schemas::{SideSchemas, TopicSchemas, Undecodable};
+use crate::service::panics;
+use crate::streams::query::dispatch::StoreCatalog;
+use crate::streams::query::json::{JsonPrinter, Shape};
+use crate::streams::query::{Keys, Query, QueryFilter};
+use crate::streams::state::changelog::MemoryChangelogs;
+use crate::streams::state::key::Key;
+use crate::streams::sub_topology::{Input, State, Step, SubTopology, typed_input};
+
+/// The topic of the events, and how they are gone through.
+pub(crate) struct EventLog {
+    pub(crate) schemas: TopicSchemas,
+    begin: Box<dyn Fn() -> Box<dyn EventReplay> + Send + Sync>,
+    /// The key of a record as state has it.
+    id: Read,
+    /// The bytes of an event as state would have it, and what they are.
+    event: Read,
+    shape: Shape,
+    printer: JsonPrinter,
+}
+
+/// Makes the bytes that state would have of those of a record.
+type Read = Box<dyn Fn(&[u8], &SideSchemas) -> Result<Vec<u8>, Undecodable> + Send + Sync>;
+
+/// Takes a changelog, and a key, its value and its time there.
+pub(crate) type See<'a> = &'a mut dyn FnMut(&'static str, &[u8], &[u8], i64);
+
+/// Aggregates of a partition. They have had no event at first.
+pub(crate) trait EventReplay: Send {
+    /// The next event of an aggregate.
+    fn happen(&mut self, raw: &RawRecord<'_>) -> Result<(), Failure>;
+
+    /// What each aggregate has come to, as its changelog has it: the topic, its key, its value and its time.
+    fn each(&mut self, see: See<'_>);
+
+    /// What an aggregate is, as people see it.
+    fn shown(&self, key: &[u8]) -> String;
+
+    /// The same of a key.
+    fn shown_key(&self, key: &[u8]) -> String;
+
+    /// Whether keys here are the bytes by which records have their partitions.
+    fn keys_have_places(&self) -> bool;
+
+    /// Goes on from what a test keeps.
+    fn resume(&mut self, memory: &MemoryChangelogs, partition: i32);
+}
+
+impl EventLog {
+    pub(super) fn of<S: State, K: Key, V: Key>(input: Arc<dyn Input<S>>, today: fn(V::Value) -> V::Value) -> Self {
+        let schemas = input.schemas().clone();
+        let begin = move || -> Box<dyn EventReplay> { Box::new(Replayed::of(Arc::clone(&input))) };
+        let id = |key: &[u8], schemas: &SideSchemas| {
+            let mut id = Vec::new();
+            K::write(K::decode(Some(key), schemas)?.borrow(), &mut id);
+            Ok(id)
+        };
+        let event = move |value: &[u8], schemas: &SideSchemas| {
+            let (event, mut bytes) = (today(V::decode(Some(value), schemas)?), Vec::new());
+            V::write(event.borrow(), &mut bytes);
+            Ok(bytes)
+        };
+        let shape = Shape::of::<V>();
+        Self {
+            schemas,
+            begin: Box::new(begin),
+            id: Box::new(id),
+            event: Box::new(event),
+            shape,
+            printer: shape.printer(&[]),
+        }
+    }
+
+    pub(crate) fn begin(&self) -> Box<dyn EventReplay> {
+        (self.begin)()
+    }
+
+    /// Which aggregate an event is of. None of its own can be of one whose key does not read.
+    pub(crate) fn id(&self, raw: &RawRecord<'_>) -> Vec<u8> {
+        (self.id)(raw.key.unwrap_or_default(), &self.schemas.key).unwrap_or_default()
+    }
+
+    /// An event as people see it, and what its record is called.
+    pub(crate) fn event(&self, value: &[u8]) -> Result<(String, &'static str), Undecodable> {
+        let bytes = (self.event)(value, &self.schemas.value)?;
+        let contract = bytes.first().and_then(|number| self.shape.contracts().get(usize::from(*number)));
+        let name = contract.map_or("", |contract| contract.name.rsplit('.').next().unwrap_or_default());
+        Ok((self.printer.json(&bytes), name))
+    }
+
+    /// Lets an event happen to what a test keeps.
+    pub(crate) fn happen_in(&self, memory: &MemoryChangelogs, raw: &RawRecord<'_>) -> Result<(), Failure> {
+        let mut replay = self.begin();
+        replay.resume(memory, raw.partition);
+        replay.happen(raw)?;
+        replay.each(&mut |changelog, key, value, time| {
+            memory.put(changelog, raw.partition, key.to_vec(), (Some(value.to_vec()), time));
+        });
+        Ok(())
+    }
+}
+
+struct Replayed<S> {
+    state: S,
+    input: Arc<dyn Input<S>>,
+    output: Output,
+    stage: &'static str,
+    keys: JsonPrinter,
+    has_places: bool,
+    printer: JsonPrinter,
+}
+
+impl<S: State> Replayed<S> {
+    fn of(input: Arc<dyn Input<S>>) -> Self {
+        let kept = StoreCatalog::of::<S>(Vec::new());
+        let stage = kept.stages.iter().find_map(|stage| Some((stage.name, stage.rows?)));
+        let (stage, rows) = stage.expect("an aggregate keeps what it is");
+        let [keys, printer] = [rows.key, rows.value].map(|shape| shape.printer(&kept.described));
+        let has_places = rows.key.has_place();
+        Self { state: S::new(), input, output: Output::new(None), stage, keys, has_places, printer }
+    }
+}
+
+impl<S: State> EventReplay for Replayed<S> {
+    fn happen(&mut self, raw: &RawRecord<'_>) -> Result<(), Failure> {
+        let Self { state, input, output, .. } = self;
+        output.begin(raw);
+        output.command(raw);
+        let happened = catch_unwind(AssertUnwindSafe(|| input.apply(raw, state, output)));
+        let happened =
+            happened.unwrap_or_else(|payload| Err(Failure::Handler(HandlerError::reject(panics::message(&*payload)))));
+        state.each(&mut |_, store| if happened.is_ok() { store.keep() } else { store.undo() });
+        happened
+    }
+
+    fn each(&mut self, see: See<'_>) {
+        self.state.each(&mut |changelog, store| {
+            store.all(&mut |key, value, time| see(changelog, key, value.unwrap_or_default(), time));
+        });
+    }
+
+    fn shown(&self, key: &[u8]) -> String {
+        let wanted = QueryFilter { stage: self.stage, keys: Keys::One(key.to_vec()), time: (i64::MIN, i64::MAX) };
+        let mut query = Query::new(Some(wanted));
+        self.state.show(&mut query);
+        let (_, rows) = query.into_answer();
+        let value = rows.first().and_then(|row| row.value.as_deref());
+        value.map_or_else(|| "null".to_owned(), |value| self.printer.json(value))
+    }
+
+    fn shown_key(&self, key: &[u8]) -> String {
+        self.keys.json(key)
+    }
+
+    fn keys_have_places(&self) -> bool {
+        self.has_places
+    }
+
+    fn resume(&mut self, memory: &MemoryChangelogs, partition: i32) {
+        let state = &mut self.state;
+        let put = |topic: &str, key: &[u8], value: Option<&[u8]>, time| {
+            state.each(&mut |own, store| {
+                if own == topic {
+                    store.restore(key, value, time).ok();
+                }
+            });
+            Ok::<(), std::convert::Infallible>(())
+        };
+        let Ok(()) = memory.each(partition, put);
+    }
+}
+
+impl<S: State> SubTopology<S> {
+    /// Applies `step` to the events of an aggregate when its history is gone through again. A running service does not read them.
+    #[must_use]
+    pub fn past<K: Key, V: Key>(self, topic: Topic<K, V>, step: Step<K, V, S>) -> Self {
+        self.past_as(topic, step, |event| event)
+    }
+
+    /// The same where old events read as others: people are shown what `today` makes of each.
+    #[must_use]
+    pub fn past_as<K: Key, V: Key>(
+        mut self,
+        topic: Topic<K, V>,
+        step: Step<K, V, S>,
+        today: fn(V::Value) -> V::Value,
+    ) -> Self {
+        self.events = Some(topic.name());
+        self.past = Some(Box::new(EventLog::of::<S, K, V>(typed_input(topic, step), today)));
+        self
+    }
+}

@@ -1,0 +1,212 @@
+//! `/commands`: what an aggregate is asked to do, and what becomes of that.
+//!
+//! Any instance takes a command. The one that has the aggregate writes it to the topic of commands and answers once what follows
+//! from it is committed; others hand it on as the bytes of its record, with its key in
+//! the parameter `here`.
+
+use std::sync::{Arc, OnceLock};
+use std::time::{Duration, Instant};
+
+use axum::body::Bytes;
+use axum::extract::State;
+use axum::extract::rejection::BytesRejection;
+use axum::http::{HeaderMap, StatusCode, Uri, header};
+use axum::response::{IntoResponse, Response};
+use axum::{Router, routing};
+use serde_json::Value;
+
+use super::forward::{self, RECORD, post};
+use super::gateway::{CallError, Command, CommandGateway};
+use crate::engine::reply::{CommandRefusal as Refused, CommandReply};
+use crate::record::error::{Chain, SendError};
+use crate::streams::query::address::InstanceAddress;
+use crate::streams::query::routes::parameters::Parameters;
+use crate::streams::query::routes::{HERE, HttpError, QueryServer, SOON};
+
+/// For how long a command waits for an instance that takes it, and how long between two tries.
+const PATIENCE: Duration = Duration::from_secs(15);
+const PAUSE: Duration = Duration::from_millis(100);
+
+/// What a page of a browser cannot send elsewhere without being allowed to.
+const JSON: &str = "application/json";
+
+/// Serves `/commands`. It finds the owner of a partition as interactive queries do.
+pub(crate) struct CommandServer {
+    pub(crate) server: Arc<QueryServer>,
+    /// Set before the service has started, if it is an aggregate.
+    pub(crate) gateway: Arc<OnceLock<CommandGateway>>,
+}
+
+pub(crate) fn router(commands: CommandServer) -> Router {
+    Router::new().route("/commands", routing::post(take)).with_state(Arc::new(commands))
+}
+
+async fn take(
+    State(front): State<Arc<CommandServer>>,
+    headers: HeaderMap,
+    uri: Uri,
+    body: Result<Bytes, BytesRejection>,
+) -> Response {
+    let told = match body {
+        Ok(body) => front.command(&headers, &uri, &body).await,
+        Err(rejection) => Err(unread(&rejection)),
+    };
+    let (status, document) = match told {
+        Ok(told) => told,
+        Err(refusal) => (refusal.status, refusal.document()),
+    };
+    (status, [(header::CONTENT_TYPE, JSON)], document + "\n").into_response()
+}
+
+impl CommandServer {
+    async fn command(
+        self: &Arc<Self>,
+        headers: &HeaderMap,
+        uri: &Uri,
+        body: &Bytes,
+    ) -> Result<(StatusCode, String), HttpError> {
+        self.server.check(headers)?;
+        let parameters = Parameters::of(uri, &["key", "id", "version", HERE])?;
+        let caller = self.caller()?;
+        let kind = headers.get(header::CONTENT_TYPE).and_then(|kind| kind.to_str().ok()).unwrap_or_default();
+        let demand = demand(caller, &parameters, kind, body)?;
+        let (is_handed_on, began) = (parameters.get(HERE).is_some(), Instant::now());
+        loop {
+            match self.hand_over(caller, &demand, is_handed_on).await {
+                // Partitions move when instances come and go. A command that comes again has no second effect.
+                Err(refusal) if refusal.status.is_server_error() && !is_handed_on && began.elapsed() < PATIENCE => {
+                    tokio::time::sleep(PAUSE).await;
+                }
+                outcome => return outcome,
+            }
+        }
+    }
+
+    /// Gives a command to the task that has the aggregate, here or at another instance.
+    async fn hand_over(
+        self: &Arc<Self>,
+        caller: &CommandGateway,
+        demand: &Command,
+        is_handed_on: bool,
+    ) -> Result<(StatusCode, String), HttpError> {
+        let count = self.count(caller).await?;
+        let (partition, is_here) = caller.partition(&self.server.queries, &demand.key, count);
+        if is_here {
+            return caller
+                .call(&self.server.queries, partition, demand)
+                .await
+                .map(|answer| told(&answer))
+                .map_err(|error| unknown(&error));
+        }
+        if is_handed_on {
+            return Err(HttpError::not_now("the aggregate has moved to another instance"));
+        }
+        let (front, demand) = (Arc::clone(self), demand.clone());
+        let handed_on = tokio::task::spawn_blocking(move || front.hand_on(partition, &demand)).await;
+        handed_on.unwrap_or_else(|error| Err(HttpError::not_now(error.to_string())))
+    }
+
+    /// Whoever hands on commands. It is there before the service has begun, if it ever is.
+    fn caller(&self) -> Result<&CommandGateway, HttpError> {
+        self.server.begun()?;
+        self.gateway.get().ok_or_else(|| {
+            let error = format!("`{}` is no aggregate", self.server.service);
+            HttpError::new(StatusCode::NOT_FOUND, error, "only those of `aggregates` take commands")
+        })
+    }
+
+    /// How many partitions the topic of commands has.
+    async fn count(self: &Arc<Self>, caller: &CommandGateway) -> Result<i32, HttpError> {
+        let (front, topic) = (Arc::clone(self), caller.commands.schemas.topic);
+        let count = tokio::task::spawn_blocking(move || front.server.partitions_of(topic)).await;
+        count.unwrap_or_else(|error| Err(HttpError::not_now(error.to_string())))
+    }
+
+    /// Asks the instance that has the partition.
+    fn hand_on(&self, partition: i32, demand: &Command) -> Result<(StatusCode, String), HttpError> {
+        let (parts, own) = self.server.begun()?;
+        let moving =
+            || HttpError::not_now(format!("no instance has partition {partition} now, and the group gives it to one"));
+        let notes = self.server.notes(parts.first().ok_or_else(moving)?, &[partition].into())?;
+        let place: InstanceAddress = notes.into_keys().next().and_then(|note| note.parse().ok()).ok_or_else(moving)?;
+        if place == *own {
+            return Err(moving());
+        }
+        let address = place.from(&own.host).map_err(HttpError::not_now)?;
+        let (status, text) = post(address, demand).map_err(unknown_because)?;
+        match StatusCode::from_u16(status).unwrap_or(StatusCode::BAD_GATEWAY) {
+            StatusCode::SERVICE_UNAVAILABLE => Err(moving()),
+            status => Ok((status, text)),
+        }
+    }
+}
+
+/// The command behind a request.
+fn demand(caller: &CommandGateway, parameters: &Parameters, kind: &str, body: &[u8]) -> Result<Command, HttpError> {
+    let here = parameters.get(HERE).and_then(forward::key);
+    let key = match (parameters.get("key"), &here) {
+        (Some(key), _) => {
+            caller.commands.key(key).map_err(|why| HttpError::wrong(format!("`{key}` is no key"), why))?
+        }
+        (None, Some(key)) => key.clone(),
+        (None, None) => {
+            let error = "nothing says which aggregate the command is for";
+            return Err(HttpError::wrong(error, "add `?key=...` to the address"));
+        }
+    };
+    let version = parameters.get("version").map(|version| {
+        let wrong = || HttpError::wrong(format!("`{version}` is no version"), "it is a number of events");
+        version.parse().map_err(|_| wrong())
+    });
+    let value = match kind.split(';').next().unwrap_or_default().trim() {
+        RECORD if here.is_some() => body.to_vec(),
+        JSON => {
+            let json: Value = serde_json::from_slice(body)
+                .map_err(|error| HttpError::wrong(format!("the command is no JSON: {error}"), "send one JSON value"))?;
+            let help = "the schema of the topic of commands says what they are";
+            caller.value(&json).map_err(|why| HttpError::wrong(why, help))?
+        }
+        _ => {
+            let help = "send JSON, with the header `Content-Type: application/json`";
+            let error = format!("a command is JSON, and this is `{kind}`");
+            return Err(HttpError::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, error, help));
+        }
+    };
+    if parameters.get("id") == Some("") {
+        return Err(HttpError::wrong("the id of the command is empty", "give each command an id of its own, or none"));
+    }
+    let demand = Command::new(key, value);
+    let id = parameters.get("id").map_or(demand.id, str::to_owned);
+    Ok(Command { id, version: version.transpose()?, ..demand })
+}
+
+/// The command has not come whole.
+fn unread(rejection: &BytesRejection) -> HttpError {
+    let help = "a command is a record of Kafka, which takes about 1 MB unless the topic says otherwise";
+    HttpError::new(rejection.status(), format!("the command cannot be taken: {}", rejection.body_text()), help)
+}
+
+fn told(answer: &CommandReply) -> (StatusCode, String) {
+    let status = match answer.refusal {
+        None => StatusCode::OK,
+        Some(Refused::Outdated) => StatusCode::CONFLICT,
+        Some(Refused::Rejected(_)) => StatusCode::UNPROCESSABLE_ENTITY,
+        Some(Refused::Failed(_)) => StatusCode::INTERNAL_SERVER_ERROR,
+    };
+    (status, answer.document().to_string())
+}
+
+fn unknown(error: &CallError) -> HttpError {
+    match error {
+        CallError::Unwritten(SendError::Refused { .. }) => {
+            HttpError::wrong(Chain(error).to_string(), "the topic of commands does not take it")
+        }
+        CallError::Unwritten(_) | CallError::Unknown => unknown_because(Chain(error).to_string()),
+    }
+}
+
+/// The command may be handled or not.
+fn unknown_because(error: String) -> HttpError {
+    let help = format!("{SOON}; a command that was sent with an `id` has no second effect");
+    HttpError::new(StatusCode::GATEWAY_TIMEOUT, error, help)
+}

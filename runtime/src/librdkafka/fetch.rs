@@ -1,0 +1,277 @@
+//! Takes what partitions have fetched, many records at a time.
+//!
+//! The Rust client hands out one record a call and allocates for each. Here every assigned partition keeps a queue of its
+//! own, so that its records never pass through the thread that polls the client: that one sees events only. Records stay
+//! where the client has put them, and are read from there.
+//!
+//! librdkafka's `INTRODUCTION.md` calls batch calls from several threads undefined beside a seek, a pause or a rebalance. Two effects
+//! are known in 2.16.0, and `group/supply/once.rs` corrects both: a batch that meets a rebalance is fetched again, and the position at
+//! which a rebalance resumes never moves back without a seek. `Cargo.toml` pins that version.
+
+use std::any::Any;
+use std::ffi::{CString, c_void};
+use std::fmt;
+use std::ptr;
+use std::ptr::NonNull;
+use std::slice;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use rdkafka::bindings::{self, rd_kafka_message_t, rd_kafka_queue_t, rd_kafka_t};
+use rdkafka::consumer::{BaseConsumer, Consumer as _, ConsumerContext};
+use rdkafka::error::RDKafkaErrorCode;
+use rdkafka::types::RDKafkaRespErr::RD_KAFKA_RESP_ERR_NO_ERROR as NO_ERROR;
+use tokio::sync::Notify;
+
+use super::headers::Headers;
+use super::offsets::Offsets;
+use super::write::milliseconds;
+
+/// What keeps a client alive, whatever its context is.
+type Client = Arc<dyn Any + Send + Sync>;
+
+/// The records of one assigned partition that are fetched and not taken yet.
+pub(crate) struct PartitionQueue {
+    queue: NonNull<rd_kafka_queue_t>,
+    /// Rung by the client when records come into the empty queue.
+    filled: Arc<Notify>,
+    topic: CString,
+    partition: i32,
+    /// The handle of `client`.
+    handle: *mut rd_kafka_t,
+    client: Client,
+}
+
+// SAFETY: librdkafka locks its queues and clients, and hands each record out once.
+unsafe impl Send for PartitionQueue {}
+// SAFETY: as above.
+unsafe impl Sync for PartitionQueue {}
+
+impl PartitionQueue {
+    /// Keeps the records of a partition out of the queue that `client` polls. To be called before the client is told to
+    /// fetch the partition; the client remembers it for later assignments.
+    pub(crate) fn open<C: ConsumerContext + 'static>(
+        client: &Arc<BaseConsumer<C>>,
+        topic: &str,
+        partition: i32,
+    ) -> Option<Self> {
+        let topic = CString::new(topic).ok()?;
+        let handle = client.client().native_ptr();
+        // SAFETY: the client is alive, and copies the name.
+        let queue = unsafe { bindings::rd_kafka_queue_get_partition(handle, topic.as_ptr(), partition) };
+        let queue = NonNull::new(queue)?;
+        let filled = Arc::new(Notify::new());
+        // SAFETY: the queue is ours until `drop`, which takes the callback back before `filled` can go.
+        unsafe {
+            bindings::rd_kafka_queue_forward(queue.as_ptr(), ptr::null_mut());
+            let opaque = Arc::as_ptr(&filled).cast_mut().cast();
+            bindings::rd_kafka_queue_cb_event_enable(queue.as_ptr(), Some(ring), opaque);
+        }
+        Some(Self { queue, filled, topic, partition, handle, client: Arc::clone(client) as Client })
+    }
+
+    /// Up to `limit` records that are there. Never waits.
+    pub(crate) fn take(&self, limit: usize) -> Batch {
+        let mut messages: Vec<*mut rd_kafka_message_t> = Vec::with_capacity(limit);
+        // SAFETY: there is room for `limit` pointers, and as many are written as the call says.
+        unsafe {
+            let count = bindings::rd_kafka_consume_batch_queue(self.queue.as_ptr(), 0, messages.as_mut_ptr(), limit);
+            messages.set_len(usize::try_from(count).unwrap_or_default());
+        }
+        Batch { messages, headers: OnceLock::new(), _client: Arc::clone(&self.client) }
+    }
+
+    /// A batch without records.
+    pub(crate) fn none(&self) -> Batch {
+        Batch { messages: Vec::new(), headers: OnceLock::new(), _client: Arc::clone(&self.client) }
+    }
+
+    /// Resolves when records have come since the queue was last found empty. Cancel-safe.
+    pub(crate) async fn filled(&self) {
+        self.filled.notified().await;
+    }
+
+    /// What resolves [`filled`](Self::filled) although no record has come.
+    pub(crate) fn waker(&self) -> Arc<Notify> {
+        Arc::clone(&self.filled)
+    }
+
+    /// The offset after the last record or transaction marker that was taken; none before the first, and after a seek.
+    pub(crate) fn position(&self) -> Option<i64> {
+        let list = Offsets::of(&[(self.topic.to_str().ok()?, self.partition, -1)]);
+        // SAFETY: the client and the list are alive.
+        unsafe { bindings::rd_kafka_position(self.handle, list.as_ptr()) };
+        list.first()
+    }
+
+    /// The log start offset in the last fetch response.
+    pub(crate) fn cached_log_start(&self) -> Option<i64> {
+        let (topic, mut low, mut high) = (self.topic.as_ptr(), -1, -1);
+        // SAFETY: the client and the name are alive, and the two numbers are only written during the call.
+        let code = unsafe {
+            bindings::rd_kafka_get_watermark_offsets(self.handle, topic, self.partition, &raw mut low, &raw mut high)
+        };
+        (code == NO_ERROR && low >= 0).then_some(low)
+    }
+
+    /// The log start offset that the leader reports now. Blocks.
+    pub(crate) fn query_log_start(&self, timeout: Duration) -> Option<i64> {
+        let (topic, timeout, mut low, mut high) = (self.topic.as_ptr(), milliseconds(timeout), -1, -1);
+        // SAFETY: as above.
+        let code = unsafe {
+            let (low, high) = (&raw mut low, &raw mut high);
+            bindings::rd_kafka_query_watermark_offsets(self.handle, topic, self.partition, low, high, timeout)
+        };
+        (code == NO_ERROR && low >= 0).then_some(low)
+    }
+}
+
+impl fmt::Debug for PartitionQueue {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("PartitionQueue").finish_non_exhaustive()
+    }
+}
+
+impl Drop for PartitionQueue {
+    fn drop(&mut self) {
+        // SAFETY: the queue was got in `open` and is given back once. Taking the callback back waits for one that runs.
+        unsafe {
+            bindings::rd_kafka_queue_cb_event_enable(self.queue.as_ptr(), None, ptr::null_mut());
+            bindings::rd_kafka_queue_destroy(self.queue.as_ptr());
+        }
+    }
+}
+
+/// Called by the client's threads.
+unsafe extern "C" fn ring(_: *mut rd_kafka_t, filled: *mut c_void) {
+    // SAFETY: `open` passes a `Notify` that outlives the callback.
+    unsafe { &*filled.cast::<Notify>() }.notify_one();
+}
+
+/// Records that were taken together, in the order of their offsets.
+pub(crate) struct Batch {
+    messages: Vec<*mut rd_kafka_message_t>,
+    /// The headers of each message. The client unpacks them into the message at the first call, without a lock, so this cell lets
+    /// only one thread make that call. They live as long as the messages, not for `'static`.
+    headers: OnceLock<Vec<Headers<'static>>>,
+    /// Records must not outlive their client.
+    _client: Client,
+}
+
+// SAFETY: the messages are owned by the batch and only written to while `headers` is initialised, in a field that nothing else reads;
+// the client counts references to them atomically.
+unsafe impl Send for Batch {}
+// SAFETY: as above.
+unsafe impl Sync for Batch {}
+
+impl Batch {
+    pub(crate) fn len(&self) -> usize {
+        self.messages.len()
+    }
+
+    pub(crate) fn get(&self, index: usize) -> Option<Fetched<'_>> {
+        Some(Fetched { message: *self.messages.get(index)?, batch: self, index })
+    }
+
+    /// Gives back to the client what is not wanted. `is_wanted` sees the messages in order.
+    pub(crate) fn retain(&mut self, is_wanted: impl FnMut(Fetched<'_>) -> bool) {
+        let wanted: Vec<bool> = (0..self.len()).filter_map(|index| self.get(index)).map(is_wanted).collect();
+        let mut wanted = wanted.into_iter();
+        self.headers.take();
+        self.messages.retain(|&message| {
+            let stays = wanted.next() == Some(true);
+            if !stays {
+                // SAFETY: it was handed out to us once, and leaves the batch here.
+                unsafe { bindings::rd_kafka_message_destroy(message) };
+            }
+            stays
+        });
+    }
+
+    fn headers(&self) -> &[Headers<'_>] {
+        let unpack = |fetched: Fetched<'_>| match fetched.error() {
+            // SAFETY: the message lives until `retain` or `drop`, which no borrow of the result outlasts, and the cell runs this on
+            // one thread.
+            None => unsafe { Headers::of(fetched.message) },
+            Some(_) => Headers::NONE,
+        };
+        self.headers.get_or_init(|| {
+            let mut headers = Vec::with_capacity(self.len());
+            headers.extend((0..self.len()).filter_map(|index| self.get(index)).map(unpack));
+            headers
+        })
+    }
+}
+
+impl fmt::Debug for Batch {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Batch").field("len", &self.len()).finish_non_exhaustive()
+    }
+}
+
+impl Drop for Batch {
+    fn drop(&mut self) {
+        for message in self.messages.drain(..) {
+            // SAFETY: each was handed out to us once, and is given back once.
+            unsafe { bindings::rd_kafka_message_destroy(message) };
+        }
+    }
+}
+
+/// One record of a batch, or what went wrong with the partition in its place.
+#[derive(Clone, Copy)]
+pub(crate) struct Fetched<'a> {
+    message: *const rd_kafka_message_t,
+    batch: &'a Batch,
+    index: usize,
+}
+
+// SAFETY: it only reads what its batch owns, and the batch is `Sync`.
+unsafe impl Send for Fetched<'_> {}
+// SAFETY: as above.
+unsafe impl Sync for Fetched<'_> {}
+
+impl<'a> Fetched<'a> {
+    fn message(self) -> &'a rd_kafka_message_t {
+        // SAFETY: the batch owns the message and lives for `'a`.
+        unsafe { &*self.message }
+    }
+
+    /// What went wrong, if this is no record.
+    pub(crate) fn error(self) -> Option<RDKafkaErrorCode> {
+        let code = RDKafkaErrorCode::from(self.message().err);
+        (code != RDKafkaErrorCode::NoError).then_some(code)
+    }
+
+    pub(crate) fn partition(self) -> i32 {
+        self.message().partition
+    }
+
+    pub(crate) fn offset(self) -> i64 {
+        self.message().offset
+    }
+
+    /// Milliseconds since 1970, if the record has a time.
+    pub(crate) fn timestamp(self) -> Option<i64> {
+        let mut kind = bindings::rd_kafka_timestamp_type_t::RD_KAFKA_TIMESTAMP_NOT_AVAILABLE;
+        // SAFETY: the message is alive.
+        let time = unsafe { bindings::rd_kafka_message_timestamp(self.message, &raw mut kind) };
+        (time != -1 && kind != bindings::rd_kafka_timestamp_type_t::RD_KAFKA_TIMESTAMP_NOT_AVAILABLE).then_some(time)
+    }
+
+    pub(crate) fn key(self) -> Option<&'a [u8]> {
+        let message = self.message();
+        // SAFETY: a key that is not null has this length and belongs to the message.
+        (!message.key.is_null()).then(|| unsafe { slice::from_raw_parts(message.key.cast(), message.key_len) })
+    }
+
+    pub(crate) fn value(self) -> Option<&'a [u8]> {
+        let message = self.message();
+        // SAFETY: a payload that is not null has this length and belongs to the message.
+        (!message.payload.is_null()).then(|| unsafe { slice::from_raw_parts(message.payload.cast(), message.len) })
+    }
+
+    pub(crate) fn headers(self) -> Headers<'a> {
+        self.batch.headers()[self.index]
+    }
+}

@@ -1,0 +1,159 @@
+//! Transactions of a writer, with the offsets of a consumer in them.
+
+use std::ffi::CStr;
+use std::fmt;
+use std::ptr::NonNull;
+use std::time::Duration;
+
+use rdkafka::bindings::{self, rd_kafka_consumer_group_metadata_t, rd_kafka_error_t};
+use rdkafka::consumer::{BaseConsumer, Consumer as _, ConsumerContext};
+
+use super::offsets::Offsets;
+use super::write::{Writer, WriterContext, milliseconds};
+
+/// Who a consumer is in its group at the moment: brokers refuse the offsets of one that is not in it any more.
+pub(crate) struct GroupMetadata(NonNull<rd_kafka_consumer_group_metadata_t>);
+
+impl GroupMetadata {
+    /// None while the consumer is no member: brokers take the offsets of a transaction that names nobody, whoever has the
+    /// partitions by then.
+    pub(crate) fn of<C: ConsumerContext>(consumer: &BaseConsumer<C>) -> Option<Self> {
+        // SAFETY: the consumer is alive; what is returned is ours.
+        let metadata = unsafe { bindings::rd_kafka_consumer_group_metadata(consumer.client().native_ptr()) };
+        NonNull::new(metadata).map(Self).filter(Self::names_a_member)
+    }
+
+    /// Of a group whose positions are committed by somebody who never joins it: brokers take them while it has no members.
+    #[cfg(feature = "outbox")]
+    pub(crate) fn without_members(group: &str) -> Self {
+        // Names of groups hold no zero byte; Kafka would not take them.
+        let group = std::ffi::CString::new(group).unwrap_or_default();
+        // SAFETY: the name is copied; what is returned is ours.
+        let metadata = unsafe { bindings::rd_kafka_consumer_group_metadata_new(group.as_ptr()) };
+        Self(NonNull::new(metadata).expect("librdkafka ends the process when there is no memory"))
+    }
+
+    /// That of a member of a model.
+    #[cfg(test)]
+    pub(crate) fn of_member(member: &str, generation: i32) -> Self {
+        let [group, member] = ["group", member].map(|text| std::ffi::CString::new(text).expect("it has no zero byte"));
+        // SAFETY: the texts are copied; what is returned is ours.
+        let metadata = unsafe {
+            let (group, member) = (group.as_ptr(), member.as_ptr());
+            bindings::rd_kafka_consumer_group_metadata_new_with_genid(group, generation, member, std::ptr::null())
+        };
+        Self(NonNull::new(metadata).expect("librdkafka ends the process when there is no memory"))
+    }
+
+    /// Who it names, and the generation of the group in which that was a member.
+    #[cfg(test)]
+    pub(crate) fn member(&self) -> (String, i32) {
+        let metadata = self.0.as_ptr();
+        // SAFETY: the metadata is alive, and what `of_member` has made has a member id.
+        unsafe {
+            let member = CStr::from_ptr(bindings::rd_kafka_consumer_group_metadata_member_id(metadata));
+            let generation = bindings::rd_kafka_consumer_group_metadata_generation_id(metadata);
+            (member.to_string_lossy().into_owned(), generation)
+        }
+    }
+
+    fn names_a_member(&self) -> bool {
+        let metadata = self.0.as_ptr();
+        // SAFETY: the metadata is alive, and its member id is a text or null.
+        unsafe {
+            let member = bindings::rd_kafka_consumer_group_metadata_member_id(metadata);
+            let has_id = !member.is_null() && !CStr::from_ptr(member).is_empty();
+            has_id && bindings::rd_kafka_consumer_group_metadata_generation_id(metadata) >= 0
+        }
+    }
+}
+
+impl Drop for GroupMetadata {
+    fn drop(&mut self) {
+        // SAFETY: it was got in `of` and is given back once.
+        unsafe { bindings::rd_kafka_consumer_group_metadata_destroy(self.0.as_ptr()) };
+    }
+}
+
+/// Why a step of a transaction was not done, and what follows from that.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct TransactionError {
+    pub(crate) reason: String,
+    /// The client can do nothing any more.
+    pub(crate) is_fatal: bool,
+    /// The same step can be done again.
+    pub(crate) is_retryable: bool,
+}
+
+impl fmt::Display for TransactionError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.reason)
+    }
+}
+
+impl<C: WriterContext> Writer<C> {
+    /// Ends what an earlier process with the same transactional id has left open, and keeps it from going on.
+    pub(crate) fn init_transactions(&self, timeout: Duration) -> Result<(), TransactionError> {
+        // SAFETY: the client is alive.
+        outcome(unsafe { bindings::rd_kafka_init_transactions(self.client().native_ptr(), milliseconds(timeout)) })
+    }
+
+    pub(crate) fn begin_transaction(&self) -> Result<(), TransactionError> {
+        // SAFETY: as above.
+        outcome(unsafe { bindings::rd_kafka_begin_transaction(self.client().native_ptr()) })
+    }
+
+    /// Adds the offsets up to which a consumer has handled its partitions, each with a note.
+    pub(crate) fn send_offsets(
+        &self,
+        offsets: &[(&str, i32, i64)],
+        note: &str,
+        group: &GroupMetadata,
+        timeout: Duration,
+    ) -> Result<(), TransactionError> {
+        let (client, timeout) = (self.client().native_ptr(), milliseconds(timeout));
+        let (offsets, group) = (Offsets::noted(offsets, note), group.0.as_ptr());
+        // SAFETY: the client, the offsets and the metadata are alive, and only read.
+        outcome(unsafe { bindings::rd_kafka_send_offsets_to_transaction(client, offsets.as_ptr(), group, timeout) })
+    }
+
+    pub(crate) fn commit_transaction(&self, timeout: Duration) -> Result<(), TransactionError> {
+        // SAFETY: as above.
+        outcome(unsafe { bindings::rd_kafka_commit_transaction(self.client().native_ptr(), milliseconds(timeout)) })
+    }
+
+    pub(crate) fn abort_transaction(&self, timeout: Duration) -> Result<(), TransactionError> {
+        // SAFETY: as above.
+        outcome(unsafe { bindings::rd_kafka_abort_transaction(self.client().native_ptr(), milliseconds(timeout)) })
+    }
+}
+
+fn outcome(error: *mut rd_kafka_error_t) -> Result<(), TransactionError> {
+    if error.is_null() {
+        return Ok(());
+    }
+    // SAFETY: the error is ours and alive until it is destroyed here; its text is copied before.
+    unsafe {
+        let told = TransactionError {
+            reason: CStr::from_ptr(bindings::rd_kafka_error_string(error)).to_string_lossy().into_owned(),
+            is_fatal: bindings::rd_kafka_error_is_fatal(error) != 0,
+            is_retryable: bindings::rd_kafka_error_is_retriable(error) != 0,
+        };
+        bindings::rd_kafka_error_destroy(error);
+        Err(told)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rdkafka::config::ClientConfig;
+
+    use super::*;
+
+    #[test]
+    fn a_consumer_outside_its_group_has_no_metadata_to_commit_with() {
+        let mut config = ClientConfig::new();
+        let consumer: BaseConsumer = config.set("group.id", "billing").create().expect("a client can be made");
+        assert!(GroupMetadata::of(&consumer).is_none());
+    }
+}

@@ -1,0 +1,217 @@
+//! A client that writes records, and is told of their fate many at a time.
+//!
+//! The Rust client wants the name of the topic as a new C string for each record, and counts references for each
+//! acknowledgement. Here a topic is looked up once, and the reports of a whole batch are one call.
+
+use std::ffi::{CStr, CString};
+use std::fmt;
+use std::ptr;
+use std::ptr::NonNull;
+use std::time::{Duration, Instant};
+
+use rdkafka::bindings::{self, rd_kafka_event_t, rd_kafka_queue_t, rd_kafka_topic_t};
+use rdkafka::client::{Client, ClientContext};
+use rdkafka::config::{ClientConfig, RDKafkaLogLevel};
+use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
+use rdkafka::types::RDKafkaType;
+
+use super::outgoing::{HeaderList, Outgoing, Values};
+use super::report::{Receipt, Reports};
+
+/// How long records that are given up may take to say so when a client goes.
+const PURGE: Duration = Duration::from_millis(500);
+
+/// A record that the client did not take, with its receipt.
+#[derive(Debug)]
+pub(crate) struct Refused<T> {
+    pub(crate) code: RDKafkaErrorCode,
+    pub(crate) receipt: Receipt<T>,
+}
+
+/// What a writer tells: all that any client does, and what became of records.
+pub(crate) trait WriterContext: ClientContext {
+    /// What records that somebody waits for carry.
+    type Ticket: Send;
+
+    /// Called on the thread that polls.
+    fn settled(&self, reports: Reports<'_, Self::Ticket>);
+}
+
+/// A client that writes to a few topics.
+pub(crate) struct Writer<C: WriterContext> {
+    topics: Vec<NonNull<rd_kafka_topic_t>>,
+    queue: NonNull<rd_kafka_queue_t>,
+    client: Client<C>,
+}
+
+// SAFETY: librdkafka locks its clients, topics and queues.
+unsafe impl<C: WriterContext> Send for Writer<C> {}
+// SAFETY: as above.
+unsafe impl<C: WriterContext> Sync for Writer<C> {}
+
+impl<C: WriterContext> Writer<C> {
+    pub(crate) fn connect(config: &ClientConfig, topics: &[&str], context: C) -> KafkaResult<Self> {
+        let native = config.create_native_config()?;
+        let events = bindings::RD_KAFKA_EVENT_DR | bindings::RD_KAFKA_EVENT_STATS | bindings::RD_KAFKA_EVENT_ERROR;
+        // SAFETY: the configuration is alive; the client that is made of it takes it over.
+        unsafe { bindings::rd_kafka_conf_set_events(native.ptr(), events) };
+        let client = Client::new(config, native, RDKafkaType::RD_KAFKA_PRODUCER, context)?;
+        // SAFETY: the client is alive; its main queue always exists, and is given back in `drop`.
+        let queue = unsafe { NonNull::new_unchecked(bindings::rd_kafka_queue_get_main(client.native_ptr())) };
+        let mut writer = Self { topics: Vec::with_capacity(topics.len()), queue, client };
+        for topic in topics {
+            writer.topics.push(writer.open(topic)?);
+        }
+        Ok(writer)
+    }
+
+    fn open(&self, topic: &str) -> KafkaResult<NonNull<rd_kafka_topic_t>> {
+        let refused = || KafkaError::ClientCreation(format!("`{topic}` cannot be the name of a topic"));
+        let name = CString::new(topic).map_err(|_| refused())?;
+        // SAFETY: the client is alive, copies the name, and takes its own settings where there are none.
+        let opened = unsafe { bindings::rd_kafka_topic_new(self.client.native_ptr(), name.as_ptr(), ptr::null_mut()) };
+        NonNull::new(opened).ok_or_else(refused)
+    }
+
+    /// The client itself, for questions to the cluster.
+    pub(crate) fn client(&self) -> &Client<C> {
+        &self.client
+    }
+
+    pub(crate) fn context(&self) -> &C {
+        self.client.context()
+    }
+
+    /// Copies a record into the client's queue. Never waits.
+    pub(crate) fn write(&self, record: &Outgoing<'_>, receipt: Receipt<C::Ticket>) -> Result<(), Refused<C::Ticket>> {
+        let Some(topic) = self.topics.get(record.topic) else {
+            return Err(Refused { code: RDKafkaErrorCode::UnknownTopic, receipt });
+        };
+        let headers = HeaderList::of(record.headers);
+        let opaque = receipt.into_opaque();
+        let values = Values::of(topic.as_ptr(), record, headers.as_ref(), opaque);
+        // SAFETY: topic, key, value and headers are alive during the call, which copies the bytes; it takes the headers over
+        // if, and only if, it takes the record.
+        let code = unsafe {
+            let error = bindings::rd_kafka_produceva(self.client.native_ptr(), values.list.as_ptr(), values.count);
+            let code = bindings::rd_kafka_error_code(error);
+            bindings::rd_kafka_error_destroy(error);
+            RDKafkaErrorCode::from(code)
+        };
+        if code == RDKafkaErrorCode::NoError {
+            if let Some(headers) = headers {
+                headers.taken();
+            }
+            return Ok(());
+        }
+        // SAFETY: the opaque was made above, and the client did not take it.
+        Err(Refused { code, receipt: unsafe { Receipt::from_opaque(opaque) } })
+    }
+
+    /// Waits for the next event of the client and hands it to the context.
+    pub(crate) fn poll(&self, timeout: Duration) {
+        // SAFETY: the queue is alive; the event is ours, and is destroyed after everybody has read it.
+        unsafe {
+            let event = bindings::rd_kafka_queue_poll(self.queue.as_ptr(), milliseconds(timeout));
+            if !event.is_null() {
+                self.tell(event);
+                bindings::rd_kafka_event_destroy(event);
+            }
+        }
+    }
+
+    /// # Safety
+    ///
+    /// `event` must be alive and of this client.
+    unsafe fn tell(&self, event: *mut rd_kafka_event_t) {
+        // SAFETY: the caller's promise; each type of event has what is read of it.
+        unsafe {
+            match bindings::rd_kafka_event_type(event) {
+                bindings::RD_KAFKA_EVENT_DR => {
+                    self.context().settled(Reports::of(event, &self.topics));
+                }
+                bindings::RD_KAFKA_EVENT_ERROR => {
+                    let code = RDKafkaErrorCode::from(bindings::rd_kafka_event_error(event));
+                    let reason = CStr::from_ptr(bindings::rd_kafka_event_error_string(event)).to_string_lossy();
+                    self.context().error(KafkaError::Global(code), reason.trim());
+                }
+                bindings::RD_KAFKA_EVENT_STATS => {
+                    self.context().stats_raw(CStr::from_ptr(bindings::rd_kafka_event_stats(event)).to_bytes());
+                }
+                bindings::RD_KAFKA_EVENT_LOG => {
+                    let (mut facility, mut line, mut level) = (ptr::null(), ptr::null(), 0);
+                    if bindings::rd_kafka_event_log(event, &raw mut facility, &raw mut line, &raw mut level) == 0 {
+                        let [facility, line] = [facility, line].map(|text| CStr::from_ptr(text).to_string_lossy());
+                        self.context().log(log_level(level), facility.trim(), line.trim());
+                    }
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// Makes a [`poll`](Self::poll) that waits return.
+    pub(crate) fn wake(&self) {
+        // SAFETY: the queue is alive.
+        unsafe { bindings::rd_kafka_queue_yield(self.queue.as_ptr()) };
+    }
+
+    /// Sends what is queued at once, and waits until everything was reported; somebody else has to poll. Says how many
+    /// records are left.
+    pub(crate) fn flush(&self, timeout: Duration) -> usize {
+        // SAFETY: the client is alive.
+        let outcome = unsafe { bindings::rd_kafka_flush(self.client.native_ptr(), milliseconds(timeout)) };
+        if outcome == bindings::rd_kafka_resp_err_t::RD_KAFKA_RESP_ERR_NO_ERROR { 0 } else { self.in_flight() }
+    }
+
+    /// An upper bound of the records in flight: librdkafka also counts queued events, such as statistics and log lines.
+    pub(crate) fn in_flight(&self) -> usize {
+        // SAFETY: the client is alive.
+        let count = unsafe { bindings::rd_kafka_outq_len(self.client.native_ptr()) };
+        usize::try_from(count).unwrap_or_default()
+    }
+}
+
+impl<C: WriterContext> fmt::Debug for Writer<C> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Writer").field("topics", &self.topics.len()).finish_non_exhaustive()
+    }
+}
+
+impl<C: WriterContext> Drop for Writer<C> {
+    /// Gives up what was not sent, so that everybody who waits for a record is told.
+    fn drop(&mut self) {
+        // SAFETY: the client is alive until after this.
+        unsafe {
+            let all = bindings::RD_KAFKA_PURGE_F_QUEUE | bindings::RD_KAFKA_PURGE_F_INFLIGHT;
+            bindings::rd_kafka_purge(self.client.native_ptr(), all);
+        }
+        let deadline = Instant::now() + PURGE;
+        while self.in_flight() > 0 && Instant::now() < deadline {
+            self.poll(Duration::from_millis(10));
+        }
+        // SAFETY: both were got in `connect`, and are given back once.
+        unsafe {
+            self.topics.drain(..).for_each(|topic| bindings::rd_kafka_topic_destroy(topic.as_ptr()));
+            bindings::rd_kafka_queue_destroy(self.queue.as_ptr());
+        }
+    }
+}
+
+pub(super) fn milliseconds(time: Duration) -> i32 {
+    i32::try_from(time.as_millis()).unwrap_or(i32::MAX)
+}
+
+/// The levels of syslog.
+fn log_level(level: i32) -> RDKafkaLogLevel {
+    match level {
+        0 => RDKafkaLogLevel::Emerg,
+        1 => RDKafkaLogLevel::Alert,
+        2 => RDKafkaLogLevel::Critical,
+        3 => RDKafkaLogLevel::Error,
+        4 => RDKafkaLogLevel::Warning,
+        5 => RDKafkaLogLevel::Notice,
+        6 => RDKafkaLogLevel::Info,
+        _ => RDKafkaLogLevel::Debug,
+    }
+}

@@ -1,0 +1,68 @@
+//! A record on its way into the table.
+
+use std::fmt;
+use std::future::{Future, IntoFuture};
+use std::pin::Pin;
+
+use super::Shared;
+use super::row::{Headers, Row};
+use super::storage::Storage;
+use crate::record::error::SendError;
+
+/// A record that is inserted by `.await`. Headers and a time can be given before.
+///
+/// What no topic would take is refused: it fails with [`sqlx::Error::Encode`] around a [`SendError`].
+#[must_use = "the record is inserted by `.await`"]
+pub struct Inserting<'a, D: Storage> {
+    shared: &'a Shared,
+    connection: &'a mut D::Connection,
+    row: Result<Row, SendError>,
+    headers: Headers,
+}
+
+impl<'a, D: Storage> Inserting<'a, D> {
+    pub(super) fn new(shared: &'a Shared, connection: &'a mut D::Connection, row: Result<Row, SendError>) -> Self {
+        Self { shared, connection, row, headers: Vec::new() }
+    }
+
+    /// Adds a header. Names may repeat.
+    pub fn header(mut self, name: &str, value: &(impl AsRef<[u8]> + ?Sized)) -> Self {
+        self.headers.push((name.to_owned(), value.as_ref().to_vec()));
+        self
+    }
+
+    /// Names the record's time, in milliseconds since 1970. Default: now.
+    pub fn timestamp(mut self, milliseconds: i64) -> Self {
+        self.row = self.row.map(|row| Row { time: milliseconds, ..row });
+        self
+    }
+
+    /// The row, if its topic takes it.
+    fn row(&mut self) -> Result<Row, SendError> {
+        let mut row = std::mem::replace(&mut self.row, Ok(Row::default()))?;
+        self.shared.encoder.finish(&mut row, &self.headers)?;
+        Ok(row)
+    }
+
+    async fn insert(mut self) -> sqlx::Result<()> {
+        let row = self.row().map_err(|refused| sqlx::Error::Encode(Box::new(refused)))?;
+        D::insert(self.connection, self.shared.name, row).await?;
+        self.shared.inserted.notify_one();
+        Ok(())
+    }
+}
+
+impl<'a, D: Storage> IntoFuture for Inserting<'a, D> {
+    type Output = sqlx::Result<()>;
+    type IntoFuture = Pin<Box<dyn Future<Output = Self::Output> + Send + 'a>>;
+
+    fn into_future(self) -> Self::IntoFuture {
+        Box::pin(self.insert())
+    }
+}
+
+impl<D: Storage> fmt::Debug for Inserting<'_, D> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Inserting").field("row", &self.row).finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,262 @@
+//! A record as it waits in the table, and how it becomes bytes without the ids of its schemas.
+//!
+//! An insert asks nobody. Until the registry has told the ids, a frame holds the number of the schema among those of its topic
+//! instead, and the row has that schema's text beside it: whoever relays it, also a later version of the service, then
+//! asks the registry for the id. Once the ids are known, rows are the very bytes that are written.
+
+use std::collections::HashMap;
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use serde_json::{Value, json};
+use topology_codec::{Contract, Reference, SchemaFormat};
+
+use crate::client::config;
+use crate::client::producer::Span;
+use crate::record::error::SendError;
+use crate::record::owned::OwnedRecord;
+use crate::schema::format::Format;
+use crate::schema::registry::RegistryError;
+use crate::schema::topic::Topic;
+use crate::schema::topic_schemas::{Registered, SideSchemas, TopicSchemas};
+use crate::service::Service;
+
+/// Where in a frame the id is.
+const ID: std::ops::Range<usize> = 1..5;
+/// More than what a batch of one record has besides key, value and headers, and what a header has besides its bytes.
+const BATCH_BYTES: usize = 100;
+
+/// A record as it waits in the table.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Row {
+    pub(super) id: i64,
+    pub(super) topic: String,
+    pub(super) key: Option<Vec<u8>>,
+    pub(super) value: Option<Vec<u8>>,
+    /// Pairs of names and values in base 64, as JSON.
+    pub(super) headers: String,
+    /// The schemas of key and value whose ids were not known, as JSON.
+    pub(super) schemas: Option<String>,
+    /// In milliseconds since 1970.
+    pub(super) time: i64,
+}
+
+/// What a record is inserted with.
+pub(super) type Headers = Vec<(String, Vec<u8>)>;
+
+/// Turns records into rows, and rows into what is written.
+pub(super) struct Encoder {
+    topics: Vec<TopicSchemas>,
+    /// The same, with the numbers of the schemas for their ids.
+    numbered: Vec<TopicSchemas>,
+}
+
+impl Encoder {
+    /// `numbered` are the same topics with schemas of their own.
+    pub(super) fn new(topics: Vec<TopicSchemas>, numbered: Vec<TopicSchemas>) -> Self {
+        for side in numbered.iter().flat_map(TopicSchemas::sides) {
+            (0..).zip(side.registered()).for_each(|(number, _)| side.set_id(number as usize, number));
+        }
+        Self { topics, numbered }
+    }
+
+    pub(super) fn topics(&self) -> &[TopicSchemas] {
+        &self.topics
+    }
+
+    /// The number of a topic among those of the service.
+    pub(super) fn number(&self, topic: &str) -> Result<usize, SendError> {
+        let number = self.topics.iter().position(|schemas| schemas.topic == topic);
+        number.ok_or_else(|| SendError::UndeclaredTopic { topic: topic.to_owned() })
+    }
+
+    pub(super) fn row<K: Format, V: Format>(
+        &self,
+        topic: &Topic<K, V>,
+        key: &K::Borrowed,
+        value: &V::Borrowed,
+    ) -> Result<Row, SendError> {
+        let number = self.number(topic.name())?;
+        let has_ids =
+            self.topics[number].sides().iter().all(|side| side.registered().iter().all(|one| one.id().is_some()));
+        let schemas = if has_ids { &self.topics[number] } else { &self.numbered[number] };
+        let mut bytes = Vec::new();
+        let key = Span::written(&mut bytes, |out| K::encode(key, &schemas.key, out));
+        let value = Span::written(&mut bytes, |out| V::encode(value, &schemas.value, out));
+        let [key, value] = [key, value].map(|span| span.of(&bytes).map(<[u8]>::to_vec));
+        let described = |side, payload: &Option<Vec<u8>>| described(side, payload.as_deref()).unwrap_or_default();
+        let described = [described(&schemas.key, &key), described(&schemas.value, &value)];
+        Ok(Row {
+            topic: topic.name().to_owned(),
+            schemas: (!has_ids && described.iter().any(|schema| !schema.is_null()))
+                .then(|| json!(described).to_string()),
+            key,
+            value,
+            time: now(),
+            ..Row::default()
+        })
+    }
+
+    /// Adds the headers of a record, which is whole with them: whether its topic takes it is known now, unless the topic
+    /// allows less than its manifest says.
+    pub(super) fn finish(&self, row: &mut Row, headers: &Headers) -> Result<(), SendError> {
+        let texts: Vec<_> = headers.iter().map(|(name, value)| (name, BASE64_STANDARD.encode(value))).collect();
+        row.headers = json!(texts).to_string();
+        let payloads = [&row.key, &row.value].into_iter().flatten().map(Vec::len);
+        let headers = headers.iter().map(|(name, value)| name.len() + value.len() + 10);
+        let bytes = payloads.chain(headers).sum::<usize>() + BATCH_BYTES;
+        let limit = self.topics[self.number(&row.topic)?].max_message_bytes.unwrap_or(config::MAX_MESSAGE_BYTES);
+        if bytes > limit as usize {
+            let reason = format!("it has about {bytes} bytes, and `max.message.bytes` is {limit}");
+            return Err(SendError::Refused { topic: row.topic.clone(), reason });
+        }
+        Ok(())
+    }
+}
+
+impl Row {
+    /// The headers that it was inserted with.
+    pub(super) fn headers(&self) -> Result<Headers, String> {
+        let texts: Vec<(String, String)> = serde_json::from_str(&self.headers).map_err(|error| error.to_string())?;
+        let decode = |(name, value): (String, String)| Ok((name, BASE64_STANDARD.decode(value)?));
+        texts.into_iter().map(decode).collect::<Result<_, base64::DecodeError>>().map_err(|error| error.to_string())
+    }
+
+    /// The record as a test sees it.
+    pub(super) fn given(self) -> Result<OwnedRecord, String> {
+        let headers = self.headers()?.into_iter().map(|(name, value)| (name.into_bytes(), Some(value)));
+        let headers = headers.collect();
+        Ok(OwnedRecord {
+            partition: 0,
+            offset: self.id,
+            timestamp: Some(self.time),
+            key: self.key,
+            value: self.value,
+            headers,
+        })
+    }
+}
+
+/// The ids of rows, as the database takes them.
+pub(super) fn ids(rows: &[Row]) -> String {
+    json!(rows.iter().map(|row| row.id).collect::<Vec<_>>()).to_string()
+}
+
+/// Finds the ids of schemas that rows have as texts.
+#[derive(Default)]
+pub(super) struct Ids(HashMap<String, u32>);
+
+impl Ids {
+    /// Writes the ids into a row that does without.
+    pub(super) async fn complete(&mut self, row: &mut Row, service: &Service) -> Result<(), RegistryError> {
+        let Some(schemas) = row.schemas.take() else { return Ok(()) };
+        let schemas: Vec<Value> = serde_json::from_str(&schemas).unwrap_or_default();
+        for (schema, payload) in schemas.iter().zip([&mut row.key, &mut row.value]) {
+            let id = payload.as_mut().filter(|_| !schema.is_null()).and_then(|bytes| bytes.get_mut(ID));
+            let Some(id) = id else { continue };
+            id.copy_from_slice(&self.of(schema, service).await?.to_be_bytes());
+        }
+        Ok(())
+    }
+
+    async fn of(&mut self, schema: &Value, service: &Service) -> Result<u32, RegistryError> {
+        let text = schema.to_string();
+        if let Some(id) = self.0.get(&text) {
+            return Ok(*id);
+        }
+        let id = service.registry().look_up(schema["subject"].as_str().unwrap_or_default(), contract(schema)).await?;
+        self.0.insert(text, id);
+        Ok(id)
+    }
+}
+
+/// What the registry has to be asked about a payload that holds the number of its schema.
+fn described(side: &SideSchemas, payload: Option<&[u8]>) -> Option<Value> {
+    let number = u32::from_be_bytes(payload?.get(ID)?.try_into().ok()?);
+    let Registered { subject, contract, .. } = side.registered().get(number as usize)?;
+    let references = contract.references.iter();
+    let references = references.map(|one| json!({ "name": one.name, "text": one.text, "refers_to": one.refers_to }));
+    Some(json!({
+        "subject": subject,
+        "format": contract.format.as_str(),
+        "text": contract.text,
+        "refers_to": contract.refers_to,
+        "references": references.collect::<Vec<_>>(),
+    }))
+}
+
+/// The schema that was described. It stays for as long as the process, as those of the service do: there is one for each
+/// version that rows have waited with.
+fn contract(schema: &Value) -> &'static Contract {
+    let text = |value: &Value| -> &'static str { value.as_str().unwrap_or_default().to_owned().leak() };
+    let list = |value: &Value| -> &'static [&'static str] {
+        value.as_array().into_iter().flatten().map(text).collect::<Vec<_>>().leak()
+    };
+    let references = schema["references"].as_array().into_iter().flatten();
+    let references = references.map(|one| Reference {
+        name: text(&one["name"]),
+        text: text(&one["text"]),
+        refers_to: list(&one["refers_to"]),
+    });
+    let formats = [SchemaFormat::Avro, SchemaFormat::Protobuf, SchemaFormat::Json];
+    let format = formats.into_iter().find(|format| schema["format"] == format.as_str());
+    Box::leak(Box::new(Contract {
+        format: format.unwrap_or(SchemaFormat::Avro),
+        refers_to: list(&schema["refers_to"]),
+        references: references.collect::<Vec<_>>().leak(),
+        ..Contract::avro("", text(&schema["text"]))
+    }))
+}
+
+fn now() -> i64 {
+    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    i64::try_from(since.as_millis()).unwrap_or(i64::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::schema::format::{Nothing, Utf8};
+
+    const CLICKS: Topic<Utf8, Nothing> = Topic::new("clicks").with_max_message_bytes(1000);
+
+    fn encoder() -> Encoder {
+        Encoder::new(vec![TopicSchemas::of(CLICKS)], vec![TopicSchemas::of(CLICKS)])
+    }
+
+    #[test]
+    fn a_row_has_its_headers_back() {
+        let mut row = encoder().row(&CLICKS, "web", &()).unwrap();
+        let headers = vec![("source".to_owned(), b"\xff".to_vec()), ("source".to_owned(), Vec::new())];
+        encoder().finish(&mut row, &headers).unwrap();
+        assert_eq!(row.headers().unwrap(), headers);
+        assert_eq!((row.key, row.value, row.schemas), (Some(b"web".to_vec()), None, None));
+    }
+
+    #[test]
+    fn refuses_what_its_topic_would() {
+        let finish = |bytes| {
+            let mut row = encoder().row(&CLICKS, &"x".repeat(bytes), &())?;
+            encoder().finish(&mut row, &Vec::new())
+        };
+        assert_eq!(finish(900), Ok(()));
+        assert!(matches!(finish(901), Err(SendError::Refused { .. })));
+    }
+
+    #[test]
+    fn a_schema_that_waits_for_its_id_is_whole() {
+        const REFERENCE: Reference = Reference { name: "b.proto", text: "b", refers_to: &["c.proto"] };
+        const CONTRACT: Contract = Contract {
+            format: SchemaFormat::Protobuf,
+            references: &[REFERENCE],
+            refers_to: &["b.proto"],
+            ..Contract::avro("", "a")
+        };
+        let side = SideSchemas::new("t-value".to_owned(), &[CONTRACT], &[]);
+        let schema = described(&side, Some(&[0, 0, 0, 0, 0, 1])).unwrap();
+        assert_eq!(schema["subject"], "t-value");
+        assert_eq!(*contract(&schema), Contract { definition: "a", ..CONTRACT });
+    }
+}

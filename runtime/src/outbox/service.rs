@@ -1,0 +1,162 @@
+//! A service with an outbox: a person's function, the relay beside it, and the process around both.
+
+use std::future::Future;
+use std::marker::PhantomData;
+use std::pin::pin;
+use std::process::ExitCode;
+use std::sync::Arc;
+use std::time::Duration;
+
+use sqlx::pool::PoolOptions;
+use sqlx::{ConnectOptions as _, Connection as _};
+use tokio::time::timeout;
+
+use super::relay::{Relay, answer};
+use super::row::{self, Encoder};
+use super::storage::{MOST_ROWS, NO_IDS, Relayer, Storage};
+use super::{Outbox, Shared};
+use crate::producer_service::drive;
+use crate::record::error::HandlerError;
+use crate::record::owned::OwnedRecord;
+use crate::schema::format::Format;
+use crate::schema::topic::Topic;
+use crate::schema::topic_schemas::TopicSchemas;
+use crate::service::backoff::Backoff;
+use crate::service::context::{Context, ServiceInfo};
+use crate::service::readiness::Need;
+use crate::service::signal::StopSignal;
+use crate::service::{self, Service, ServiceError, ShutdownDeadline};
+
+/// A service whose records are inserted into a database, in transactions of its own.
+///
+/// Its function is called once the database answers; it needs neither Kafka nor the registry. What waits when the service ends
+/// stays in the database, and is written when it runs again.
+#[derive(Debug)]
+pub struct OutboxService<D> {
+    info: ServiceInfo,
+    name: &'static str,
+    pub(crate) topics: Vec<TopicSchemas>,
+    numbered: Vec<TopicSchemas>,
+    database: PhantomData<fn() -> D>,
+}
+
+impl<D: Storage> OutboxService<D> {
+    /// Begins a service. `name` is that of its outbox: in the tables, and as a group and a transactional id in Kafka.
+    pub fn new(info: ServiceInfo, name: &'static str) -> Self {
+        Self { info, name, topics: Vec::new(), numbered: Vec::new(), database: PhantomData }
+    }
+
+    /// Names a topic that the service writes to.
+    #[must_use]
+    pub fn topic<K: Format, V: Format>(mut self, topic: Topic<K, V>) -> Self {
+        self.topics.push(TopicSchemas::of(topic));
+        self.numbered.push(TopicSchemas::of(topic));
+        self
+    }
+
+    fn shared(self) -> Arc<Shared> {
+        Arc::new(Shared::new(self.name, Encoder::new(self.topics, self.numbered)))
+    }
+
+    /// Runs the service until its function returns or the process is asked to end.
+    ///
+    /// `url` is that of the database. Exit code 0 when the function returned `Ok` or the process was asked to end; 1 with
+    /// a message on stderr otherwise.
+    pub fn run<F, Fut>(self, url: &str, produce: F) -> ExitCode
+    where
+        F: FnOnce(Outbox<D>, Context) -> Fut,
+        Fut: Future<Output = Result<(), HandlerError>> + Send,
+    {
+        service::run(self.info, async |service| {
+            let options = D::options(url).map_err(|error| ServiceError::Database { reason: error.to_string() })?;
+            let service = Arc::new(service);
+            await_database::<D>(&service, &options).await;
+            if service.ending().is_set() {
+                return Ok(());
+            }
+            let (shared, finishing) = (self.shared(), StopSignal::new());
+            let database = PoolOptions::new().connect_lazy_with(options.clone());
+            let relay = Relay::<D>::new(&service, &shared, options, finishing.clone());
+            let relay = tokio::spawn(relay.run());
+            service.readiness().started();
+            let outcome = drive(&service, produce(Outbox { shared, database }, service.context())).await;
+            finishing.set();
+            if timeout(ShutdownDeadline::FLUSH, relay).await.is_err() {
+                tracing::warn!("records wait in the outbox; they are written when the service runs again");
+            }
+            outcome
+        })
+    }
+}
+
+impl<D: Storage> OutboxService<D> {
+    /// Runs the function for at most `limit`, and takes the rows that it has inserted.
+    pub(crate) async fn run_without_relay<F, Fut>(
+        self,
+        url: &str,
+        limit: Duration,
+        produce: F,
+    ) -> Result<Vec<(&'static str, OwnedRecord)>, HandlerError>
+    where
+        F: FnOnce(Outbox<D>, Context) -> Fut,
+        Fut: Future<Output = Result<(), HandlerError>> + Send,
+    {
+        let stop_signal = StopSignal::new();
+        let context = Context::new(self.info, "0".to_owned(), stop_signal.clone());
+        let (options, shared) = (D::options(url)?, self.shared());
+        let mut connection = options.connect().await?;
+        D::create_tables(&mut connection).await?;
+        let database = PoolOptions::new().connect_lazy_with(options);
+        let mut producing = pin!(produce(Outbox { shared: Arc::clone(&shared), database }, context));
+        let outcome = timeout(limit, &mut producing).await;
+        if outcome.is_err() {
+            stop_signal.set();
+        }
+        match outcome {
+            Ok(outcome) => outcome?,
+            Err(_) => timeout(ShutdownDeadline::WORK, producing).await.unwrap_or(Ok(()))?,
+        }
+        let written = take_all::<D>(&mut connection, &shared).await?;
+        connection.close().await?;
+        Ok(written)
+    }
+}
+
+/// Waits until the database answers, or the service ends. The reason is visible in `/ready` meanwhile.
+async fn await_database<D: Storage>(service: &Service, options: &<D::Connection as sqlx::Connection>::Options) {
+    let mut backoff = Backoff::startup();
+    while !service.ending().is_set() {
+        match answer(options.connect()).await {
+            Ok(connection) => {
+                connection.close().await.ok();
+                break;
+            }
+            Err(reason) => {
+                service.waits(Need::Outbox, &reason);
+                service.pause(backoff.pause()).await;
+            }
+        }
+    }
+    service.readiness().met(Need::Outbox);
+}
+
+/// Takes every row, as a relay does that is never in anybody's way.
+async fn take_all<D: Storage>(
+    connection: &mut D::Connection,
+    shared: &Shared,
+) -> Result<Vec<(&'static str, OwnedRecord)>, HandlerError> {
+    let me = Relayer { instance: "test".to_owned(), name: "test".to_owned(), beats: 0 };
+    let last = D::relayer(connection, shared.name).await?;
+    D::relieve(connection, shared.name, &last, &me).await?;
+    let (mut written, mut ids) = (Vec::new(), NO_IDS.to_owned());
+    while let Some(next) = D::next(connection, shared.name, &me, &ids, "", MOST_ROWS).await?
+        && !next.rows.is_empty()
+    {
+        ids = row::ids(&next.rows);
+        for row in next.rows {
+            let topic = shared.encoder.topics()[shared.encoder.number(&row.topic)?].topic;
+            written.push((topic, row.given().map_err(HandlerError::reject)?));
+        }
+    }
+    Ok(written)
+}

@@ -1,0 +1,146 @@
+//! What a processor declares with the feature `streams`: sub-topologies, global tables, event time and commands.
+//!
+//! [`start`] runs such a processor on a cluster, and [`offline`] without one.
+
+pub(crate) mod offline;
+mod start;
+
+use std::sync::Arc;
+
+use super::Processor;
+use crate::engine::Route;
+use crate::engine::application::TaskResources;
+use crate::engine::stateless::{RecordFn, StatelessTask};
+use crate::eventsourcing::event_log::EventLog;
+use crate::eventsourcing::gateway::CommandTopic;
+use crate::schema::format::Format;
+use crate::schema::topic::Topic;
+use crate::schema::topic_schemas::TopicSchemas;
+use crate::streams::checkpoint::{Layout, Repair};
+use crate::streams::operator::global_table::GlobalTable;
+use crate::streams::query::dispatch::StoreCatalog;
+use crate::streams::resources::StreamResources;
+use crate::streams::state::key::Key;
+use crate::streams::sub_topology::{State, SubTopology};
+use crate::streams::task_factory::TaskFactory;
+use crate::streams::watermark::forwarding::Forwarding;
+use crate::streams::watermark::plan::Declared;
+use crate::streams::watermark::{EventTime, Shuffle};
+
+pub(super) type Resources = StreamResources;
+
+/// What a stream processor declares besides its inputs and outputs.
+#[derive(Default)]
+pub(crate) struct Definition {
+    changelogs: Vec<&'static str>,
+    /// The state stores of each sub-topology.
+    kept: Vec<StoreCatalog>,
+    event_time: Declared,
+    /// Whether it maintains standby replicas.
+    pub(crate) stands_by: bool,
+    globals: Vec<GlobalTable>,
+    /// The topic of its commands, if it is an aggregate.
+    commands: Option<CommandTopic>,
+    /// The events of that aggregate, if they can be replayed.
+    pub(crate) past: Option<EventLog>,
+}
+
+/// The route of a stateless task, which forwards watermarks if it writes a repartition topic that carries them.
+pub(super) fn route<P: RecordFn>(
+    task: impl FnOnce(TaskResources) -> StatelessTask<P>,
+    resources: Resources,
+) -> Arc<dyn Route> {
+    match Forwarding::of(task(resources.engine.clone()), resources) {
+        Ok(forwarding) => Arc::new(forwarding),
+        Err(task) => Arc::new(task),
+    }
+}
+
+impl Processor {
+    /// Subscribes to the topics of a part of the flow that keeps state. What it keeps is committed with the records that
+    /// changed it, so the processor is [`exactly_once`](Self::exactly_once) from here on.
+    #[must_use]
+    pub fn part<S: State>(mut self, mut part: SubTopology<S>) -> Self {
+        let event_log = part.past.take().and_then(|log| log.downcast().ok());
+        self.streams.past = event_log.map(|log| *log).or(self.streams.past);
+        self.application.exactly_once = true;
+        for changelog in SubTopology::<S>::changelogs() {
+            self.streams.changelogs.push(changelog.name());
+            self.application.sink(changelog);
+        }
+        let factory = TaskFactory::new(self.streams.kept.len(), part);
+        let topics: Vec<TopicSchemas> = factory.schemas().cloned().collect();
+        let names = topics.iter().map(|schemas| schemas.topic).collect();
+        self.streams.kept.push(StoreCatalog::of::<S>(names));
+        for (input, schemas) in topics.into_iter().enumerate() {
+            let factory = Arc::clone(&factory);
+            self.application.source(schemas, move |resources| factory.route(input, resources));
+        }
+        self
+    }
+
+    /// Keeps a copy of what the other instances keep, so that a partition that comes from one of them is ready at once. That takes as
+    /// much memory as the state of all partitions together.
+    #[must_use]
+    pub fn standby(mut self) -> Self {
+        self.streams.stands_by = true;
+        self
+    }
+
+    /// Takes commands for an aggregate over HTTP too, and writes them to `topic`, which a part of it reads.
+    #[must_use]
+    pub fn commands<K: Key, V: Key>(mut self, topic: Topic<K, V>) -> Self {
+        self.streams.commands = Some(CommandTopic::of(topic));
+        self
+    }
+
+    /// Reads `topic` as a global table: each instance has all of it, and the flow functions
+    /// [look up](Output::look_up) its rows. No record is handled before it was read to its end.
+    #[must_use]
+    pub fn global<K: Key, V: Format>(mut self, topic: Topic<K, V>) -> Self {
+        self.streams.globals.push(GlobalTable::of(topic));
+        self
+    }
+
+    /// Lets an internal topic carry watermarks, so that its readers process it in event-time order.
+    #[must_use]
+    pub fn shuffle(mut self, shuffle: Shuffle) -> Self {
+        self.streams.event_time.shuffles.push(shuffle);
+        self
+    }
+
+    /// Takes the event time of a topic's records from their content. Default: their Kafka timestamps.
+    #[must_use]
+    pub fn event_time<K: Format, V: Format>(mut self, topic: Topic<K, V>, time: EventTime<K, V>) -> Self {
+        self.streams.event_time.extract(topic, time);
+        self
+    }
+
+    /// Names an input that updates a table: among records of the same event time, its records precede those of inputs
+    /// that are named later, or not at all.
+    #[must_use]
+    pub fn table_input(mut self, topic: &'static str) -> Self {
+        self.streams.event_time.tables.push(topic);
+        self
+    }
+
+    /// Names the inputs that must have reached the event time of a record of `topic` before it is processed. Default: all inputs of
+    /// its part. That would deadlock where one of them is computed from `topic`.
+    #[must_use]
+    pub fn waits_for(mut self, topic: &'static str, inputs: &'static [&'static str]) -> Self {
+        self.streams.event_time.waits.push((topic, inputs));
+        self
+    }
+
+    /// The topics that its checkpoints are about; none if it is stateless.
+    pub(crate) fn layout(&self) -> Option<Layout> {
+        let Self { application, streams } = self;
+        let is_aggregate = streams.commands.is_some() || streams.past.is_some();
+        (!streams.changelogs.is_empty()).then(|| Layout {
+            changelogs: streams.changelogs.clone(),
+            inputs: application.inputs.iter().map(|schemas| schemas.topic).collect(),
+            internal: application.own_topics.clone(),
+            repair: Repair { service: application.info.name, is_aggregate },
+        })
+    }
+}

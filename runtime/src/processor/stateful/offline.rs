@@ -1,0 +1,82 @@
+//! A stream processor without a group: for tests, replays and the simulation.
+
+use std::sync::Arc;
+
+use crate::client::producer::Producer;
+use crate::engine::application::{OfflineApplication, TaskResources};
+use crate::engine::reply::PendingReplies;
+use crate::eventsourcing::event_log::EventLog;
+use crate::processor::Processor;
+use crate::record::time::MaxClockSkew;
+use crate::schema::topic_schemas::TopicSchemas;
+use crate::streams::operator::global_table::Globals;
+use crate::streams::resources::StreamResources;
+use crate::streams::state::changelog::{Changelogs, MemoryChangelogs};
+use crate::streams::watermark::ends::Ends;
+
+/// What differs between a test, a replay and a simulation.
+pub(crate) struct OfflineConfig {
+    /// None for changelogs in memory.
+    pub(crate) changelogs: Option<Changelogs>,
+    pub(crate) horizon: MaxClockSkew,
+    /// How many bytes a task buffers for each partition of a shuffle.
+    pub(crate) buffer: usize,
+}
+
+impl OfflineConfig {
+    /// Changelogs in memory, and no limits.
+    pub(crate) const TEST: Self = Self { changelogs: None, horizon: MaxClockSkew::ENDLESS, buffer: usize::MAX };
+}
+
+/// A stream processor whose caller runs its tasks.
+pub(crate) struct OfflineProcessor {
+    pub(crate) application: OfflineApplication,
+    pub(crate) state: OfflineState,
+}
+
+/// What the tasks of an [`OfflineProcessor`] share.
+pub(crate) struct OfflineState {
+    /// The content of the changelogs, and their names.
+    pub(crate) kept: MemoryChangelogs,
+    pub(crate) changelogs: Vec<&'static str>,
+    pub(crate) globals: Arc<Globals>,
+    pub(crate) past: Option<EventLog>,
+    pub(crate) calls: Arc<PendingReplies>,
+    pub(crate) ends: Arc<Ends>,
+}
+
+impl Processor {
+    /// Builds the routes without a cluster. `connect` creates the producer for the topics that it writes.
+    pub(crate) fn into_offline(
+        self,
+        connect: impl FnOnce(&[TopicSchemas]) -> Producer,
+        config: OfflineConfig,
+    ) -> OfflineProcessor {
+        let Self { application, streams } = self;
+        let state = OfflineState {
+            kept: MemoryChangelogs::default(),
+            changelogs: streams.changelogs,
+            globals: Arc::new(Globals(streams.globals)),
+            past: streams.past,
+            calls: Arc::new(PendingReplies::of_test()),
+            ends: Arc::new(Ends::new(streams.event_time, config.buffer)),
+        };
+        let mut application = application.into_offline(connect, |engine| StreamResources {
+            engine: TaskResources { global_tables: Some(Arc::clone(&state.globals) as _), ..engine },
+            changelogs: config.changelogs.unwrap_or_else(|| Changelogs::Memory(state.kept.clone())),
+            ends: Arc::clone(&state.ends),
+            horizon: config.horizon,
+            queries: Arc::default(),
+            calls: streams.commands.is_some().then(|| Arc::clone(&state.calls)),
+        });
+        application.schemas.extend(state.side_inputs().cloned());
+        OfflineProcessor { application, state }
+    }
+}
+
+impl OfflineState {
+    /// The topics that are read outside the group: global tables, and the events of an aggregate.
+    pub(crate) fn side_inputs(&self) -> impl Iterator<Item = &TopicSchemas> {
+        self.globals.0.iter().map(|table| &table.schemas).chain(self.past.iter().map(|past| &past.schemas))
+    }
+}

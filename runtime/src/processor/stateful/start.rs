@@ -1,0 +1,150 @@
+//! Starts a stream processor on a cluster: the engine's steps, with checkpoints, queries, commands and global tables in between.
+
+use std::process::ExitCode;
+use std::sync::{Arc, OnceLock};
+
+use rdkafka::ClientConfig;
+
+use crate::client::config;
+use crate::client::producer::Producer;
+use crate::engine::application::{self, TaskResources};
+use crate::engine::group::{self, GroupHooks};
+use crate::engine::reply::PendingReplies;
+use crate::eventsourcing::gateway::{CommandGateway, CommandTopic};
+use crate::eventsourcing::routes as command_routes;
+use crate::eventsourcing::routes::CommandServer;
+use crate::processor::Processor;
+use crate::record::time::MaxClockSkew;
+use crate::schema::topic_schemas::TopicSchemas;
+use crate::service::{self, HttpPort, Routes, Service, ServiceError, ShutdownDeadline};
+use crate::streams::checkpoint::{CheckpointGuard, Recovery};
+use crate::streams::operator::global_table::{GlobalTable, Globals};
+use crate::streams::query::address::InstanceAddress;
+use crate::streams::query::dispatch::{Queries, StoreCatalog};
+use crate::streams::query::routes as query_routes;
+use crate::streams::query::routes::QueryServer;
+use crate::streams::resources::StreamResources;
+use crate::streams::state::changelog::Changelogs;
+use crate::streams::state::restore::{ClusterChangelogs, reading_whole};
+use crate::streams::state::snapshot::Snapshots;
+use crate::streams::watermark::ends::Ends;
+use crate::streams::watermark::poller;
+
+/// What `/state` and `/commands` reach. The port is open before either is ready.
+#[derive(Clone, Default)]
+struct Endpoints {
+    queries: Arc<Queries>,
+    gateway: Arc<OnceLock<CommandGateway>>,
+}
+
+impl Processor {
+    /// Runs the processor as a member of its group.
+    pub(crate) fn run_on_cluster(self) -> ExitCode {
+        let (info, endpoints) = (self.application.info, Endpoints::default());
+        let routes = endpoints.clone().routes(info.name);
+        service::run_with_routes(info, routes, async |service| self.join_group(endpoints, &service).await)
+    }
+
+    async fn join_group(self, endpoints: Endpoints, service: &Service) -> Result<(), ServiceError> {
+        let config = reading_whole(config::consumer_config(service, self.application.group));
+        let recovery = self.layout().map(|layout| Recovery::new(layout, &config, service.ending()).map(Arc::new));
+        let recovery = recovery.transpose().map_err(ServiceError::client)?;
+        let Self { mut application, streams } = self;
+        let outputs = with_commands(application.outputs(), streams.commands.as_ref());
+        let connecting = application.connect(&outputs, service);
+        let producer = CheckpointGuard::unless_changelog_deleted(recovery.as_ref(), connecting).await?;
+        let guard = CheckpointGuard::start(recovery.as_ref(), service).await?;
+        service.look_up_optional(&application.inputs).await?;
+        let calls = match streams.commands {
+            Some(commands) => Some(endpoints.accept_commands(commands, &streams.kept, service).await?),
+            None => None,
+        };
+        // Callers of earlier releases take all of an aggregate's metadata for its address. Its events reveal lost state instead.
+        let metadata = endpoints.accept_queries(streams.kept, guard.as_deref().filter(|_| calls.is_none()), service);
+        let mut membership = application.membership(producer.as_ref(), &metadata, service)?;
+        membership.hooks = GroupHooks {
+            checkpointer: guard.clone().map(|guard| guard as _),
+            handle: Arc::clone(&endpoints.queries.group),
+            has_callers: calls.is_some(),
+        };
+        let globals = load_globals(streams.globals, &config, service).await?;
+        let snapshots = service.settings().state_folder().map(|folder| Arc::new(Snapshots::of(folder.to_owned())));
+        let changelogs = ClusterChangelogs::new(config.clone(), snapshots.clone(), Arc::clone(service.readiness()));
+        let changelogs = if streams.stands_by { changelogs.standing_by(service.ending().clone()) } else { changelogs };
+        let engine = application.take_resources(producer.clone(), Arc::clone(service.metrics()));
+        let resources = StreamResources {
+            engine: TaskResources { global_tables: Some(globals), ..engine },
+            changelogs: Changelogs::Cluster(Arc::new(changelogs.with(guard))),
+            ends: Arc::new(Ends::new(streams.event_time, Ends::BUFFER)),
+            horizon: MaxClockSkew::TOMORROW,
+            queries: endpoints.queries,
+            calls,
+        };
+        // Building the routes finds out whether any task needs the poller.
+        let routes = application.take_routes(&resources);
+        let inputs = application.inputs.iter().map(|schemas| schemas.topic).collect();
+        poller::spawn(&resources.ends, inputs, &config, service.ending())?;
+        let outcome = group::run(service, membership, routes).await;
+        if let Some(snapshots) = snapshots {
+            snapshots.finish(ShutdownDeadline::FLUSH).await;
+        }
+        outcome.and(application::flush(producer))
+    }
+}
+
+impl Endpoints {
+    fn routes(self, service: &'static str) -> Routes {
+        Box::new(move |HttpPort { bound, access, readiness }| {
+            let server = Arc::new(QueryServer { service, sharing: access, bound, queries: self.queries, readiness });
+            let commands = CommandServer { server: Arc::clone(&server), gateway: self.gateway };
+            query_routes::router(server).merge(command_routes::router(commands))
+        })
+    }
+
+    /// Lets the state be queried. Returns the metadata of this instance's offsets: its address, and the changelogs of `guard`.
+    fn accept_queries(&self, stores: Vec<StoreCatalog>, guard: Option<&CheckpointGuard>, service: &Service) -> String {
+        let address = tokio::task::block_in_place(|| InstanceAddress::of(service.settings(), service.http()));
+        let mut metadata = if stores.is_empty() { String::new() } else { address.to_string() };
+        metadata.extend(guard.map(CheckpointGuard::metadata));
+        self.queries.begin(stores, address);
+        metadata
+    }
+
+    /// Lets callers send commands through this instance.
+    async fn accept_commands(
+        &self,
+        commands: CommandTopic,
+        stores: &[StoreCatalog],
+        service: &Service,
+    ) -> Result<Arc<PendingReplies>, ServiceError> {
+        let topics = std::slice::from_ref(&commands.schemas);
+        service.look_up(topics).await?;
+        let producer = Producer::connect(&config::caller_config(service, topics), topics, service)?;
+        let replies: Arc<PendingReplies> = Arc::default();
+        let described: Vec<_> = stores.iter().flat_map(|stores| &stores.described).copied().collect();
+        self.gateway.set(CommandGateway::new(commands, &described, producer, Arc::clone(&replies))).ok();
+        Ok(replies)
+    }
+}
+
+/// Adds the topic to which an aggregate forwards misplaced commands.
+fn with_commands(mut outputs: Vec<TopicSchemas>, commands: Option<&CommandTopic>) -> Vec<TopicSchemas> {
+    let schemas = commands.map(|commands| &commands.schemas);
+    outputs.extend(schemas.filter(|schemas| outputs.iter().all(|known| known.topic != schemas.topic)).cloned());
+    outputs
+}
+
+/// Reads global tables to their ends, and follows them from there.
+async fn load_globals(
+    tables: Vec<GlobalTable>,
+    config: &ClientConfig,
+    service: &Service,
+) -> Result<Arc<Globals>, ServiceError> {
+    let globals = Arc::new(Globals(tables));
+    if !globals.0.is_empty() {
+        let schemas: Vec<TopicSchemas> = globals.0.iter().map(|table| table.schemas.clone()).collect();
+        service.look_up_optional(&schemas).await?;
+        globals.follow(config, service).await;
+    }
+    Ok(globals)
+}

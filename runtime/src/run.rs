@@ -1,0 +1,25 @@
+//! Chooses what the process of a processor does: its work, a manifest test, or an admin operation.
+
+use std::process::ExitCode;
+
+use crate::processor::Processor;
+use crate::testing::script;
+
+impl Processor {
+    /// Runs the processor until the process is asked to stop (exit code 0) or a record stops it (exit code 1).
+    ///
+    /// A process that the CLI starts does something else: `topology test` runs a test without a cluster, `topology history` reads the
+    /// events of aggregates, and `topology replay` rebuilds the state from the input.
+    pub fn run(self) -> ExitCode {
+        if script::is_asked_for() {
+            return script::run(self);
+        }
+        std::cfg_select! {
+            feature = "streams" => match crate::admin::Operation::requested() {
+                Some(operation) => operation.run(self),
+                None => self.run_on_cluster(),
+            },
+            _ => self.application.run(),
+        }
+    }
+}

@@ -1,0 +1,329 @@
+//! The schema registry as a client sees it: our schema to its id, another's id to its schema.
+//!
+//! Each function asks once and reports; who asks again is decided by the caller. Requests run on tokio's threads for
+//! blocking work, so that a slow registry delays only who asked.
+
+#[cfg(feature = "tls")]
+mod trust;
+
+use std::collections::{BTreeMap, HashSet};
+use std::time::Duration;
+
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use serde_json::{Value, json};
+use topology_codec::{Contract, SchemaFormat};
+use ureq::Agent;
+use ureq::config::ConfigBuilder;
+use ureq::http::Request;
+use ureq::typestate::AgentScope;
+
+use crate::record::secret::Secret;
+
+#[cfg(feature = "tls")]
+pub(crate) use trust::TrustError;
+
+/// How long one question may take.
+const TIMEOUT: Duration = Duration::from_secs(5);
+/// A schema may refer to others, those again to others; more than this many is taken for a loop.
+const MAX_REFERENCES: usize = 1000;
+/// The name of the Avro record in a partitioning subject, with the version of that format. The default of its field is the id.
+const PIN_FORMAT: &str = "TopologyPartitioning1";
+
+/// A client of the registry; cheap to clone.
+#[derive(Clone, Debug)]
+pub(crate) struct Registry {
+    agent: Agent,
+    server: Option<Server>,
+}
+
+#[derive(Clone)]
+struct Server {
+    url: String,
+    authorization: Option<String>,
+}
+
+/// A writer's schema as the registry keeps it.
+#[derive(Debug)]
+pub(crate) struct WriterSchema {
+    /// The schemas that it refers to, each before those that refer to it.
+    pub(crate) references: Vec<String>,
+    /// The schema itself.
+    pub(crate) text: String,
+    /// `AVRO`, `PROTOBUF` or `JSON`.
+    pub(crate) kind: String,
+}
+
+/// Why the registry did not answer as asked.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum RegistryError {
+    #[error("TOPOLOGY_SCHEMA_REGISTRY_URL is not set, and a topic of this service has records of a schema")]
+    NotConfigured,
+    #[error("no answer from {url}")]
+    Unreachable {
+        url: String,
+        #[source]
+        cause: Box<ureq::Error>,
+    },
+    #[error("{what} is not there")]
+    NotFound { what: String },
+    #[error("{url} answered {status}: {message}")]
+    Refused { url: String, status: u16, message: String },
+    /// Followed, a question would lose its body and its credentials on the way.
+    #[error(
+        "{url} has moved: it answered {status} and names {place}; set TOPOLOGY_SCHEMA_REGISTRY_URL to where it is now"
+    )]
+    Moved { url: String, status: u16, place: String },
+    #[error("{url} did not answer with {expected}")]
+    Unexpected { url: String, expected: &'static str },
+    #[error(
+        "subject `{subject}` does not hold a `{PIN_FORMAT}` record, so the partitions of keys are unknown; \
+         restore the version that `topology apply` registered"
+    )]
+    UnknownPin { subject: &'static str },
+    #[error("the question was not asked: {reason}")]
+    NotAsked { reason: String },
+}
+
+impl RegistryError {
+    /// Whether asking again cannot help before someone changes something.
+    pub(crate) fn is_permanent(&self) -> bool {
+        match self {
+            Self::NotConfigured | Self::NotFound { .. } | Self::Moved { .. } | Self::UnknownPin { .. } => true,
+            Self::Refused { status, .. } => (400..500).contains(status) && !matches!(status, 408 | 425 | 429),
+            Self::Unreachable { .. } | Self::Unexpected { .. } | Self::NotAsked { .. } => false,
+        }
+    }
+}
+
+impl Registry {
+    pub(crate) fn new(settings: Option<&RegistrySettings>) -> Self {
+        let server = settings.map(|settings| Server {
+            url: settings.url.clone(),
+            authorization: settings.credentials.as_ref().map(|(username, password)| {
+                format!("Basic {}", BASE64_STANDARD.encode(format!("{username}:{}", password.reveal())))
+            }),
+        });
+        Self { agent: agent_config().build().into(), server }
+    }
+
+    /// Trusts the certificate authorities of `ca_file` besides the system's, if the registry is asked over https.
+    #[cfg(feature = "tls")]
+    pub(crate) fn trusting(self, ca_file: Option<&str>) -> Result<Self, TrustError> {
+        if !self.url().starts_with("https://") {
+            return Ok(self);
+        }
+        let agent = agent_config().tls_config(trust::config(ca_file)?).build().into();
+        Ok(Self { agent, ..self })
+    }
+
+    /// The id under which a schema is registered as a version of `subject`.
+    pub(crate) async fn look_up(&self, subject: &str, contract: &'static Contract) -> Result<u32, RegistryError> {
+        let subject = subject.to_owned();
+        self.on_blocking_thread(move |this| {
+            let mut versions = BTreeMap::new();
+            for reference in contract.references {
+                let question = question(contract.format, reference.text, reference.refers_to, &versions);
+                let body = this.ask(&format!("/subjects/{}", encoded(reference.name)), Some(question))?;
+                let version = body["version"].as_i64().ok_or_else(|| this.unexpected("a version"))?;
+                versions.insert(reference.name, version);
+            }
+            let question = question(contract.format, contract.text, contract.refers_to, &versions);
+            let body = this.ask(&format!("/subjects/{}", encoded(&subject)), Some(question))?;
+            id_of(&body).ok_or_else(|| this.unexpected("an id"))
+        })
+        .await
+    }
+
+    /// The schema id that a partitioning subject pins; none if there is no such subject.
+    pub(crate) async fn pinned_id(&self, subject: &'static str) -> Result<Option<u32>, RegistryError> {
+        self.on_blocking_thread(move |this| {
+            let body = match this.ask(&format!("/subjects/{}/versions/latest", encoded(subject)), None) {
+                Err(RegistryError::NotFound { .. }) => return Ok(None),
+                answer => answer?,
+            };
+            let pin: Value = serde_json::from_str(&this.text(&body)?).unwrap_or_default();
+            let id = pin["fields"][0]["default"].as_u64().filter(|_| pin["name"] == PIN_FORMAT);
+            let id = id.and_then(|id| u32::try_from(id).ok());
+            id.map(Some).ok_or_else(|| RegistryError::UnknownPin { subject })
+        })
+        .await
+    }
+
+    /// The schema with the given id, and all that it refers to.
+    pub(crate) async fn schema(&self, id: u32) -> Result<WriterSchema, RegistryError> {
+        self.on_blocking_thread(move |this| {
+            let body = this.ask(&format!("/schemas/ids/{id}"), None)?;
+            let mut references = Vec::new();
+            this.references(&body, &mut HashSet::new(), &mut references)?;
+            let text = this.text(&body)?;
+            let kind = body["schemaType"].as_str().unwrap_or("AVRO").to_owned();
+            Ok(WriterSchema { references, text, kind })
+        })
+        .await
+    }
+
+    /// Adds what a schema refers to, each before those that refer to it. As registries do it, a name counts once however
+    /// often it is referred to, and a version may have been deleted since.
+    fn references(
+        &self,
+        body: &Value,
+        visited: &mut HashSet<String>,
+        found: &mut Vec<String>,
+    ) -> Result<(), RegistryError> {
+        for reference in body["references"].as_array().map(Vec::as_slice).unwrap_or_default() {
+            let (Some(subject), Some(version)) = (reference["subject"].as_str(), reference["version"].as_i64()) else {
+                return Err(self.unexpected("references of subject and version"));
+            };
+            if !visited.insert(reference["name"].as_str().unwrap_or(subject).to_owned()) {
+                continue;
+            }
+            if visited.len() > MAX_REFERENCES {
+                return Err(self.unexpected("a schema of at most 1000 references"));
+            }
+            let body = self.ask(&format!("/subjects/{}/versions/{version}?deleted=true", encoded(subject)), None)?;
+            self.references(&body, visited, found)?;
+            found.push(self.text(&body)?);
+        }
+        Ok(())
+    }
+
+    fn text(&self, body: &Value) -> Result<String, RegistryError> {
+        body["schema"].as_str().map(str::to_owned).ok_or_else(|| self.unexpected("a schema"))
+    }
+
+    /// One request and its JSON answer: POST when there is a body to send.
+    fn ask(&self, path: &str, body: Option<Value>) -> Result<Value, RegistryError> {
+        let server = self.server.as_ref().ok_or(RegistryError::NotConfigured)?;
+        let url = format!("{}{path}", server.url);
+        let mut request = Request::builder().uri(&url).header("Accept", ACCEPT);
+        if let Some(authorization) = &server.authorization {
+            request = request.header("Authorization", authorization);
+        }
+        let sent = match body {
+            Some(body) => {
+                let request = request.method("POST").header("Content-Type", CONTENT_TYPE).body(body.to_string());
+                request.map_err(ureq::Error::from).and_then(|request| self.agent.run(request))
+            }
+            None => request.body(()).map_err(ureq::Error::from).and_then(|request| self.agent.run(request)),
+        };
+        let unreachable = |cause| RegistryError::Unreachable { url: server.url.clone(), cause: Box::new(cause) };
+        let mut answer = sent.map_err(unreachable)?;
+        let status = answer.status().as_u16();
+        if (300..400).contains(&status) {
+            let place =
+                answer.headers().get("location").and_then(|place| place.to_str().ok()).unwrap_or("no other place");
+            // What a person sets is the address in front of the path.
+            let place = place.strip_suffix(path).unwrap_or(place).to_owned();
+            return Err(RegistryError::Moved { url: server.url.clone(), status, place });
+        }
+        let text = answer.body_mut().read_to_string().map_err(unreachable)?;
+        let body = serde_json::from_str(&text).unwrap_or(Value::Null);
+        self.judge(status, path, body)
+    }
+
+    fn judge(&self, status: u16, path: &str, body: Value) -> Result<Value, RegistryError> {
+        match status {
+            200..300 if body.is_null() => Err(self.unexpected("JSON")),
+            200..300 => Ok(body),
+            // A registry says with a code of its own what is missing; a 404 without one is a wrong address.
+            404 if body["error_code"].is_i64() => Err(RegistryError::NotFound { what: path.to_owned() }),
+            _ => Err(RegistryError::Refused {
+                url: self.url(),
+                status,
+                message: body["message"].as_str().unwrap_or("no message").to_owned(),
+            }),
+        }
+    }
+
+    fn unexpected(&self, expected: &'static str) -> RegistryError {
+        RegistryError::Unexpected { url: self.url(), expected }
+    }
+
+    fn url(&self) -> String {
+        self.server.as_ref().map(|server| server.url.clone()).unwrap_or_default()
+    }
+
+    async fn on_blocking_thread<T: Send + 'static>(
+        &self,
+        ask: impl FnOnce(&Self) -> Result<T, RegistryError> + Send + 'static,
+    ) -> Result<T, RegistryError> {
+        let this = self.clone();
+        tokio::task::spawn_blocking(move || ask(&this))
+            .await
+            .unwrap_or_else(|error| Err(RegistryError::NotAsked { reason: error.to_string() }))
+    }
+}
+
+fn agent_config() -> ConfigBuilder<AgentScope> {
+    Agent::config_builder().timeout_global(Some(TIMEOUT)).http_status_as_error(false).max_redirects(0)
+}
+
+const ACCEPT: &str = "application/vnd.schemaregistry.v1+json, application/json";
+const CONTENT_TYPE: &str = "application/vnd.schemaregistry.v1+json";
+
+impl std::fmt::Debug for Server {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Server").field("url", &self.url).finish_non_exhaustive()
+    }
+}
+
+/// A schema to be looked up. It is found only with the references that it was registered with, versions and all.
+fn question(format: SchemaFormat, text: &str, refers_to: &[&str], versions: &BTreeMap<&str, i64>) -> Value {
+    let mut question = json!({ "schema": text });
+    if format != SchemaFormat::Avro {
+        question["schemaType"] = format.as_str().into();
+    }
+    if !refers_to.is_empty() {
+        let references = refers_to.iter();
+        let references = references
+            .map(|name| json!({ "name": name, "subject": name, "version": versions.get(name).copied().unwrap_or(1) }));
+        question["references"] = references.collect();
+    }
+    question
+}
+
+impl WriterSchema {
+    /// The name of its records: of Avro the full name, of JSON Schema the title.
+    pub(crate) fn record_name(&self) -> Option<String> {
+        let schema: Value = serde_json::from_str(&self.text).ok()?;
+        if self.kind == SchemaFormat::Json.as_str() {
+            return schema["title"].as_str().map(str::to_owned);
+        }
+        let name = schema["name"].as_str()?;
+        match schema["namespace"].as_str() {
+            Some(namespace) if !name.contains('.') && !namespace.is_empty() => Some(format!("{namespace}.{name}")),
+            _ => Some(name.to_owned()),
+        }
+    }
+}
+
+fn id_of(body: &Value) -> Option<u32> {
+    body["id"].as_u64().and_then(|id| u32::try_from(id).ok())
+}
+
+/// A path segment with everything but unreserved characters percent-encoded.
+fn encoded(segment: &str) -> String {
+    segment.bytes().fold(String::new(), |mut path, byte| {
+        if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
+            path.push(char::from(byte));
+        } else {
+            path.extend(['%', hex(byte >> 4), hex(byte & 0xf)]);
+        }
+        path
+    })
+}
+
+fn hex(nibble: u8) -> char {
+    char::from_digit(nibble.into(), 16).unwrap_or('0').to_ascii_uppercase()
+}
+
+/// Where the schema registry is, and who we are to it.
+#[derive(Clone, Debug)]
+pub(crate) struct RegistrySettings {
+    pub(crate) url: String,
+    pub(crate) credentials: Option<(String, Secret)>,
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,107 @@
+//! A topic as generated code names it: its name, and the formats of key and value in its type.
+
+use std::fmt;
+use std::marker::PhantomData;
+
+use super::format::Format;
+
+/// A topic whose keys are written as `K` and whose values as `V`.
+///
+/// ```
+/// use topology_runtime::Topic;
+/// use topology_runtime::format::{Long, Utf8};
+///
+/// const COUNTS: Topic<Utf8, Long> = Topic::new("counts");
+/// assert_eq!(COUNTS.name(), "counts");
+/// ```
+pub struct Topic<K: Format, V: Format> {
+    name: &'static str,
+    key_subjects: &'static [&'static str],
+    value_subjects: &'static [&'static str],
+    partitioning_subjects: &'static [&'static str],
+    max_message_bytes: Option<u32>,
+    formats: PhantomData<fn() -> (K, V)>,
+}
+
+impl<K: Format, V: Format> Topic<K, V> {
+    /// Names a topic. Its schemas are registered as `<topic>-key` and `<topic>-value`, unless it is said otherwise.
+    #[must_use]
+    pub const fn new(name: &'static str) -> Self {
+        Self {
+            name,
+            key_subjects: &[],
+            value_subjects: &[],
+            partitioning_subjects: &[],
+            max_message_bytes: None,
+            formats: PhantomData,
+        }
+    }
+
+    /// Names the subjects of the keys' schemas, in the order of the schemas.
+    #[must_use]
+    pub const fn with_key_subjects(self, subjects: &'static [&'static str]) -> Self {
+        Self { key_subjects: subjects, ..self }
+    }
+
+    /// Names the subjects of the values' schemas, in the order of the schemas.
+    #[must_use]
+    pub const fn with_value_subjects(self, subjects: &'static [&'static str]) -> Self {
+        Self { value_subjects: subjects, ..self }
+    }
+
+    /// Partitions keys by their content, so that they stay where they are when their schema gets a new id.
+    ///
+    /// `subjects` has a name for each schema of the keys, in their order. `topology apply` registers such a subject before the
+    /// schema's id first changes. It holds the earlier id, which is hashed in place of the current one from then on.
+    #[must_use]
+    pub const fn with_partitioning_subjects(self, subjects: &'static [&'static str]) -> Self {
+        Self { partitioning_subjects: subjects, ..self }
+    }
+
+    /// Names the largest batch that the topic takes, its `max.message.bytes`. Default: that of brokers, 1,048,588.
+    #[must_use]
+    pub const fn with_max_message_bytes(self, bytes: u32) -> Self {
+        Self { max_message_bytes: Some(bytes), ..self }
+    }
+
+    /// The same topic with another value format.
+    pub(crate) const fn with_value_format<W: Format>(self) -> Topic<K, W> {
+        let Self { name, key_subjects, value_subjects, partitioning_subjects, max_message_bytes, formats: _ } = self;
+        Topic { name, key_subjects, value_subjects, partitioning_subjects, max_message_bytes, formats: PhantomData }
+    }
+
+    /// The topic's name on the cluster.
+    pub const fn name(&self) -> &'static str {
+        self.name
+    }
+
+    pub(crate) const fn key_subjects(&self) -> &'static [&'static str] {
+        self.key_subjects
+    }
+
+    pub(crate) const fn value_subjects(&self) -> &'static [&'static str] {
+        self.value_subjects
+    }
+
+    pub(crate) const fn partitioning_subjects(&self) -> &'static [&'static str] {
+        self.partitioning_subjects
+    }
+
+    pub(crate) const fn max_message_bytes(&self) -> Option<u32> {
+        self.max_message_bytes
+    }
+}
+
+impl<K: Format, V: Format> Clone for Topic<K, V> {
+    fn clone(&self) -> Self {
+        *self
+    }
+}
+
+impl<K: Format, V: Format> Copy for Topic<K, V> {}
+
+impl<K: Format, V: Format> fmt::Debug for Topic<K, V> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Topic").field(&self.name).finish()
+    }
+}

@@ -1,0 +1,91 @@
+//! Keeps the keys of an internal topic in their partitions when their schema gets a new id.
+//!
+//! A key's partition is the murmur2 hash of its bytes, which begin with the schema id. State is local to a partition, so a new id
+//! would separate every key from its state. Before the id first changes, `topology apply` pins it in a subject of the registry.
+//! Keys are then hashed with the pinned framing and written with the current one. Without a pin nothing differs from the
+//! default partitioner, which placed the state of earlier releases.
+
+use std::sync::atomic::{AtomicI32, Ordering};
+use std::sync::{PoisonError, RwLock};
+
+use topology_codec::SchemaFormat;
+
+use super::{MAGIC, SideSchemas};
+use crate::librdkafka::partitions::partition_of;
+use crate::schema::protobuf::{self, Outline};
+use crate::schema::registry::{Registry, RegistryError};
+
+/// How the keys of one topic are partitioned.
+#[derive(Debug, Default)]
+pub(crate) struct Partitioning {
+    /// For each schema of the keys, the subject that may pin its id.
+    subjects: &'static [&'static str],
+    pins: RwLock<Vec<Pin>>,
+    /// The number of partitions; 0 while it is unknown, and for a topic without pins.
+    partitions: AtomicI32,
+}
+
+/// The framing with which keys are written, and the one that is hashed instead.
+#[derive(Debug)]
+struct Pin {
+    written: Vec<u8>,
+    hashed: Vec<u8>,
+}
+
+impl Partitioning {
+    pub(super) fn new(subjects: &'static [&'static str]) -> Self {
+        Self { subjects, ..Self::default() }
+    }
+
+    /// The subject that may pin the id of the schema with this number.
+    pub(crate) fn subject(&self, number: usize) -> Option<&'static str> {
+        self.subjects.get(number).copied()
+    }
+
+    /// Asks the registry for the pinned id of a schema of `keys`, whose current id is known.
+    pub(crate) async fn look_up(
+        &self,
+        keys: &SideSchemas,
+        number: usize,
+        registry: &Registry,
+    ) -> Result<(), RegistryError> {
+        let Some(subject) = self.subject(number) else { return Ok(()) };
+        let Some(id) = registry.pinned_id(subject).await? else { return Ok(()) };
+        let registered = &keys.registered[number];
+        // The message may have had another position in its file.
+        let indexes = match registered.contract.format {
+            SchemaFormat::Protobuf => Outline::of(&registry.schema(id).await?.text).indexes(registered.contract.name),
+            SchemaFormat::Avro | SchemaFormat::Json => None,
+        };
+        let prefix = indexes.map_or_else(|| registered.prefix.clone(), |indexes| protobuf::indexes_to_bytes(&indexes));
+        let mut pin = Pin { written: Vec::new(), hashed: [&[MAGIC], &id.to_be_bytes()[..], &prefix].concat() };
+        keys.write_frame(number, &mut pin.written);
+        tracing::debug!(subject, id, "keys are partitioned with a pinned schema id");
+        self.pins.write().unwrap_or_else(PoisonError::into_inner).push(pin);
+        Ok(())
+    }
+
+    /// Whether the default partitioner would be wrong for the topic.
+    pub(crate) fn is_pinned(&self) -> bool {
+        !self.pins.read().unwrap_or_else(PoisonError::into_inner).is_empty()
+    }
+
+    /// Records how many partitions the topic has on the cluster.
+    pub(crate) fn set_partitions(&self, count: i32) {
+        self.partitions.store(count, Ordering::Relaxed);
+    }
+
+    /// The partition of a key on the cluster; none where the default partitioner decides.
+    #[inline]
+    pub(crate) fn partition(&self, key: Option<&[u8]>) -> Option<i32> {
+        let count = self.partitions.load(Ordering::Relaxed);
+        key.filter(|_| count > 0).map(|key| self.partition_among(key, count))
+    }
+
+    /// The partition of a key among `count` partitions.
+    pub(crate) fn partition_among(&self, key: &[u8], count: i32) -> i32 {
+        let pins = self.pins.read().unwrap_or_else(PoisonError::into_inner);
+        let pinned = pins.iter().find_map(|pin| Some([&pin.hashed, key.strip_prefix(&*pin.written)?].concat()));
+        partition_of(pinned.as_deref().unwrap_or(key), count)
+    }
+}

@@ -1,0 +1,160 @@
+//! The settings that a service has of its own: variables `TOPOLOGY_SETTING_<NAME>`, or files that
+//! `TOPOLOGY_SETTING_<NAME>_FILE` names.
+
+use std::collections::BTreeMap;
+use std::process::ExitCode;
+use std::time::Duration;
+
+use super::settings::{Secret, Settings, SettingsError, duration};
+use crate::service;
+
+/// How the variables begin.
+pub(crate) const PREFIX: &str = "TOPOLOGY_SETTING_";
+
+/// The settings that were not read yet, and what was wrong so far.
+#[derive(Debug)]
+pub struct OwnSettings {
+    variables: BTreeMap<String, String>,
+    problems: SettingsError,
+}
+
+/// What a setting can be. Implemented for what generated code has.
+pub trait Value: Sized {
+    /// Reads it from a text, or says what was expected.
+    #[doc(hidden)]
+    fn parse(text: String) -> Result<Self, &'static str>;
+
+    /// Stands in for one that is missing: the service does not run then.
+    #[doc(hidden)]
+    fn absent() -> Self;
+}
+
+macro_rules! values {
+    ($($type:ty: $parse:expr, $absent:expr;)*) => {$(
+        impl Value for $type {
+            fn parse(text: String) -> Result<Self, &'static str> {
+                let parse: fn(String) -> Result<Self, &'static str> = $parse;
+                parse(text)
+            }
+
+            fn absent() -> Self {
+                $absent
+            }
+        }
+    )*};
+}
+
+values! {
+    String: Ok, String::new();
+    i64: |text| text.trim().parse().map_err(|_| "a whole number"), 0;
+    f64: |text| text.trim().parse().map_err(|_| "a number"), 0.0;
+    bool: |text| text.trim().parse().map_err(|_| "`true` or `false`"), false;
+    Duration: |text| duration(text.trim()).ok_or("a duration such as `30s`"), Duration::ZERO;
+    Secret: |text| Ok(Secret::new(text)), Secret::new(String::new());
+}
+
+impl OwnSettings {
+    fn of(variables: impl Iterator<Item = (String, String)>) -> Self {
+        let own = variables.filter_map(|(name, value)| Some((name.strip_prefix(PREFIX)?.to_owned(), value)));
+        Self { variables: own.filter(|(_, value)| !value.is_empty()).collect(), problems: SettingsError::default() }
+    }
+
+    /// The value of a setting: that of its variable, of the file that is named, or the default.
+    pub fn take<T: Value>(&mut self, name: &str, default: Option<&str>) -> T {
+        let upper = name.to_uppercase();
+        let (variable, file) = (self.variables.remove(&upper), self.variables.remove(&format!("{upper}_FILE")));
+        let text = match (variable, file) {
+            (Some(_), Some(_)) => {
+                self.problems.add(&format!("{PREFIX}{upper}"), "it is set, and its `_FILE` too: which one counts?");
+                return T::absent();
+            }
+            (None, Some(path)) => match std::fs::read_to_string(&path) {
+                // Files that hold one value end with a line end that is not part of it.
+                Ok(text) => Some(text.trim_end_matches(['\r', '\n']).to_owned()),
+                Err(error) => {
+                    self.problems.add(&format!("{PREFIX}{upper}_FILE"), &format!("cannot read `{path}`: {error}"));
+                    return T::absent();
+                }
+            },
+            (variable, None) => variable.or_else(|| default.map(str::to_owned)),
+        };
+        let Some(text) = text else {
+            self.problems.add(&format!("{PREFIX}{upper}"), "it is not set, and the setting has no default");
+            return T::absent();
+        };
+        T::parse(text).unwrap_or_else(|expected| {
+            // The value may be a secret.
+            self.problems.add(&format!("{PREFIX}{upper}"), &format!("expected {expected}"));
+            T::absent()
+        })
+    }
+
+    /// Everything that was wrong; names that nobody has read, too.
+    fn into_problems(mut self) -> SettingsError {
+        for name in self.variables.into_keys() {
+            self.problems.add(&format!("{PREFIX}{name}"), "the service has no such setting");
+        }
+        self.problems
+    }
+}
+
+/// Reads settings and runs the service with them, unless anything in the environment is wrong.
+#[doc(hidden)]
+pub fn read<S>(settings: impl FnOnce(&mut OwnSettings) -> S, run: impl FnOnce(S) -> ExitCode) -> ExitCode {
+    let text = |(name, value): (std::ffi::OsString, std::ffi::OsString)| {
+        Some((name.into_string().ok()?, value.into_string().ok()?))
+    };
+    let mut own = OwnSettings::of(std::env::vars_os().filter_map(text));
+    let settings = settings(&mut own);
+    let mut problems = own.into_problems();
+    if problems.is_empty() {
+        return run(settings);
+    }
+    // The service would tell the rest only after these are mended.
+    if let Err(others) = Settings::from_env() {
+        problems.extend(others);
+    }
+    service::failed(&problems.into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn own(variables: &[(&str, &str)]) -> OwnSettings {
+        OwnSettings::of(variables.iter().map(|(name, value)| (format!("{PREFIX}{name}"), (*value).to_owned())))
+    }
+
+    #[test]
+    fn reads_variables_files_and_defaults() {
+        let folder = std::env::temp_dir().join(format!("own-settings-{}", std::process::id()));
+        std::fs::write(&folder, "hush\r\n").unwrap();
+        let mut own = own(&[("RATE", "5"), ("KEY_FILE", folder.to_str().unwrap())]);
+        assert_eq!(own.take::<i64>("rate", Some("10")), 5);
+        assert_eq!(own.take::<Secret>("key", None).reveal(), "hush");
+        assert_eq!(own.take::<Duration>("pause", Some("30s")), Duration::from_secs(30));
+        assert!(own.into_problems().is_empty());
+        std::fs::remove_file(folder).unwrap();
+    }
+
+    #[test]
+    fn names_everything_that_is_wrong_and_no_value() {
+        let mut own =
+            own(&[("RATE", "hush"), ("RTAE", "5"), ("KEY_FILE", "/nowhere"), ("BOTH", "a"), ("BOTH_FILE", "b")]);
+        own.take::<i64>("rate", Some("10"));
+        own.take::<Secret>("key", None);
+        own.take::<String>("host", None);
+        own.take::<String>("both", None);
+        let text = own.into_problems().to_string();
+        for expected in [
+            "RATE: expected a whole number",
+            "KEY_FILE: cannot read",
+            "HOST: it is not set",
+            "BOTH: it is set",
+            "RTAE: the service has no such setting",
+        ] {
+            assert!(text.contains(&format!("{PREFIX}{expected}")), "{expected}: {text}");
+        }
+        assert!(!text.contains("hush"), "{text}");
+    }
+}

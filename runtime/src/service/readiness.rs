@@ -1,0 +1,183 @@
+//! Whether the service does its work, and if not, what it waits for: the answer of `/ready`.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+/// What a service can wait for. The order is the order in which they are met.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Need {
+    Start,
+    Schemas,
+    Topics,
+    Group,
+    /// What the flow keeps is back.
+    State,
+    Brokers,
+    /// What is committed in a database is on its way.
+    #[cfg_attr(not(feature = "outbox"), expect(dead_code, reason = "only services with an outbox have it"))]
+    Outbox,
+    Stop,
+}
+
+/// The reasons why the service is not ready; it is ready when there is none.
+#[derive(Debug)]
+pub(crate) struct Readiness {
+    state: Mutex<State>,
+}
+
+#[derive(Debug)]
+struct State {
+    unmet: BTreeMap<Need, String>,
+    /// The reason of each [`Stall`], by its number.
+    stalls: BTreeMap<u64, String>,
+    next_stall: u64,
+    last_error: Option<String>,
+    stuck: Vec<Stuck>,
+    /// When any client last told of a connection to a broker.
+    connected: Option<Instant>,
+}
+
+/// Makes the service unready for as long as it exists. Any number of tasks can stall, and each can be cancelled meanwhile.
+#[derive(Debug)]
+#[must_use = "the service is ready again when this is dropped"]
+pub(crate) struct Stall {
+    readiness: Arc<Readiness>,
+    number: u64,
+}
+
+impl Drop for Stall {
+    fn drop(&mut self) {
+        self.readiness.state().stalls.remove(&self.number);
+    }
+}
+
+/// A record that its handler has been at for too long.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Stuck {
+    pub(crate) topic: &'static str,
+    pub(crate) partition: i32,
+    pub(crate) offset: i64,
+    pub(crate) since: Instant,
+}
+
+impl fmt::Display for Stuck {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { topic, partition, offset, since } = self;
+        let seconds = since.elapsed().as_secs();
+        write!(f, "the record at {topic}[{partition}] offset {offset} has been in work for {seconds} s")
+    }
+}
+
+/// What is told to whoever asks.
+#[derive(Debug)]
+pub(crate) struct Report {
+    /// Why the service is not ready, in the order in which needs are met.
+    pub(crate) reasons: Vec<String>,
+    pub(crate) last_error: Option<String>,
+    pub(crate) stuck: Vec<Stuck>,
+}
+
+impl Readiness {
+    pub(crate) fn new() -> Self {
+        let unmet = BTreeMap::from([(Need::Start, "starting".to_owned())]);
+        let stalls = BTreeMap::new();
+        let state = State { unmet, stalls, next_stall: 0, last_error: None, stuck: Vec::new(), connected: None };
+        Self { state: Mutex::new(state) }
+    }
+
+    /// Reports why a task makes no progress. The reason is logged unless another stall has it already.
+    pub(crate) fn stall(self: &Arc<Self>, reason: String) -> Stall {
+        let mut state = self.state();
+        let (number, is_new) = (state.next_stall, !state.stalls.values().any(|known| *known == reason));
+        state.next_stall += 1;
+        state.stalls.insert(number, reason.clone());
+        drop(state);
+        if is_new {
+            tracing::warn!("{reason}");
+        }
+        Stall { readiness: Arc::clone(self), number }
+    }
+
+    /// Takes note of what the service waits for. Says whether that is news, so that it is logged once.
+    pub(crate) fn waits(&self, need: Need, reason: impl Into<String>) -> bool {
+        let reason = reason.into();
+        let mut state = self.state();
+        let news = state.unmet.get(&need) != Some(&reason);
+        state.unmet.insert(need, reason);
+        news
+    }
+
+    /// Takes note that a need is met. Says whether it was unmet until now.
+    pub(crate) fn met(&self, need: Need) -> bool {
+        self.state().unmet.remove(&need).is_some()
+    }
+
+    /// The service has everything that it needs at the beginning.
+    pub(crate) fn started(&self) {
+        self.met(Need::Start);
+        if !self.state().unmet.contains_key(&Need::Stop) {
+            tracing::info!("started");
+        }
+    }
+
+    /// Takes note that a client has a connection to a broker.
+    pub(crate) fn note_connection(&self) {
+        self.state().connected = Some(Instant::now());
+    }
+
+    /// Whether any has had one within this time.
+    pub(crate) fn was_connected(&self, within: Duration) -> bool {
+        self.state().connected.is_some_and(|connected| connected.elapsed() < within)
+    }
+
+    /// Keeps the last error of a record or the client for whoever asks `/ready`.
+    pub(crate) fn note_error(&self, error: impl Into<String>) {
+        self.state().last_error = Some(error.into());
+    }
+
+    /// Takes note of all records whose handlers hang now, and gives those of the last time.
+    pub(crate) fn set_stuck(&self, stuck: Vec<Stuck>) -> Vec<Stuck> {
+        std::mem::replace(&mut self.state().stuck, stuck)
+    }
+
+    pub(crate) fn report(&self) -> Report {
+        let state = self.state();
+        let stalls: BTreeSet<&String> = state.stalls.values().collect();
+        let reasons = state.unmet.values().chain(stalls).cloned().chain(state.stuck.iter().map(Stuck::to_string));
+        Report { reasons: reasons.collect(), last_error: state.last_error.clone(), stuck: state.stuck.clone() }
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn is_ready_when_every_need_is_met() {
+        let readiness = Readiness::new();
+        assert!(readiness.waits(Need::Topics, "topic `a` does not exist"));
+        assert!(!readiness.waits(Need::Topics, "topic `a` does not exist"));
+        readiness.started();
+        assert_eq!(readiness.report().reasons, ["topic `a` does not exist"]);
+        assert!(readiness.met(Need::Topics));
+        assert!(readiness.report().reasons.is_empty());
+    }
+
+    #[test]
+    fn is_unready_until_the_last_stall_with_a_reason_ends() {
+        let readiness = Arc::new(Readiness::new());
+        readiness.started();
+        let [first, second] = ["the registry"; 2].map(|reason| readiness.stall(reason.to_owned()));
+        assert_eq!(readiness.report().reasons, ["the registry"]);
+        drop(first);
+        assert_eq!(readiness.report().reasons, ["the registry"]);
+        drop(second);
+        assert!(readiness.report().reasons.is_empty());
+    }
+}

@@ -1,0 +1,210 @@
+//! The environment variables that configure a service, read once and all problems at once.
+//!
+//! Secrets never reach a log: the types that hold them do not print them. In reading order:
+//!
+//! * [`environment`]: the variables, each with what it can be.
+//! * [`properties`]: those that pass a librdkafka property.
+//! * [`log_filter`]: which log lines are wanted.
+//! * [`near`]: names that nobody reads, and which one was meant.
+
+mod environment;
+mod log_filter;
+pub(crate) mod near;
+pub(crate) mod properties;
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use tracing_subscriber::EnvFilter;
+
+use super::logging::LogFormat;
+use environment::Environment;
+
+pub(crate) use crate::record::secret::Secret;
+pub(crate) use crate::schema::registry::RegistrySettings;
+pub(crate) use environment::duration;
+
+/// What the environment says.
+#[derive(Debug)]
+pub(crate) struct Settings {
+    bootstrap_servers: String,
+    registry: Option<RegistrySettings>,
+    security: Security,
+    kafka: BTreeMap<String, Secret>,
+    http_listen: String,
+    http_state: StateAccess,
+    instance: String,
+    rejoin_within: Option<Duration>,
+    stuck_after: Option<Duration>,
+    on_gap: OnGap,
+    state_folder: Option<PathBuf>,
+    log: String,
+    log_format: LogFormat,
+}
+
+/// What a service does when input records were deleted before it read them.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum OnGap {
+    /// It reports the gap and continues at the first remaining record.
+    #[default]
+    Warn,
+    /// It stops before the first record after the gap.
+    Stop,
+}
+
+/// Who may ask what a processor keeps.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) enum StateAccess {
+    /// Whoever is on this machine.
+    #[default]
+    Local,
+    /// Whoever reaches the HTTP port. Other instances find it at this address, if there is one.
+    On(Option<String>),
+    /// Nobody.
+    Off,
+}
+
+impl StateAccess {
+    /// Whether whoever reaches the port may ask.
+    pub(crate) fn is_open(&self, bound: SocketAddr) -> bool {
+        match self {
+            Self::Local => bound.ip().is_loopback(),
+            Self::On(_) => true,
+            Self::Off => false,
+        }
+    }
+}
+
+/// How brokers are spoken to, in librdkafka's words.
+#[derive(Debug, Default)]
+pub(crate) struct Security {
+    pub(crate) protocol: Option<String>,
+    pub(crate) mechanism: Option<String>,
+    pub(crate) username: Option<String>,
+    pub(crate) password: Option<Secret>,
+    pub(crate) ca_file: Option<String>,
+}
+
+/// Everything that is wrong with the environment.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(crate) struct SettingsError(Vec<Problem>);
+
+impl SettingsError {
+    pub(crate) fn add(&mut self, variable: &str, what: &str) {
+        self.0.push(Problem { variable: variable.to_owned(), what: what.to_owned() });
+    }
+
+    pub(crate) fn extend(&mut self, others: Self) {
+        self.0.extend(others.0);
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+}
+
+/// One variable that cannot be used as it is.
+#[derive(Debug, PartialEq, Eq)]
+struct Problem {
+    variable: String,
+    what: String,
+}
+
+impl fmt::Display for SettingsError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("the environment does not configure the service:")?;
+        self.0.iter().try_for_each(|problem| write!(f, "\n  {}: {}", problem.variable, problem.what))
+    }
+}
+
+impl std::error::Error for SettingsError {}
+
+impl Settings {
+    /// Reads the process's environment.
+    pub(crate) fn from_env() -> Result<Self, SettingsError> {
+        Self::read(Environment::of_the_process())
+    }
+
+    fn read(mut env: Environment) -> Result<Self, SettingsError> {
+        let settings = Self {
+            kafka: env.kafka_properties(),
+            bootstrap_servers: env.bootstrap_servers(),
+            registry: env.registry(),
+            security: env.security(),
+            http_listen: env.http_listen(),
+            http_state: env.http_state(),
+            instance: env.take("TOPOLOGY_INSTANCE").unwrap_or_else(|| "0".to_owned()),
+            rejoin_within: env.rejoin_within(),
+            stuck_after: env.stuck_after(),
+            on_gap: env.on_gap(),
+            state_folder: env.take("TOPOLOGY_STATE_DIR").or(env.take("TOPOLOGY_STATE_FOLDER")).map(PathBuf::from),
+            log: env.log(),
+            log_format: env.log_format(),
+        };
+        let problems = env.into_problems();
+        if problems.is_empty() { Ok(settings) } else { Err(SettingsError(problems)) }
+    }
+
+    /// For how long the group keeps the partitions of this instance when it is gone; none if they move at once.
+    pub(crate) fn rejoin_within(&self) -> Option<Duration> {
+        self.rejoin_within
+    }
+
+    pub(crate) fn bootstrap_servers(&self) -> &str {
+        &self.bootstrap_servers
+    }
+
+    pub(crate) fn registry(&self) -> Option<&RegistrySettings> {
+        self.registry.as_ref()
+    }
+
+    pub(crate) fn security(&self) -> &Security {
+        &self.security
+    }
+
+    /// librdkafka properties by name; their values can be secrets.
+    pub(crate) fn kafka(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.kafka.iter().map(|(name, value)| (name.as_str(), value.reveal()))
+    }
+
+    pub(crate) fn http_listen(&self) -> &str {
+        &self.http_listen
+    }
+
+    pub(crate) fn http_state(&self) -> &StateAccess {
+        &self.http_state
+    }
+
+    pub(crate) fn instance(&self) -> &str {
+        &self.instance
+    }
+
+    /// How long a handler may be at one record before it counts as stuck; none if that is not looked at.
+    pub(crate) fn stuck_after(&self) -> Option<Duration> {
+        self.stuck_after
+    }
+
+    pub(crate) fn on_gap(&self) -> OnGap {
+        self.on_gap
+    }
+
+    /// Where what a processor keeps is also written to files, if anywhere.
+    pub(crate) fn state_folder(&self) -> Option<&Path> {
+        self.state_folder.as_deref()
+    }
+
+    /// Which log lines are written. It was parsed before, so the fallback is never seen.
+    pub(crate) fn log_filter(&self) -> EnvFilter {
+        EnvFilter::try_new(&self.log).unwrap_or_else(|_| EnvFilter::new("info"))
+    }
+
+    pub(crate) fn log_format(&self) -> LogFormat {
+        self.log_format
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,271 @@
+//! The variables as they are read: each is taken out, judged, and what is wrong with it noted.
+//!
+//! What nobody has taken in the end is a name of somebody else, or a misspelt one of ours.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use ureq::http::Uri;
+
+use super::{OnGap, Problem, RegistrySettings, Secret, Security, StateAccess, log_filter, near, properties};
+use crate::service::logging::LogFormat;
+
+/// Every variable of ours begins with it.
+const PREFIX: &str = "TOPOLOGY_";
+/// Variables that pass a librdkafka property: upper case, dots as underscores.
+const KAFKA_PREFIX: &str = "TOPOLOGY_KAFKA_";
+/// How long a handler may be at one record before it counts as stuck.
+const STUCK_AFTER: Duration = Duration::from_mins(1);
+
+/// The variables that were not read yet, and what was wrong so far.
+#[derive(Debug, Default)]
+pub(super) struct Environment {
+    variables: BTreeMap<String, String>,
+    /// The names of all others, which may be misspelt.
+    others: Vec<String>,
+    /// The names that were asked for: all that there are, once everything is read.
+    asked: Vec<&'static str>,
+    problems: Vec<Problem>,
+}
+
+impl Environment {
+    pub(super) fn of_the_process() -> Self {
+        let mut env = Self::default();
+        for (name, value) in std::env::vars_os() {
+            let Ok(name) = name.into_string() else { continue };
+            if name.starts_with(crate::service::own_settings::PREFIX) {
+                // The service's own business.
+            } else if !name.starts_with(PREFIX) {
+                env.others.push(name);
+            } else if let Ok(value) = value.into_string() {
+                env.variables.insert(name, value);
+            } else {
+                env.problem(&name, "it is not UTF-8");
+            }
+        }
+        env
+    }
+
+    /// The environment of a test.
+    #[cfg(test)]
+    pub(super) fn of(variables: &[(&str, &str)]) -> Self {
+        let (ours, others): (Vec<_>, Vec<_>) = variables.iter().partition(|(name, _)| name.starts_with(PREFIX));
+        Self {
+            variables: ours.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect(),
+            others: others.iter().map(|(name, _)| (*name).to_owned()).collect(),
+            ..Self::default()
+        }
+    }
+
+    /// Everything that was wrong, misspelt names too.
+    pub(super) fn into_problems(mut self) -> Vec<Problem> {
+        let unread = std::mem::take(&mut self.variables).into_keys().chain(std::mem::take(&mut self.others));
+        for name in unread {
+            if let Some(meant) = near::meant(&name, &self.asked, KAFKA_PREFIX) {
+                self.problem(&name, format!("no setting has this name; was `{meant}` meant?"));
+            }
+        }
+        self.problems
+    }
+
+    /// A variable's value; an empty one counts as not set, as in shells and Compose files.
+    pub(super) fn take(&mut self, name: &'static str) -> Option<String> {
+        self.asked.push(name);
+        self.variables.remove(name).filter(|value| !value.is_empty())
+    }
+
+    fn problem(&mut self, variable: &str, what: impl Into<String>) {
+        self.problems.push(Problem { variable: variable.to_owned(), what: what.into() });
+    }
+
+    pub(super) fn bootstrap_servers(&mut self) -> String {
+        const SERVERS: &str = "TOPOLOGY_BOOTSTRAP_SERVERS";
+        let Some(servers) = self.take(SERVERS) else {
+            self.problem(SERVERS, "it is not set; it names the brokers to begin with, host:port,...");
+            return String::new();
+        };
+        if let Some(server) = servers.split(',').map(str::trim).find(|server| !is_server(server)) {
+            self.problem(SERVERS, format!("expected host:port,..., found `{server}`"));
+        }
+        servers
+    }
+
+    pub(super) fn registry(&mut self) -> Option<RegistrySettings> {
+        const URL: &str = "TOPOLOGY_SCHEMA_REGISTRY_URL";
+        let username = self.take("TOPOLOGY_SCHEMA_REGISTRY_USERNAME");
+        let password = self.take("TOPOLOGY_SCHEMA_REGISTRY_PASSWORD");
+        let url = self.take(URL)?.trim_end_matches('/').to_owned();
+        if !(url.starts_with("http://") || url.starts_with("https://")) {
+            self.problem(URL, "expected a URL that begins with http:// or https://");
+        } else if url.parse::<Uri>().is_err() {
+            self.problem(URL, "expected one URL, such as http://registry:8081");
+        }
+        if url.starts_with("https://") && !cfg!(feature = "tls") {
+            self.problem(URL, "https needs the cargo feature `tls` of topology-runtime");
+        }
+        let credentials = username.map(|name| (name, Secret::new(password.unwrap_or_default())));
+        Some(RegistrySettings { url, credentials })
+    }
+
+    pub(super) fn security(&mut self) -> Security {
+        const PROTOCOL: &str = "TOPOLOGY_SECURITY_PROTOCOL";
+        const MECHANISM: &str = "TOPOLOGY_SASL_MECHANISM";
+        let security = Security {
+            protocol: self.take(PROTOCOL).map(|protocol| protocol.to_ascii_lowercase()),
+            mechanism: self.take(MECHANISM).map(|mechanism| mechanism.to_ascii_uppercase()),
+            username: self.take("TOPOLOGY_SASL_USERNAME"),
+            password: self.take("TOPOLOGY_SASL_PASSWORD").map(Secret::new),
+            ca_file: self.take("TOPOLOGY_SSL_CA_FILE"),
+        };
+        match security.protocol.as_deref() {
+            None | Some("plaintext") => {}
+            Some("ssl" | "sasl_plaintext" | "sasl_ssl") if cfg!(feature = "tls") => {}
+            Some(protocol @ ("ssl" | "sasl_plaintext" | "sasl_ssl")) => {
+                self.problem(PROTOCOL, format!("`{protocol}` needs the cargo feature `tls` of topology-runtime"));
+            }
+            Some(other) => {
+                self.problem(PROTOCOL, format!("expected plaintext, ssl, sasl_plaintext or sasl_ssl, found `{other}`"));
+            }
+        }
+        match security.mechanism.as_deref() {
+            None | Some("PLAIN" | "SCRAM-SHA-256" | "SCRAM-SHA-512" | "OAUTHBEARER" | "GSSAPI") => {}
+            Some(other) => {
+                self.problem(MECHANISM, format!("expected PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512, found `{other}`"));
+            }
+        }
+        security
+    }
+
+    /// librdkafka properties, each under the one name that this crate has for it.
+    pub(super) fn kafka_properties(&mut self) -> BTreeMap<String, Secret> {
+        let names: Vec<String> = self.variables.keys().filter(|name| name.starts_with(KAFKA_PREFIX)).cloned().collect();
+        let mut properties: BTreeMap<String, (Secret, String)> = BTreeMap::new();
+        for variable in names {
+            let written = variable[KAFKA_PREFIX.len()..].to_ascii_lowercase().replace('_', ".");
+            let Some(value) = self.variables.remove(&variable).filter(|value| !value.is_empty()) else { continue };
+            let property = properties::canonical(&written);
+            if let Some(why) = properties::refusal(property, &value) {
+                self.problem(&variable, format!("`{written}` cannot be changed: {why}"));
+            } else if let Some(why) = properties::fault(&written, &value) {
+                self.problem(&variable, why);
+            } else if let Some((_, other)) = properties.get(property) {
+                let what = format!("it sets the same as {other}, which is `{property}`; set one of them");
+                self.problem(&variable, what);
+            } else {
+                properties.insert(property.to_owned(), (Secret::new(value), variable));
+            }
+        }
+        properties.into_iter().map(|(property, (value, _))| (property, value)).collect()
+    }
+
+    pub(super) fn http_listen(&mut self) -> String {
+        const LISTEN: &str = "TOPOLOGY_HTTP_LISTEN";
+        let listen = self.take(LISTEN).unwrap_or_else(|| "127.0.0.1:0".to_owned());
+        let port = listen.rsplit_once(':').map(|(_, port)| port);
+        if port.is_none_or(|port| port.parse::<u16>().is_err()) {
+            self.problem(LISTEN, format!("expected host:port, found `{listen}`"));
+        }
+        listen
+    }
+
+    pub(super) fn http_state(&mut self) -> StateAccess {
+        const STATE: &str = "TOPOLOGY_HTTP_STATE";
+        match self.take(STATE) {
+            None => StateAccess::Local,
+            Some(text) if text == "on" => StateAccess::On(None),
+            Some(text) if text == "off" => StateAccess::Off,
+            Some(text) => {
+                if text.rsplit_once(':').is_none_or(|(host, port)| host.is_empty() || port.parse::<u16>().is_err()) {
+                    self.problem(STATE, format!("expected on, off or host:port, found `{text}`"));
+                }
+                StateAccess::On(Some(text))
+            }
+        }
+    }
+
+    pub(super) fn rejoin_within(&mut self) -> Option<Duration> {
+        const WITHIN: &str = "TOPOLOGY_REJOIN_WITHIN";
+        // What brokers take by default.
+        let possible = Duration::from_secs(6)..=Duration::from_mins(30);
+        let text = self.take(WITHIN)?;
+        let time = duration(&text).filter(|time| possible.contains(time));
+        if time.is_none() {
+            self.problem(WITHIN, format!("expected a time from 6s to 30m, such as 2m, found `{text}`"));
+        }
+        time
+    }
+
+    pub(super) fn stuck_after(&mut self) -> Option<Duration> {
+        const AFTER: &str = "TOPOLOGY_STUCK_AFTER";
+        match self.take(AFTER).as_deref() {
+            None => Some(STUCK_AFTER),
+            Some("off") => None,
+            Some(text) => {
+                let time = duration(text);
+                if time.is_none() {
+                    self.problem(AFTER, format!("expected a time such as 90s or 5m, or off, found `{text}`"));
+                }
+                time
+            }
+        }
+    }
+
+    pub(super) fn on_gap(&mut self) -> OnGap {
+        const ON_GAP: &str = "TOPOLOGY_ON_GAP";
+        match self.take(ON_GAP).map(|text| text.to_ascii_lowercase()).as_deref() {
+            None | Some("warn") => OnGap::Warn,
+            Some("stop") => OnGap::Stop,
+            Some(other) => {
+                self.problem(ON_GAP, format!("expected warn or stop, found `{other}`"));
+                OnGap::Warn
+            }
+        }
+    }
+
+    pub(super) fn log(&mut self) -> String {
+        const LOG: &str = "TOPOLOGY_LOG";
+        let log = self.take(LOG).unwrap_or_else(|| "info".to_owned());
+        if let Some(why) = log_filter::fault(&log) {
+            self.problem(LOG, why);
+        }
+        log
+    }
+
+    pub(super) fn log_format(&mut self) -> LogFormat {
+        const FORMAT: &str = "TOPOLOGY_LOG_FORMAT";
+        match self.take(FORMAT).as_deref() {
+            None | Some("text") => LogFormat::Text,
+            Some("json") => LogFormat::Json,
+            Some(other) => {
+                self.problem(FORMAT, format!("expected text or json, found `{other}`"));
+                LogFormat::Text
+            }
+        }
+    }
+}
+
+/// Whether librdkafka can take it for a broker: a host, with a port or without, and a protocol in front or none.
+fn is_server(text: &str) -> bool {
+    let address = text.split_once("://").map_or(text, |(_, address)| address);
+    let (host, port) = match address.rsplit_once(':') {
+        // The colons of an address of IPv6 are in brackets, or there is no port.
+        Some((host, port)) if !host.contains(':') || host.ends_with(']') => (host, Some(port)),
+        _ => (address, None),
+    };
+    !host.is_empty() && !host.contains(char::is_whitespace) && port.is_none_or(|port| port.parse::<u16>().is_ok())
+}
+
+/// A time with its unit, as manifests have it. None is not a time to wait for.
+pub(crate) fn duration(text: &str) -> Option<Duration> {
+    let (number, unit) = text.split_at(text.find(|character: char| !character.is_ascii_digit())?);
+    let number: u64 = number.parse().ok().filter(|number| *number > 0)?;
+    let millis = match unit {
+        "ms" => 1,
+        "s" => 1000,
+        "m" => 60_000,
+        "h" => 3_600_000,
+        "d" => 86_400_000,
+        _ => return None,
+    };
+    number.checked_mul(millis).map(Duration::from_millis)
+}

@@ -1,0 +1,166 @@
+//! Claims about the environment variables of a service.
+
+use super::*;
+
+fn read(variables: &[(&str, &str)]) -> Result<Settings, SettingsError> {
+    Settings::read(Environment::of(variables))
+}
+
+/// What is said about these variables beside the brokers, a line for each.
+fn problems(variables: &[(&str, &str)]) -> Vec<String> {
+    let all: Vec<_> = [("TOPOLOGY_BOOTSTRAP_SERVERS", "b:9092")].iter().chain(variables).copied().collect();
+    let told = read(&all).err().map(|error| error.to_string()).unwrap_or_default();
+    told.lines().skip(1).map(|line| line.trim().to_owned()).collect()
+}
+
+#[test]
+fn needs_only_the_brokers() {
+    let settings = read(&[("TOPOLOGY_BOOTSTRAP_SERVERS", "b:9092")]).unwrap();
+    assert_eq!(settings.bootstrap_servers(), "b:9092");
+    assert_eq!(settings.http_listen(), "127.0.0.1:0");
+    assert_eq!(settings.instance(), "0");
+    assert!(settings.registry().is_none());
+    assert_eq!(settings.stuck_after(), Some(Duration::from_mins(1)));
+}
+
+#[test]
+fn names_every_problem_at_once() {
+    let error = read(&[
+        ("TOPOLOGY_HTTP_LISTEN", "nowhere"),
+        ("TOPOLOGY_LOG_FORMAT", "xml"),
+        ("TOPOLOGY_SCHEMA_REGISTRY_URL", "registry:8081"),
+        ("TOPOLOGY_KAFKA_ENABLE_IDEMPOTENCE", "false"),
+    ])
+    .unwrap_err();
+    assert_eq!(
+        error.to_string(),
+        "the environment does not configure the service:\
+         \n  TOPOLOGY_KAFKA_ENABLE_IDEMPOTENCE: `enable.idempotence` cannot be changed: without it a retry could write a record twice or out of order\
+         \n  TOPOLOGY_BOOTSTRAP_SERVERS: it is not set; it names the brokers to begin with, host:port,...\
+         \n  TOPOLOGY_SCHEMA_REGISTRY_URL: expected a URL that begins with http:// or https://\
+         \n  TOPOLOGY_HTTP_LISTEN: expected host:port, found `nowhere`\
+         \n  TOPOLOGY_LOG_FORMAT: expected text or json, found `xml`"
+    );
+}
+
+#[test]
+fn passes_librdkafka_properties() {
+    let settings = read(&[
+        ("TOPOLOGY_BOOTSTRAP_SERVERS", "b:9092"),
+        ("TOPOLOGY_KAFKA_LINGER_MS", "0"),
+        ("TOPOLOGY_KAFKA_ENABLE_IDEMPOTENCE", "true"),
+    ])
+    .unwrap();
+    let properties: Vec<_> = settings.kafka().collect();
+    assert_eq!(properties, [("enable.idempotence", "true"), ("linger.ms", "0")]);
+}
+
+#[test]
+fn never_prints_a_secret() {
+    let settings = read(&[
+        ("TOPOLOGY_BOOTSTRAP_SERVERS", "b:9092"),
+        ("TOPOLOGY_SCHEMA_REGISTRY_URL", "http://r"),
+        ("TOPOLOGY_SCHEMA_REGISTRY_USERNAME", "me"),
+        ("TOPOLOGY_SCHEMA_REGISTRY_PASSWORD", "hunter2"),
+        ("TOPOLOGY_SASL_PASSWORD", "hunter2"),
+        ("TOPOLOGY_KAFKA_SASL_PASSWORD", "hunter2"),
+    ])
+    .unwrap();
+    let printed = format!("{settings:?}");
+    assert!(printed.contains("***") && !printed.contains("hunter2"), "{printed}");
+}
+
+#[test]
+fn says_which_feature_a_secure_protocol_needs_unless_it_is_there() {
+    let told = problems(&[("TOPOLOGY_SECURITY_PROTOCOL", "SASL_SSL")]);
+    assert_eq!(told.is_empty(), cfg!(feature = "tls"), "{told:?}");
+    assert!(told.iter().all(|problem| problem.contains("`sasl_ssl` needs the cargo feature `tls`")), "{told:?}");
+}
+
+#[test]
+fn takes_a_misspelt_level_for_what_it_is() {
+    for wrong in
+        ["inf", "warning", "banana", "info,debg", "info,kafka:debug", "kafka=debg", "info,kafka=", "warn ,info"]
+    {
+        let told = problems(&[("TOPOLOGY_LOG", wrong)]);
+        assert!(told.len() == 1 && told[0].contains("off, error, warn, info, debug or trace"), "{wrong}: {told:?}");
+    }
+    for right in
+        ["info", "WARN", "off", "3", "info,kafka=debug", "kafka=trace", "info,shop_billing", "warn,a::b=off,", ""]
+    {
+        assert!(problems(&[("TOPOLOGY_LOG", right)]).is_empty(), "{right}");
+    }
+}
+
+#[test]
+fn says_which_name_was_meant() {
+    let told =
+        problems(&[("TOPOLOGY_LOGS", "info"), ("TOPOLGY_INSTANCE", "1"), ("TOPOLOGY_ENV", "local"), ("PATH", "/")]);
+    let expected = [
+        "TOPOLOGY_LOGS: no setting has this name; was `TOPOLOGY_LOG` meant?",
+        "TOPOLGY_INSTANCE: no setting has this name; was `TOPOLOGY_INSTANCE` meant?",
+    ];
+    assert_eq!(told, expected);
+}
+
+#[test]
+fn names_the_values_that_are_possible() {
+    let wrong = [
+        ("TOPOLOGY_BOOTSTRAP_SERVERS", "b:9092,c:port", "found `c:port`"),
+        ("TOPOLOGY_SECURITY_PROTOCOL", "tls", "plaintext, ssl, sasl_plaintext or sasl_ssl, found `tls`"),
+        ("TOPOLOGY_SASL_MECHANISM", "scram", "PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512, found `SCRAM`"),
+        ("TOPOLOGY_STUCK_AFTER", "60", "a time such as 90s or 5m, or off, found `60`"),
+        ("TOPOLOGY_ON_GAP", "fail", "warn or stop, found `fail`"),
+        ("TOPOLOGY_KAFKA_LINGER_MS", "soon", "linger.ms"),
+        ("TOPOLOGY_KAFKA_LINGR_MS", "5", "lingr.ms"),
+        ("TOPOLOGY_SCHEMA_REGISTRY_URL", "http://a:1,http://b:1", "one URL"),
+    ];
+    for (variable, value, expected) in wrong {
+        let told = problems(&[(variable, value)]);
+        assert!(told.len() == 1 && told[0].starts_with(variable) && told[0].contains(expected), "{told:?}");
+    }
+    for right in ["90s", "5m", "500ms", "1h", "off"] {
+        assert!(problems(&[("TOPOLOGY_STUCK_AFTER", right)]).is_empty(), "{right}");
+    }
+    for right in ["localhost", "b:9092, c:9092", "PLAINTEXT://b:9092", "[::1]:9092", "::1"] {
+        assert!(problems(&[("TOPOLOGY_BOOTSTRAP_SERVERS", right)]).is_empty(), "{right}");
+    }
+}
+
+#[test]
+fn has_one_name_for_each_property() {
+    let settings = read(&[
+        ("TOPOLOGY_BOOTSTRAP_SERVERS", "b:9092"),
+        ("TOPOLOGY_KAFKA_DELIVERY_TIMEOUT_MS", "9000"),
+        ("TOPOLOGY_KAFKA_COMPRESSION_CODEC", "none"),
+    ])
+    .unwrap();
+    let properties: Vec<_> = settings.kafka().collect();
+    assert_eq!(properties, [("compression.type", "none"), ("message.timeout.ms", "9000")]);
+
+    let both = [("TOPOLOGY_KAFKA_DELIVERY_TIMEOUT_MS", "9000"), ("TOPOLOGY_KAFKA_MESSAGE_TIMEOUT_MS", "8000")];
+    let told = problems(&both);
+    assert!(told[0].contains("the same as TOPOLOGY_KAFKA_DELIVERY_TIMEOUT_MS"), "{told:?}");
+    assert!(problems(&[("TOPOLOGY_KAFKA_ISOLATION_LEVEL", "read_uncommitted")])[0].contains("aborted transactions"));
+    assert!(problems(&[("TOPOLOGY_KAFKA_GROUP_PROTOCOL", "consumer")])[0].contains("KIP-848"));
+    assert!(problems(&[("TOPOLOGY_KAFKA_REQUEST_REQUIRED_ACKS", "1")])[0].contains("records could be lost"));
+}
+
+#[test]
+fn never_repeats_the_value_of_a_property() {
+    let told = problems(&[("TOPOLOGY_KAFKA_COMPRESSION_TYPE", "hunter2")]);
+    assert!(told.len() == 1 && !told[0].contains("hunter2"), "{told:?}");
+}
+
+#[test]
+fn what_is_kept_is_for_this_machine_unless_it_is_said() {
+    let is_open = |state: &str, address: &str| {
+        let settings = read(&[("TOPOLOGY_BOOTSTRAP_SERVERS", "b:9092"), ("TOPOLOGY_HTTP_STATE", state)]).unwrap();
+        settings.http_state().is_open(address.parse().unwrap())
+    };
+    let (local, open) = ("127.0.0.1:80", "0.0.0.0:80");
+    assert_eq!(["", "on", "off", "report:80"].map(|state| is_open(state, local)), [true, true, false, true]);
+    assert_eq!(["", "on", "off", "report:80"].map(|state| is_open(state, open)), [false, true, false, true]);
+    let expected = "TOPOLOGY_HTTP_STATE: expected on, off or host:port, found `yes`";
+    assert_eq!(problems(&[("TOPOLOGY_HTTP_STATE", "yes")]), [expected]);
+}

@@ -1,0 +1,69 @@
+//! Counts the records that come to each stage of a flow.
+//!
+//! A task counts for itself, with plain numbers, and adds them to those of the service after each batch of records: one more
+//! stage costs no atomic operation for a record.
+
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
+
+use super::metrics::Metrics;
+
+/// What one task has counted since it was last told.
+#[derive(Debug, Default)]
+pub(crate) struct StageCounts(Vec<Count>);
+
+#[derive(Debug)]
+struct Count {
+    records: u64,
+    told: Arc<AtomicU64>,
+}
+
+impl StageCounts {
+    /// For the stages of these names.
+    pub(crate) fn new(stages: &[&'static str], metrics: &Metrics) -> Self {
+        Self(stages.iter().map(|stage| Count { records: 0, told: metrics.stage(stage) }).collect())
+    }
+
+    /// A record has come to the stage at this place.
+    #[inline]
+    pub(crate) fn count(&mut self, stage: usize) {
+        if let Some(count) = self.0.get_mut(stage) {
+            count.records += 1;
+        }
+    }
+
+    pub(crate) fn tell(&mut self) {
+        for count in self.0.iter_mut().filter(|count| count.records > 0) {
+            count.told.fetch_add(std::mem::take(&mut count.records), Relaxed);
+        }
+    }
+}
+
+impl Drop for StageCounts {
+    fn drop(&mut self) {
+        self.tell();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn all_tasks_together_count_every_record() {
+        let metrics = Metrics::new();
+        let mut tasks = [(); 2].map(|()| StageCounts::new(&["orders", "large"], &metrics));
+        for task in &mut tasks {
+            [0, 0, 1, 7].into_iter().for_each(|stage| task.count(stage));
+        }
+        tasks[0].tell();
+        drop(tasks);
+        let text = metrics.text();
+        for line in
+            ["topology_stage_records_total{stage=\"large\"} 2", "topology_stage_records_total{stage=\"orders\"} 4"]
+        {
+            assert!(text.lines().any(|found| found == line), "{line} is missing in\n{text}");
+        }
+    }
+}

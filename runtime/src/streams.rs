@@ -1,0 +1,25 @@
+//! Stateful stream processing, built on the engine.
+//!
+//! * [`sub_topology`]: the stages that share state, as generated code declares them.
+//! * [`task`]: runs a sub-topology for one partition. [`task_factory`] starts it once all its inputs are assigned, with [`resources`].
+//! * [`operator`]: aggregations, windows, joins, deduplication, suppression and timers.
+//! * [`state`]: state stores, changelogs, restoration and standby replicas.
+//! * [`watermark`]: event-time progress within a task and across repartition topics.
+//! * [`checkpoint`]: the input offsets that the state reflects, and what happens when either is lost.
+//! * [`query`]: interactive queries.
+//! * [`mod@format`], [`output`]: what stages add to the formats and the output of the lower layers.
+
+pub(crate) mod checkpoint;
+pub(crate) mod format;
+pub mod operator;
+mod output;
+pub mod query;
+pub(crate) mod resources;
+pub(crate) mod state;
+pub(crate) mod sub_topology;
+mod task;
+pub(crate) mod task_factory;
+pub mod watermark;
+
+#[cfg(test)]
+mod tests;

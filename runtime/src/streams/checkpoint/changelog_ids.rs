@@ -1,0 +1,99 @@
+//! The identities of a processor's changelogs, short enough for the metadata of a committed offset.
+//!
+//! An empty changelog is either that of a new stage or one that was recreated. Only a record of its earlier topic id, kept outside
+//! the changelog, tells which.
+
+use std::fmt::Write as _;
+
+use topology_codec::{Cursor, Decode, DecodeError, Encode};
+
+use crate::librdkafka::TopicId;
+
+/// Precedes the list in the metadata. The number is the version of the format.
+const LABEL: &str = " changelogs1=";
+/// Brokers accept 4096 bytes of metadata by default.
+const MAX_IN_METADATA: usize = 200;
+
+/// For each changelog, a hash of its name in the upper half and a hash of its topic id in the lower half.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct ChangelogIds(Vec<u64>);
+
+impl ChangelogIds {
+    pub(super) fn of(changelogs: impl Iterator<Item = (&'static str, TopicId)>) -> Self {
+        let entry = |(name, (most, least)): (&str, TopicId)| {
+            let id = hash(&[most.to_be_bytes(), least.to_be_bytes()].concat());
+            u64::from(hash(name.as_bytes())) << 32 | u64::from(id)
+        };
+        Self(changelogs.map(entry).collect())
+    }
+
+    /// Separates the metadata of an offset into the address of the instance and the changelogs.
+    pub(crate) fn split(metadata: &str) -> (&str, Self) {
+        let (address, list) = metadata.split_once(LABEL).unwrap_or((metadata, ""));
+        let entries = (0..list.len() / 16).map(|index| list.get(index * 16..(index + 1) * 16));
+        (address, Self(entries.filter_map(|entry| u64::from_str_radix(entry?, 16).ok()).collect()))
+    }
+
+    /// What follows the address in the metadata of an offset.
+    pub(crate) fn to_metadata(&self) -> String {
+        let mut text = LABEL.to_owned();
+        for entry in self.0.iter().take(MAX_IN_METADATA) {
+            // Writing to a String cannot fail.
+            write!(text, "{entry:016x}").ok();
+        }
+        text
+    }
+
+    pub(super) fn contains(&self, changelog: &str) -> bool {
+        self.entry(changelog).is_some()
+    }
+
+    /// Whether each of them has one of these names.
+    pub(super) fn are_among(&self, names: &[&str]) -> bool {
+        self.0.iter().all(|entry| names.iter().any(|name| self.entry(name) == Some(*entry)))
+    }
+
+    /// Whether a changelog has another topic id in `later`.
+    pub(super) fn is_recreated_in(&self, later: &Self, changelog: &str) -> bool {
+        self.entry(changelog).zip(later.entry(changelog)).is_some_and(|(before, after)| before != after)
+    }
+
+    fn entry(&self, changelog: &str) -> Option<u64> {
+        let name = u64::from(hash(changelog.as_bytes()));
+        self.0.iter().copied().find(|entry| entry >> 32 == name)
+    }
+}
+
+impl Encode for ChangelogIds {
+    fn encode(&self, out: &mut Vec<u8>) {
+        self.0.encode(out);
+    }
+}
+
+impl Decode for ChangelogIds {
+    fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
+        Decode::decode(cursor).map(Self)
+    }
+}
+
+/// FNV-1a. It is stored, so it never changes.
+pub(super) fn hash(bytes: &[u8]) -> u32 {
+    bytes.iter().fold(0x811c_9dc5, |hash, byte| (hash ^ u32::from(*byte)).wrapping_mul(0x0100_0193))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn format_1_tells_a_recreated_changelog_from_a_new_one() {
+        let before = ChangelogIds::of([("a", (1, 2))].into_iter());
+        let metadata = format!("host 10.0.0.2:80{}", before.to_metadata());
+        assert_eq!(metadata, "host 10.0.0.2:80 changelogs1=e40c292c462054ec");
+        assert_eq!(ChangelogIds::split(&metadata), ("host 10.0.0.2:80", before.clone()));
+        assert_eq!(ChangelogIds::split("host -"), ("host -", ChangelogIds::default()));
+        let later = ChangelogIds::of([("a", (1, 3)), ("b", (1, 4))].into_iter());
+        assert!(before.is_recreated_in(&later, "a") && !before.is_recreated_in(&later, "b"));
+        assert!(!before.is_recreated_in(&before, "a"));
+    }
+}

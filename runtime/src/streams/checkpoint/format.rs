@@ -1,0 +1,161 @@
+//! The records that hold input offsets in a changelog. A value is a version byte followed by Avro data.
+//!
+//! A stateful task writes one to each of its changelogs, under [`STORE_KEY`]. A stateless task of the same processor has no changelog,
+//! but feeds those that have: it writes to the processor's first changelog, under a key that names its input partition.
+
+use topology_codec::{Cursor, Decode, DecodeError, Encode};
+
+use super::changelog_ids::{ChangelogIds, hash};
+use crate::client::producer::{Broadcast, BroadcastContent};
+use crate::librdkafka::TopicId;
+use crate::streams::state::store::IncompatibleState;
+
+/// The key of a store's own checkpoint, and the prefix of the keys of stateless tasks. No string key begins with these bytes.
+pub(crate) const STORE_KEY: &[u8] = b"\xff\xfftopology-offsets";
+const VERSION: u8 = 1;
+
+/// Whether a changelog key is that of an offset checkpoint.
+#[inline]
+pub(crate) fn is_reserved(key: &[u8]) -> bool {
+    key.starts_with(STORE_KEY)
+}
+
+/// The value of one record.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct OffsetCheckpoint {
+    /// None for a stateless task.
+    pub(super) store: Option<StoreSummary>,
+    pub(super) inputs: Vec<InputOffset>,
+    pub(super) flow: FlowSummary,
+}
+
+/// What a changelog partition has to be like for its state to be complete.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct StoreSummary {
+    pub(super) log: LogIdentity,
+    /// How many keys the store has; none if the writer has not counted them.
+    pub(super) keys: Option<i64>,
+}
+
+/// A changelog partition. Compaction changes neither field.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct LogIdentity {
+    pub(crate) topic: Option<TopicId>,
+    pub(crate) start: i64,
+}
+
+/// The offset after the last input record of a partition that the state reflects.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct InputOffset {
+    pub(super) topic: String,
+    pub(super) id: Option<TopicId>,
+    pub(super) partition: i32,
+    pub(super) offset: i64,
+}
+
+/// The processor that has written a checkpoint.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct FlowSummary {
+    pub(super) changelogs: ChangelogIds,
+    /// Hashes of the names of its input topics.
+    inputs: Vec<i32>,
+}
+
+impl OffsetCheckpoint {
+    pub(super) fn read(bytes: &[u8]) -> Result<Self, IncompatibleState> {
+        let mut cursor = Cursor::new(bytes.strip_prefix(&[VERSION]).ok_or(IncompatibleState)?);
+        let read = |cursor: &mut Cursor<'_>| -> Result<Self, DecodeError> {
+            let (store, inputs) = Decode::decode(cursor)?;
+            let (changelogs, topics) = Decode::decode(cursor)?;
+            Ok(Self { store, inputs, flow: FlowSummary { changelogs, inputs: topics } })
+        };
+        let checkpoint = read(&mut cursor).map_err(|_| IncompatibleState)?;
+        cursor.finish().map(|()| checkpoint).map_err(|_| IncompatibleState)
+    }
+}
+
+impl FlowSummary {
+    pub(super) fn new(changelogs: ChangelogIds, inputs: &[&str]) -> Self {
+        Self { changelogs, inputs: inputs.iter().map(|topic| hash(topic.as_bytes()).cast_signed()).collect() }
+    }
+
+    pub(super) fn reads(&self, topic: &str) -> bool {
+        self.inputs.contains(&hash(topic.as_bytes()).cast_signed())
+    }
+
+    /// The value of a checkpoint.
+    pub(super) fn checkpoint(&self, store: Option<StoreSummary>, inputs: &Vec<InputOffset>) -> Vec<u8> {
+        let mut out = Vec::with_capacity(256);
+        out.push(VERSION);
+        store.encode(&mut out);
+        inputs.encode(&mut out);
+        self.changelogs.encode(&mut out);
+        self.inputs.encode(&mut out);
+        out
+    }
+
+    /// The record of a stateless task, for a first changelog with so many partitions.
+    pub(super) fn input_record(&self, input: InputOffset, (changelog, partitions): (&'static str, i32)) -> Broadcast {
+        // Recovery looks in both places, so the changelog can get more partitions.
+        let target = if input.partition < partitions { input.partition } else { 0 };
+        let key = [STORE_KEY, format!("/{}/{}", input.topic, input.partition).as_bytes()].concat();
+        let sender = (hash(input.topic.as_bytes()), input.partition);
+        let content = BroadcastContent::Keyed { key, value: self.checkpoint(None, &vec![input]) };
+        Broadcast { topic: changelog, partitions: target..target + 1, sender, content }
+    }
+}
+
+/// The record of a store's own checkpoint.
+pub(super) fn store_record(changelog: &'static str, partition: i32, value: Vec<u8>) -> Broadcast {
+    let content = BroadcastContent::Keyed { key: STORE_KEY.to_vec(), value };
+    Broadcast { topic: changelog, partitions: partition..partition + 1, sender: (0, partition), content }
+}
+
+/// Whether two ids are known to be those of different topics.
+pub(super) fn differ(one: Option<TopicId>, other: Option<TopicId>) -> bool {
+    let known = |id: Option<TopicId>| id.filter(|id| *id != (0, 0));
+    known(one).zip(known(other)).is_some_and(|(one, other)| one != other)
+}
+
+impl Encode for StoreSummary {
+    fn encode(&self, out: &mut Vec<u8>) {
+        ((self.log.topic, self.log.start), self.keys).encode(out);
+    }
+}
+
+impl Decode for StoreSummary {
+    fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
+        let ((topic, start), keys) = Decode::decode(cursor)?;
+        Ok(Self { log: LogIdentity { topic, start }, keys })
+    }
+}
+
+impl Encode for InputOffset {
+    fn encode(&self, out: &mut Vec<u8>) {
+        self.topic.encode(out);
+        (self.id, (self.partition, self.offset)).encode(out);
+    }
+}
+
+impl Decode for InputOffset {
+    fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
+        let (topic, (id, (partition, offset))) = Decode::decode(cursor)?;
+        Ok(Self { topic, id, partition, offset })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn format_1_stays_readable() {
+        let bytes = [1, 2, 2, 2, 4, 6, 2, 8, 2, 2, b't', 2, 10, 12, 14, 16, 0, 0, 2, 18, 0];
+        let store = Some(StoreSummary { log: LogIdentity { topic: Some((1, 2)), start: 3 }, keys: Some(4) });
+        let inputs = vec![InputOffset { topic: "t".to_owned(), id: Some((5, 6)), partition: 7, offset: 8 }];
+        let flow = FlowSummary { changelogs: ChangelogIds::default(), inputs: vec![9] };
+        assert_eq!(flow.checkpoint(store, &inputs), bytes);
+        assert_eq!(OffsetCheckpoint::read(&bytes), Ok(OffsetCheckpoint { store, inputs, flow }));
+        assert_eq!(OffsetCheckpoint::read(&[&[2], &bytes[1..]].concat()), Err(IncompatibleState));
+    }
+}

@@ -1,0 +1,139 @@
+//! The checkpoints of a running service: verified before it joins its group, recovered at each assignment, written at each commit.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use rdkafka::error::KafkaResult;
+use tokio::task::spawn_blocking;
+
+use super::changelog_ids::ChangelogIds;
+use super::format::{FlowSummary, InputOffset};
+use super::loss::Loss;
+use super::monitor::Monitor;
+use super::recovery::Recovery;
+use crate::client::producer::AckTracker;
+use crate::engine::group::checkpointer::{Checkpointer, GroupOffset};
+use crate::engine::transactions::ProcessedOffset;
+use crate::service::backoff::Backoff;
+use crate::service::readiness::Need;
+use crate::service::{Service, ServiceError};
+use crate::streams::operator::global_table::follow::ended;
+
+/// How often a service that waits for its topics checks whether a changelog was deleted.
+const CHECK_INTERVAL: Duration = Duration::from_secs(2);
+
+/// What all tasks of a stateful processor share.
+#[derive(Debug)]
+pub(crate) struct CheckpointGuard {
+    recovery: Arc<Recovery>,
+    pub(super) flow: FlowSummary,
+    /// The first changelog, and how many partitions it has.
+    first_changelog: (&'static str, i32),
+    pub(super) monitor: Arc<Monitor>,
+}
+
+impl CheckpointGuard {
+    /// Identifies the changelogs, which exist, and begins to monitor them. None for a stateless service, and if it ends first.
+    pub(crate) async fn start(
+        recovery: Option<&Arc<Recovery>>,
+        service: &Service,
+    ) -> Result<Option<Arc<Self>>, ServiceError> {
+        let Some(recovery) = recovery else { return Ok(None) };
+        let mut backoff = Backoff::startup();
+        while !service.ending().is_set() {
+            let recovery = Arc::clone(recovery);
+            match ended(spawn_blocking(move || Self::identify(recovery))).await {
+                Ok(guard) => {
+                    service.readiness().met(Need::Topics);
+                    Arc::clone(&guard.monitor).spawn(Arc::clone(&guard.recovery))?;
+                    return Ok(Some(Arc::new(guard)));
+                }
+                Err(error) => service.waits(Need::Topics, &format!("waiting for the ids of the changelogs: {error}")),
+            }
+            service.pause(backoff.pause()).await;
+        }
+        Ok(None)
+    }
+
+    /// Waits for `connecting`, unless that waits for a changelog that has had state: creating the topic would not bring it back.
+    pub(crate) async fn unless_changelog_deleted<T>(
+        recovery: Option<&Arc<Recovery>>,
+        connecting: impl Future<Output = Result<T, ServiceError>>,
+    ) -> Result<T, ServiceError> {
+        let Some(recovery) = recovery else { return connecting.await };
+        let deleted = async {
+            loop {
+                tokio::time::sleep(CHECK_INTERVAL).await;
+                let asked = Arc::clone(recovery);
+                if let Ok(Some(changelog)) = ended(spawn_blocking(move || find_deleted(&asked))).await {
+                    return recovery.layout.repair.lost_state(changelog, Loss::Deleted);
+                }
+            }
+        };
+        tokio::select! {
+            connected = connecting => connected,
+            error = deleted => Err(error),
+        }
+    }
+
+    /// What every committed offset carries after the address of the instance.
+    pub(crate) fn metadata(&self) -> String {
+        self.flow.changelogs.to_metadata()
+    }
+
+    /// How many partitions an input has. Blocks until the cluster answers; none if the service ends first.
+    pub(crate) fn partition_count(&self, topic: &'static str) -> Option<i32> {
+        let mut backoff = Backoff::startup();
+        loop {
+            if let Ok([.., (_, last)]) = self.recovery.probe.partitions(&[topic]).as_deref() {
+                return Some(last + 1);
+            }
+            if self.recovery.ending.is_set() {
+                return None;
+            }
+            std::thread::sleep(backoff.pause());
+        }
+    }
+
+    fn identify(recovery: Arc<Recovery>) -> KafkaResult<Self> {
+        let flow = FlowSummary::new(recovery.changelog_ids()?, &recovery.layout.inputs);
+        let first = recovery.layout.changelogs[0];
+        let partitions = recovery.probe.partitions(&[first])?.last().map_or(0, |(_, last)| last + 1);
+        let monitor = Arc::new(Monitor::new(flow.changelogs.clone()));
+        Ok(Self { recovery, flow, first_changelog: (first, partitions), monitor })
+    }
+}
+
+impl Checkpointer for CheckpointGuard {
+    fn verify(&self) -> KafkaResult<Result<Vec<&'static str>, ServiceError>> {
+        self.recovery.verify(&self.flow.changelogs)
+    }
+
+    fn recover(&self, offsets: &mut [GroupOffset]) -> KafkaResult<()> {
+        self.recovery.recover(offsets)
+    }
+
+    fn record(&self, end: &ProcessedOffset, acks: &mut AckTracker) {
+        let (topic, id, partition) =
+            (end.topic.to_owned(), end.partition_state.topic.id(), end.partition_state.partition());
+        let input = InputOffset { topic, id, partition, offset: end.end };
+        acks.broadcast(self.flow.input_record(input, self.first_changelog));
+    }
+}
+
+/// A changelog that the group's offsets name, and that does not exist.
+fn find_deleted(recovery: &Recovery) -> KafkaResult<Option<&'static str>> {
+    let Recovery { layout, probe, .. } = recovery;
+    let described = probe.describe(&layout.changelogs);
+    let missing: Vec<_> = layout.changelogs.iter().filter(|name| described.get(**name) == Some(&None)).collect();
+    if missing.is_empty() {
+        return Ok(None);
+    }
+    let offsets = probe.committed(&layout.inputs)?;
+    let names = |offset: &GroupOffset, changelog: &str| {
+        // The offsets of an aggregate do not list its only changelog.
+        let is_aggregate = layout.repair.is_aggregate && offset.offset > Some(0) && !offset.metadata.is_empty();
+        is_aggregate || ChangelogIds::split(&offset.metadata).1.contains(changelog)
+    };
+    Ok(missing.into_iter().find(|changelog| offsets.iter().any(|offset| names(offset, changelog))).copied())
+}

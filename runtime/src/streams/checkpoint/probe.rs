@@ -1,0 +1,99 @@
+//! A client that asks the cluster about topics and committed offsets, without waiting for open transactions. Every call blocks.
+
+use std::collections::HashMap;
+use std::fmt;
+use std::time::Duration;
+
+use rdkafka::config::{ClientConfig, FromClientConfigAndContext as _};
+use rdkafka::consumer::Consumer as _;
+use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
+use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
+
+use crate::engine::group::checkpointer::GroupOffset;
+use crate::librdkafka::{TopicId, TopicIds};
+use crate::streams::state::restore::{QuietContext, StandaloneConsumer};
+
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
+
+pub(super) struct Probe(StandaloneConsumer);
+
+impl Probe {
+    pub(super) fn new(config: &ClientConfig) -> KafkaResult<Self> {
+        let mut config = config.clone();
+        config.set("isolation.level", "read_uncommitted");
+        StandaloneConsumer::from_config_and_context(&config, QuietContext).map(Self)
+    }
+
+    /// The id of each topic, or none if it does not exist. Topics that the cluster could not describe are omitted.
+    pub(super) fn describe(&self, topics: &[&str]) -> HashMap<String, Option<TopicId>> {
+        self.0.poll(Duration::ZERO);
+        TopicIds::fetch(self.0.client(), topics, REQUEST_TIMEOUT)
+    }
+
+    /// The ids of topics that have to exist, in their order.
+    pub(super) fn ids(&self, topics: &[&str]) -> KafkaResult<Vec<TopicId>> {
+        let described = self.describe(topics);
+        let id = |topic: &&str| match described.get(*topic) {
+            Some(id) => id.ok_or(KafkaError::MetadataFetch(RDKafkaErrorCode::UnknownTopicOrPartition)),
+            None => Err(KafkaError::MetadataFetch(RDKafkaErrorCode::OperationTimedOut)),
+        };
+        topics.iter().map(id).collect()
+    }
+
+    /// All partitions of these topics. One that does not exist has none.
+    pub(super) fn partitions(&self, topics: &[&'static str]) -> KafkaResult<Vec<(&'static str, i32)>> {
+        let mut partitions = Vec::new();
+        for topic in topics {
+            for found in self.0.fetch_metadata(Some(topic), REQUEST_TIMEOUT)?.topics() {
+                match found.error().map(RDKafkaErrorCode::from) {
+                    None | Some(RDKafkaErrorCode::UnknownTopicOrPartition) => {}
+                    Some(code) => return Err(KafkaError::MetadataFetch(code)),
+                }
+                partitions.extend((0..).take(found.partitions().len()).map(|partition| (*topic, partition)));
+            }
+        }
+        Ok(partitions)
+    }
+
+    /// The log start offsets (`Offset::Beginning`) or the end offsets (`Offset::End`) of partitions, in their order.
+    pub(super) fn offsets(&self, partitions: &[(&str, i32)], which: Offset) -> KafkaResult<Vec<i64>> {
+        if partitions.is_empty() {
+            return Ok(Vec::new());
+        }
+        let mut asked = list(partitions);
+        asked.set_all_offsets(which)?;
+        let found = self.0.offsets_for_times(asked, REQUEST_TIMEOUT)?;
+        let offset = |(topic, partition): &(&str, i32)| {
+            let element = found.find_partition(topic, *partition).filter(|element| element.error().is_ok());
+            match element.map(|element| element.offset()) {
+                Some(Offset::Offset(offset)) => Ok(offset),
+                _ => Err(KafkaError::OffsetFetch(RDKafkaErrorCode::OffsetNotAvailable)),
+            }
+        };
+        partitions.iter().map(offset).collect()
+    }
+
+    /// What the group has committed in all partitions of these topics.
+    pub(super) fn committed(&self, topics: &[&'static str]) -> KafkaResult<Vec<GroupOffset>> {
+        let partitions = self.partitions(topics)?;
+        if partitions.is_empty() {
+            return Ok(Vec::new());
+        }
+        let committed = self.0.committed_offsets(list(&partitions), REQUEST_TIMEOUT)?;
+        committed.elements().iter().map(|element| element.error().map(|()| GroupOffset::of(element))).collect()
+    }
+}
+
+impl fmt::Debug for Probe {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Probe").finish_non_exhaustive()
+    }
+}
+
+fn list(partitions: &[(&str, i32)]) -> TopicPartitionList {
+    let mut list = TopicPartitionList::new();
+    for (topic, partition) in partitions {
+        list.add_partition(topic, *partition);
+    }
+    list
+}

@@ -1,0 +1,184 @@
+//! Compares a group's committed offsets with the changelogs, and recovers those that are missing.
+//!
+//! An offset that the processor has committed itself was committed with its checkpoint, and is used as it is. The changelogs are
+//! scanned only for a partition that has had records, and whose offset is missing or was set by a tool. All methods block.
+
+use std::collections::BTreeSet;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use rdkafka::config::ClientConfig;
+use rdkafka::error::KafkaResult;
+use rdkafka::topic_partition_list::Offset;
+
+use super::changelog_ids::ChangelogIds;
+use super::format::{OffsetCheckpoint, differ};
+use super::loss::{Loss, Repair};
+use super::probe::Probe;
+use super::scan::Scan;
+use crate::engine::group::checkpointer::GroupOffset;
+use crate::service::{ServiceError, Shutdown};
+
+/// The topics of a stateful processor.
+#[derive(Clone, Debug)]
+pub(crate) struct Layout {
+    pub(crate) changelogs: Vec<&'static str>,
+    /// Its sources and its internal topics.
+    pub(crate) inputs: Vec<&'static str>,
+    /// The inputs whose records it deletes once they are committed.
+    pub(crate) internal: Vec<&'static str>,
+    pub(crate) repair: Repair,
+}
+
+/// Reads the checkpoints of one processor.
+#[derive(Debug)]
+pub(crate) struct Recovery {
+    pub(super) layout: Layout,
+    pub(super) probe: Probe,
+    pub(super) ending: Shutdown,
+    config: ClientConfig,
+    scan: Mutex<Scan>,
+}
+
+/// An offset that a checkpoint has for the topic as it is now.
+struct Recovered {
+    /// Which of the group's offsets it belongs to.
+    index: usize,
+    offset: i64,
+    /// The changelogs at the time of each checkpoint that has this offset.
+    changelogs: Vec<ChangelogIds>,
+}
+
+impl Recovery {
+    /// `config` is that of a consumer of the processor's group which reads partitions to their ends.
+    pub(crate) fn new(layout: Layout, config: &ClientConfig, ending: &Shutdown) -> KafkaResult<Self> {
+        let (probe, ending, config) = (Probe::new(config)?, ending.clone(), config.clone());
+        Ok(Self { layout, probe, ending, config, scan: Mutex::default() })
+    }
+
+    /// The offsets at which the processor continues in all its input partitions.
+    pub(crate) fn offsets(&self) -> KafkaResult<Vec<GroupOffset>> {
+        let mut offsets = self.probe.committed(&self.layout.inputs)?;
+        self.recover(&mut offsets)?;
+        Ok(offsets)
+    }
+
+    /// Replaces the offsets that are missing, or behind the state, with those of the checkpoints.
+    pub(super) fn recover(&self, offsets: &mut [GroupOffset]) -> KafkaResult<()> {
+        for Recovered { index, offset, .. } in self.find(offsets)? {
+            let GroupOffset { topic, partition, offset: committed, .. } = &mut offsets[index];
+            let why = match *committed {
+                None => "the group's offset has expired or was deleted".to_owned(),
+                Some(committed) if committed < offset => format!(
+                    "the group's offset was moved back to {committed}, and the records from there would be applied twice"
+                ),
+                Some(_) => continue,
+            };
+            tracing::warn!(topic, partition, "{why}; continuing at offset {offset}, where the state was checkpointed");
+            *committed = Some(offset);
+        }
+        Ok(())
+    }
+
+    /// Checks that the group's offsets belong with changelogs that have these ids. Returns the inputs that were read before.
+    pub(super) fn verify(&self, ids: &ChangelogIds) -> KafkaResult<Result<Vec<&'static str>, ServiceError>> {
+        let Layout { changelogs, inputs, repair, .. } = &self.layout;
+        let offsets = self.probe.committed(inputs)?;
+        let recreated = |before: &ChangelogIds| changelogs.iter().find(|name| before.is_recreated_in(ids, name));
+        if let Some(changelog) = offsets.iter().find_map(|offset| recreated(&ChangelogIds::split(&offset.metadata).1)) {
+            return Ok(Err(repair.lost_state(changelog, Loss::Recreated)));
+        }
+        for found in self.find(&offsets)? {
+            // A repair writes the same offset again, beside the checkpoints from before it.
+            let lost: Option<Vec<_>> = found.changelogs.iter().map(recreated).collect();
+            if let Some(changelog) = lost.and_then(|lost| lost.first().copied()) {
+                return Ok(Err(repair.lost_state(changelog, Loss::Recreated)));
+            }
+        }
+        let (checkpoints, has_state) = {
+            let scan = self.scan();
+            (scan.checkpoints(), scan.has_state)
+        };
+        let is_known = |topic: &&str| checkpoints.iter().any(|checkpoint| self.covers(checkpoint, topic));
+        let (known, unknown): (Vec<&'static str>, Vec<_>) = inputs.iter().copied().partition(is_known);
+        // A topic without offsets is new in the flow if the group is otherwise intact. Offsets that a tool has set do not prove that.
+        let is_intact = offsets.iter().any(|offset| {
+            offset.offset.is_some()
+                && (!offset.metadata.is_empty() || !checkpoints.iter().all(|one| one.inputs.is_empty()))
+        });
+        let unread = if has_state && !is_intact { self.unread(&unknown, &offsets)? } else { Vec::new() };
+        Ok(if unread.is_empty() { Ok(known) } else { Err(repair.lost_offsets(&unread)) })
+    }
+
+    /// Whether a checkpoint shows that the offsets of a topic are in the changelogs, for every partition that was read.
+    fn covers(&self, checkpoint: &OffsetCheckpoint, topic: &str) -> bool {
+        let OffsetCheckpoint { inputs, flow, .. } = checkpoint;
+        let has_all = flow.changelogs.are_among(&self.layout.changelogs);
+        inputs.iter().any(|input| input.topic == topic) || (has_all && !inputs.is_empty() && flow.reads(topic))
+    }
+
+    /// Those of these topics that have records, but no committed offset in any partition.
+    fn unread(&self, topics: &[&'static str], offsets: &[GroupOffset]) -> KafkaResult<Vec<&'static str>> {
+        let mut unread = Vec::new();
+        for topic in topics {
+            let of_topic = || offsets.iter().filter(|offset| offset.topic == *topic);
+            if of_topic().all(|offset| offset.offset.is_none()) {
+                let partitions: Vec<_> = of_topic().map(|offset| (*topic, offset.partition)).collect();
+                let starts = self.probe.offsets(&partitions, Offset::Beginning)?;
+                unread.extend((starts != self.probe.offsets(&partitions, Offset::End)?).then_some(*topic));
+            }
+        }
+        Ok(unread)
+    }
+
+    /// What the checkpoints have for the offsets that the processor has not committed itself.
+    fn find(&self, offsets: &[GroupOffset]) -> KafkaResult<Vec<Recovered>> {
+        let place = |index: usize| (offsets[index].topic.as_str(), offsets[index].partition);
+        let is_foreign = |index: &usize| offsets[*index].offset.is_none() || offsets[*index].metadata.is_empty();
+        let foreign: Vec<usize> = (0..offsets.len()).filter(is_foreign).collect();
+        let ends = self.probe.offsets(&foreign.iter().copied().map(place).collect::<Vec<_>>(), Offset::End)?;
+        let wanted: Vec<(usize, i64)> = foreign.into_iter().zip(ends).filter(|(_, end)| *end > 0).collect();
+        if wanted.is_empty() {
+            return Ok(Vec::new());
+        }
+        let places: Vec<_> = wanted.iter().map(|(index, _)| place(*index)).collect();
+        let numbers: BTreeSet<i32> = places.iter().map(|(_, partition)| *partition).chain([0]).collect();
+        let checkpoints = self.read(|partition| numbers.contains(&partition))?.checkpoints();
+        let topics: Vec<&str> = places.iter().map(|(topic, _)| *topic).collect::<BTreeSet<_>>().into_iter().collect();
+        let (ids, starts) = (self.probe.ids(&topics)?, self.probe.offsets(&places, Offset::Beginning)?);
+        let recovered = wanted.into_iter().zip(starts).filter_map(|((index, end), start)| {
+            let (topic, partition) = place(index);
+            let id = topics.binary_search(&topic).ok().map(|position| ids[position]);
+            let offset_in = |checkpoint: &OffsetCheckpoint| {
+                let input = checkpoint.inputs.iter().find(|input| input.topic == topic && input.partition == partition);
+                // Otherwise it is an offset of a topic that was deleted since.
+                input.filter(|input| !differ(input.id, id) && input.offset <= end).map(|input| input.offset)
+            };
+            let offset = checkpoints.iter().filter_map(offset_in).max()?;
+            let latest = checkpoints.iter().filter(|checkpoint| offset_in(checkpoint) == Some(offset));
+            let changelogs = latest.map(|checkpoint| checkpoint.flow.changelogs.clone()).collect();
+            let is_internal = self.layout.internal.contains(&topic);
+            Some(Recovered { index, offset: if is_internal { offset.max(start) } else { offset }, changelogs })
+        });
+        Ok(recovered.collect())
+    }
+
+    /// Scans the chosen partitions of all changelogs to their ends.
+    pub(super) fn read(&self, is_chosen: impl Fn(i32) -> bool) -> KafkaResult<MutexGuard<'_, Scan>> {
+        let mut partitions = self.probe.partitions(&self.layout.changelogs)?;
+        partitions.retain(|(_, partition)| is_chosen(*partition));
+        let ends = self.probe.offsets(&partitions, Offset::End)?;
+        let mut scan = self.scan();
+        scan.read(partitions.into_iter().zip(ends).collect(), &self.config, &self.ending)?;
+        Ok(scan)
+    }
+
+    /// The ids that the changelogs have now.
+    pub(super) fn changelog_ids(&self) -> KafkaResult<ChangelogIds> {
+        let changelogs = &self.layout.changelogs;
+        Ok(ChangelogIds::of(changelogs.iter().copied().zip(self.probe.ids(changelogs)?)))
+    }
+
+    fn scan(&self) -> MutexGuard<'_, Scan> {
+        self.scan.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,94 @@
+//! The checkpoints that declare rebuilt state complete: those of `topology replay` and `topology aggregates rebuild`.
+//!
+//! They name the changelogs as they are now, so a service that has stopped for a truncated or recreated one starts again. All methods
+//! block.
+
+use rdkafka::error::KafkaResult;
+use rdkafka::topic_partition_list::Offset;
+
+use super::format::{FlowSummary, InputOffset, LogIdentity, STORE_KEY, StoreSummary, store_record};
+use super::recovery::Recovery;
+use super::task::loss;
+use crate::client::producer::{Broadcast, BroadcastContent};
+
+/// The changelogs of a processor at one moment.
+#[derive(Debug)]
+pub(crate) struct Rewrite<'r> {
+    recovery: &'r Recovery,
+    flow: FlowSummary,
+    logs: Vec<((&'static str, i32), LogIdentity)>,
+}
+
+/// A record to write.
+#[derive(Debug)]
+pub(crate) struct CheckpointRecord {
+    pub(crate) changelog: &'static str,
+    pub(crate) partition: i32,
+    pub(crate) key: Vec<u8>,
+    pub(crate) value: Vec<u8>,
+}
+
+impl<'r> Rewrite<'r> {
+    pub(crate) fn new(recovery: &'r Recovery) -> KafkaResult<Self> {
+        let Recovery { layout, probe, .. } = recovery;
+        let flow = FlowSummary::new(recovery.changelog_ids()?, &layout.inputs);
+        let mut logs = Vec::new();
+        for (changelog, id) in layout.changelogs.iter().zip(probe.ids(&layout.changelogs)?) {
+            let partitions = probe.partitions(&[changelog])?;
+            let starts = probe.offsets(&partitions, Offset::Beginning)?.into_iter();
+            logs.extend(partitions.into_iter().zip(starts.map(|start| LogIdentity { topic: Some(id), start })));
+        }
+        Ok(Self { recovery, flow, logs })
+    }
+
+    /// Whether the service would stop without new checkpoints, even if its state is right.
+    pub(crate) fn is_needed(&self) -> KafkaResult<bool> {
+        if self.recovery.verify(&self.flow.changelogs)?.is_err() {
+            return Ok(true);
+        }
+        let scan = self.recovery.read(|_| true)?;
+        let summary = |place| scan.get(place, STORE_KEY).and_then(|checkpoint| checkpoint.store);
+        Ok(self.logs.iter().any(|(place, log)| loss(summary(*place), *log, place.1).is_some()))
+    }
+
+    /// The records for state that reflects its inputs up to these offsets.
+    pub(crate) fn at(&self, offsets: &[(&str, i32, i64)]) -> KafkaResult<Vec<CheckpointRecord>> {
+        let Recovery { layout, probe, .. } = self.recovery;
+        let (ids, first) = (probe.ids(&layout.inputs)?, layout.changelogs[0]);
+        let partitions =
+            self.logs.iter().filter(|((topic, _), _)| *topic == first).map(|((_, last), _)| last + 1).max();
+        let inputs = offsets.iter().map(|&(topic, partition, offset)| {
+            let id = layout.inputs.iter().position(|input| *input == topic).map(|position| ids[position]);
+            let input = InputOffset { topic: topic.to_owned(), id, partition, offset };
+            self.flow.input_record(input, (first, partitions.unwrap_or_default()))
+        });
+        let stores = self.logs.iter().map(|(place, log)| self.store_record(*place, *log, &Vec::new()));
+        Ok(stores.chain(inputs).filter_map(CheckpointRecord::of).collect())
+    }
+
+    /// The records for state that reflects its inputs as far as the last checkpoints say, if there are any.
+    pub(crate) fn in_place(&self) -> KafkaResult<Vec<CheckpointRecord>> {
+        let scan = self.recovery.read(|_| true)?;
+        let stores = self.logs.iter().map(|(place, log)| {
+            let inputs = scan.get(*place, STORE_KEY).map(|checkpoint| checkpoint.inputs);
+            self.store_record(*place, *log, &inputs.unwrap_or_default())
+        });
+        Ok(stores.filter_map(CheckpointRecord::of).collect())
+    }
+
+    /// The metadata of the offsets that are committed with the records.
+    pub(crate) fn metadata(&self) -> String {
+        self.flow.changelogs.to_metadata()
+    }
+
+    fn store_record(&self, place: (&'static str, i32), log: LogIdentity, inputs: &Vec<InputOffset>) -> Broadcast {
+        store_record(place.0, place.1, self.flow.checkpoint(Some(StoreSummary { log, keys: None }), inputs))
+    }
+}
+
+impl CheckpointRecord {
+    fn of(broadcast: Broadcast) -> Option<Self> {
+        let BroadcastContent::Keyed { key, value } = broadcast.content else { return None };
+        Some(Self { changelog: broadcast.topic, partition: broadcast.partitions.start, key, value })
+    }
+}

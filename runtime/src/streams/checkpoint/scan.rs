@@ -1,0 +1,115 @@
+//! Collects the offset checkpoints of changelog partitions, without restoring their state.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::thread;
+use std::time::Duration;
+
+use rdkafka::config::{ClientConfig, FromClientConfigAndContext as _};
+use rdkafka::consumer::Consumer as _;
+use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
+use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
+
+use super::format::{OffsetCheckpoint, is_reserved};
+use crate::librdkafka::{Fetched, PartitionQueue};
+use crate::service::Shutdown;
+use crate::streams::state::restore::{QuietContext, StandaloneConsumer};
+use crate::streams::watermark;
+
+/// How many partitions are read at a time: each has megabytes fetched ahead.
+const AT_A_TIME: usize = 8;
+const BATCH_SIZE: usize = 1000;
+const POLL_INTERVAL: Duration = Duration::from_millis(2);
+
+/// A changelog and one of its partitions.
+type ChangelogPartition = (&'static str, i32);
+
+/// What has been read so far. No record is read twice.
+#[derive(Debug, Default)]
+pub(super) struct Scan {
+    next: HashMap<ChangelogPartition, i64>,
+    /// The last value of each key.
+    checkpoints: HashMap<(ChangelogPartition, Vec<u8>), Vec<u8>>,
+    /// Whether any record was one of a store.
+    pub(super) has_state: bool,
+}
+
+impl Scan {
+    /// Reads each partition up to an offset, waiting for the transactions that are open before it. Blocks.
+    pub(super) fn read(
+        &mut self,
+        mut ends: Vec<(ChangelogPartition, i64)>,
+        config: &ClientConfig,
+        ending: &Shutdown,
+    ) -> KafkaResult<()> {
+        ends.retain(|(partition, end)| self.next(*partition) < *end);
+        ends.chunks(AT_A_TIME).try_for_each(|ends| self.read_together(ends, config, ending))
+    }
+
+    /// The checkpoints that this release can read.
+    pub(super) fn checkpoints(&self) -> Vec<OffsetCheckpoint> {
+        self.checkpoints.values().filter_map(|value| OffsetCheckpoint::read(value).ok()).collect()
+    }
+
+    /// The value of one key.
+    pub(super) fn get(&self, partition: ChangelogPartition, key: &[u8]) -> Option<OffsetCheckpoint> {
+        OffsetCheckpoint::read(self.checkpoints.get(&(partition, key.to_vec()))?).ok()
+    }
+
+    fn next(&self, partition: ChangelogPartition) -> i64 {
+        self.next.get(&partition).copied().unwrap_or_default()
+    }
+
+    fn read_together(
+        &mut self,
+        ends: &[(ChangelogPartition, i64)],
+        config: &ClientConfig,
+        ending: &Shutdown,
+    ) -> KafkaResult<()> {
+        let client = Arc::new(StandaloneConsumer::from_config_and_context(config, QuietContext)?);
+        let (mut assigned, mut unread) = (TopicPartitionList::new(), Vec::new());
+        for &(place @ (topic, partition), end) in ends {
+            let from = self.next.get(&place).map_or(Offset::Beginning, |next| Offset::Offset(*next));
+            assigned.add_partition_offset(topic, partition, from)?;
+            let queue = PartitionQueue::open(&client, topic, partition);
+            unread.push((place, end, queue.ok_or(KafkaError::MetadataFetch(RDKafkaErrorCode::UnknownPartition))?));
+        }
+        client.assign(&assigned)?;
+        while !unread.is_empty() {
+            if ending.is_set() {
+                return Err(KafkaError::Canceled);
+            }
+            client.poll(Duration::ZERO);
+            let mut taken = 0;
+            for (place, _, queue) in &unread {
+                let (batch, mut next) = (queue.take(BATCH_SIZE), self.next(*place));
+                for fetched in (0..batch.len()).filter_map(|index| batch.get(index)) {
+                    next = next.max(self.add(*place, fetched)?);
+                }
+                self.next.insert(*place, next);
+                taken += batch.len();
+            }
+            unread.retain(|(place, end, _)| self.next(*place) < *end);
+            if taken == 0 {
+                thread::sleep(POLL_INTERVAL);
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the offset up to which the partition is read by this.
+    fn add(&mut self, place: ChangelogPartition, fetched: Fetched<'_>) -> KafkaResult<i64> {
+        match fetched.error() {
+            Some(RDKafkaErrorCode::PartitionEOF) => return Ok(fetched.offset()),
+            Some(code) => return Err(KafkaError::MessageConsumption(code)),
+            None => {}
+        }
+        let key = fetched.key().unwrap_or_default();
+        if is_reserved(key) {
+            self.checkpoints.insert((place, key.to_vec()), fetched.value().unwrap_or_default().to_vec());
+        } else {
+            self.has_state |= key != watermark::checkpoint::KEY;
+        }
+        Ok(fetched.offset() + 1)
+    }
+}

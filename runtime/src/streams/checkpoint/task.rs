@@ -1,0 +1,110 @@
+//! The offset checkpoint of one stateful task: verified after a restore, and written with every commit.
+
+use std::sync::Arc;
+
+use super::format::{FlowSummary, InputOffset, LogIdentity, OffsetCheckpoint, StoreSummary, store_record};
+use super::guard::CheckpointGuard;
+use super::loss::{Loss, Repair};
+use crate::client::producer::AckTracker;
+use crate::engine::queue::RecordQueue;
+use crate::engine::transactions::ProcessedOffset;
+use crate::service::ServiceError;
+use crate::streams::sub_topology::State;
+use crate::streams::watermark::checkpoint::Checkpointed;
+
+/// What a task knows about its changelogs and its inputs. It writes nothing until it has verified them.
+#[derive(Debug, Default)]
+pub(crate) struct TaskCheckpoint {
+    /// None where the cluster is a model.
+    guard: Option<Arc<CheckpointGuard>>,
+    /// One for each store.
+    logs: Vec<LogIdentity>,
+    inputs: Vec<InputOffset>,
+}
+
+impl TaskCheckpoint {
+    /// Whether the changelogs are as they were when the checkpoints of a restored state were written.
+    pub(crate) fn is_current<S>(stores: &Checkpointed<S>, logs: &[LogIdentity]) -> bool {
+        stores.offsets.iter().zip(logs).all(|(bytes, log)| {
+            let checkpoint = bytes.as_deref().and_then(|bytes| OffsetCheckpoint::read(bytes).ok());
+            loss(checkpoint.and_then(|checkpoint| checkpoint.store), *log, 0).is_none()
+        })
+    }
+
+    /// Checks that restored state is complete. State without a checkpoint is adopted, unless its changelog has lost records.
+    pub(crate) fn verify<S: State>(
+        stores: &mut Checkpointed<S>,
+        (partition, logs): (i32, Vec<LogIdentity>),
+        guard: Option<Arc<CheckpointGuard>>,
+        repair: Repair,
+    ) -> Result<Self, ServiceError> {
+        let mut inputs: Vec<InputOffset> = Vec::new();
+        for (((changelog, keys), bytes), log) in sizes(&mut stores.state).into_iter().zip(&stores.offsets).zip(&logs) {
+            let checkpoint = bytes.as_deref().map(OffsetCheckpoint::read).transpose();
+            let checkpoint = checkpoint.map_err(|_| ServiceError::Foreign { topic: changelog.to_owned() })?;
+            let summary = checkpoint.as_ref().and_then(|checkpoint| checkpoint.store);
+            // A store that has all its keys has lost only values that later ones replace.
+            let has_all_keys = summary.is_some_and(|summary| summary.keys == Some(keys));
+            if let Some(loss) = loss(summary, *log, partition).filter(|_| !has_all_keys) {
+                return Err(repair.lost_state(changelog, loss));
+            }
+            #[cfg(test)]
+            assert!(has_all_keys || summary.is_none(), "`{changelog}` is restored with {keys} keys: {summary:?}");
+            guard.iter().for_each(|guard| guard.monitor.watch(changelog, partition, log.start));
+            for input in checkpoint.into_iter().flat_map(|checkpoint| checkpoint.inputs) {
+                match inputs.iter_mut().find(|known| known.topic == input.topic) {
+                    Some(known) if known.offset < input.offset => *known = input,
+                    Some(_) => {}
+                    None => inputs.push(input),
+                }
+            }
+        }
+        Ok(Self { guard, logs, inputs })
+    }
+
+    /// Makes sure that no input begins before the offset that the state reflects. `topics` are those of the supplies.
+    pub(crate) fn align(&mut self, topics: &[&'static str], record_queues: &mut [RecordQueue]) {
+        self.inputs.retain(|input| {
+            let position = topics.iter().position(|topic| *topic == input.topic);
+            position.is_some_and(|position| record_queues[position].resume(input.offset, input.id))
+        });
+    }
+
+    /// Adds a checkpoint for each store to the transaction that commits `ends`.
+    pub(crate) fn write<S: State>(
+        &mut self,
+        stores: &mut Checkpointed<S>,
+        ends: &[ProcessedOffset],
+        acks: &mut AckTracker,
+    ) {
+        let Some(partition) = ends.first().map(|end| end.partition_state.partition()) else { return };
+        for end in ends {
+            let (id, offset) = (end.partition_state.topic.id(), end.end);
+            match self.inputs.iter_mut().find(|input| input.topic == end.topic) {
+                Some(input) => (input.id, input.offset) = (id, offset),
+                None => self.inputs.push(InputOffset { topic: end.topic.to_owned(), id, partition, offset }),
+            }
+        }
+        let unknown = FlowSummary::default();
+        let flow = self.guard.as_ref().map_or(&unknown, |guard| &guard.flow);
+        let sizes = sizes(&mut stores.state).into_iter();
+        for (((changelog, keys), stored), log) in sizes.zip(&mut stores.offsets).zip(&self.logs) {
+            let value = flow.checkpoint(Some(StoreSummary { log: *log, keys: Some(keys) }), &self.inputs);
+            // State files and standby replicas get it from here.
+            stored.get_or_insert_default().clone_from(&value);
+            acks.broadcast(store_record(changelog, partition, value));
+        }
+    }
+}
+
+/// What has happened to a changelog partition since its checkpoint, or since it was created if it has none.
+pub(super) fn loss(summary: Option<StoreSummary>, log: LogIdentity, partition: i32) -> Option<Loss> {
+    Loss::between(summary.map_or(LogIdentity { topic: None, start: 0 }, |summary| summary.log), log, partition)
+}
+
+/// The changelog and the number of keys of each store.
+fn sizes<S: State>(state: &mut S) -> Vec<(&'static str, i64)> {
+    let mut sizes = Vec::new();
+    state.each(&mut |changelog, store| sizes.push((changelog, i64::try_from(store.len()).unwrap_or(i64::MAX))));
+    sizes
+}

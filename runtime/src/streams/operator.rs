@@ -1,0 +1,26 @@
+//! The stateful operators that generated flows are made of.
+//!
+//! * [`table`], [`versioned_table`], [`global_table`]: tables. [`change`], [`retraction`]: their updates.
+//! * [`aggregate`]: aggregate functions. [`partial_aggregate`]: pre-aggregation before a repartition topic.
+//! * [`window`], [`windowed`]: tumbling and hopping windows. [`sessions`], [`sliding`]: the other kinds.
+//! * [`stream_join`], [`foreign_key_join`]: joins.
+//! * [`dedupe`], [`suppress`]: drop duplicates, and delay updates.
+//! * [`process`], [`timers`]: user-defined functions with state and timers.
+
+pub mod aggregate;
+pub mod change;
+pub mod dedupe;
+pub mod foreign_key_join;
+pub(crate) mod global_table;
+pub mod partial_aggregate;
+pub mod process;
+pub mod retraction;
+pub mod sessions;
+pub mod sliding;
+pub mod stream_join;
+pub mod suppress;
+pub mod table;
+pub mod timers;
+pub mod versioned_table;
+pub mod window;
+pub mod windowed;

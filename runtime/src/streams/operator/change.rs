@@ -1,0 +1,195 @@
+//! What becomes of a row: tables are followed by their changes.
+//!
+//! A stage over a table gets what the row was as well as what it is. So a row that no longer passes a filter goes away behind
+//! it, and a total can be rid of the old value before it gets the new one.
+//!
+//! Stages that keep two tables, join them, and write the table of the result:
+//!
+//! ```
+//! use topology_runtime::format::{Nullable, Utf8};
+//! use topology_runtime::stream::{Change, Table};
+//! use topology_runtime::{HandlerError, Output, Topic};
+//!
+//! const ADDRESSES: Topic<Utf8, Nullable<Utf8>> = Topic::new("addresses");
+//!
+//! struct State {
+//!     names: Table<Utf8, String>,
+//!     streets: Table<Utf8, String>,
+//! }
+//!
+//! fn name(key: &str, event: &Option<String>, state: &mut State, output: &mut Output) -> Result<(), HandlerError> {
+//!     let change = state.names.change(key, output.time(), event.clone());
+//!     // An inner join: there is an address where there are both.
+//!     let change = change.join(state.streets.row(key), |name, street| Some(format!("{}, {}", name?, street?)));
+//!     change.map_or(Ok(()), |change| address(key, &change, output))
+//! }
+//!
+//! fn street(key: &str, event: &Option<String>, state: &mut State, output: &mut Output) -> Result<(), HandlerError> {
+//!     let change = state.streets.change(key, output.time(), event.clone());
+//!     let change = change.join(state.names.row(key), |street, name| Some(format!("{}, {}", name?, street?)));
+//!     change.map_or(Ok(()), |change| address(key, &change, output))
+//! }
+//!
+//! fn address(key: &str, change: &Change<String>, output: &mut Output) -> Result<(), HandlerError> {
+//!     output.at(change.time, |output| output.send(&ADDRESSES, key, &change.new))
+//! }
+//! # let _ = (name, street);
+//! ```
+
+use topology_codec::{Cursor, Decode, DecodeError, Encode};
+
+use crate::record::error::HandlerError;
+
+/// What a row was, and what it is. It is never nothing on both sides where a function of this module gives it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Change<V> {
+    /// What the row was; nothing if it is new.
+    pub old: Option<V>,
+    /// What it is; nothing if it is gone.
+    pub new: Option<V>,
+    /// When that was, in milliseconds since 1970.
+    pub time: i64,
+}
+
+impl<V> Change<V> {
+    /// The changes that turn the old rows of a key into its new rows. Deletions come first, so that a reader of new values ends
+    /// with a row if any remains.
+    pub fn between(old: Vec<V>, new: Vec<V>, time: i64) -> impl Iterator<Item = Self> {
+        let count = old.len().max(new.len());
+        let padded =
+            |rows: Vec<V>| std::iter::repeat_with(|| None).take(count - rows.len()).chain(rows.into_iter().map(Some));
+        padded(old).zip(padded(new)).map(move |(old, new)| Self { old, new, time })
+    }
+
+    /// The change of a row that is made of this one: of what `of` makes of it. None if there was and is nothing.
+    ///
+    /// This is `map` as well as `filter`.
+    pub fn then<W>(&self, mut of: impl FnMut(&V) -> Option<W>) -> Option<Change<W>> {
+        self.join(None, |row, _: Option<&()>| row.and_then(&mut of))
+    }
+
+    /// The change of a row that is made of this one and one of another table. None if there was and is nothing.
+    ///
+    /// `of` decides which rows there must be: an inner join makes nothing where one is missing.
+    pub fn join<W, R>(
+        &self,
+        other: Option<(&R, i64)>,
+        mut of: impl FnMut(Option<&V>, Option<&R>) -> Option<W>,
+    ) -> Option<Change<W>> {
+        let (row, time) = other.map_or((None, self.time), |(row, time)| (Some(row), self.time.max(time)));
+        let (old, new) = (of(self.old.as_ref(), row), of(self.new.as_ref(), row));
+        (old.is_some() || new.is_some()).then_some(Change { old, new, time })
+    }
+
+    /// The changes of the groups that the row was and is in, by their keys: of one group if that is the same, else first of the
+    /// one that it leaves.
+    pub fn by<K: PartialEq>(self, mut group: impl FnMut(&V) -> K) -> impl Iterator<Item = (K, Self)> {
+        let Self { old, new, time } = self;
+        let (from, to) = (old.as_ref().map(&mut group), new.as_ref().map(&mut group));
+        let (first, second) = if from == to {
+            (from.map(|key| (key, Self { old, new, time })), None)
+        } else {
+            let first = from.map(|key| (key, Self { old, new: None, time }));
+            (first, to.map(|key| (key, Self { old: None, new, time })))
+        };
+        first.into_iter().chain(second)
+    }
+}
+
+/// Applies a `filter` or a `map` to the rows of a key.
+pub fn derive<V, W>(rows: &[V], of: impl FnMut(&V) -> Option<W>) -> Vec<W> {
+    rows.iter().filter_map(of).collect()
+}
+
+/// Adds the row of another input of a `merge` to the old and new rows of a key, if the key would otherwise be deleted.
+pub fn or_remaining<V: Clone>(
+    mut old: Vec<V>,
+    mut new: Vec<V>,
+    remaining: impl FnOnce() -> Option<(V, i64)>,
+) -> (Vec<V>, Vec<V>) {
+    if new.is_empty()
+        && !old.is_empty()
+        && let Some((row, _)) = remaining()
+    {
+        old.push(row.clone());
+        new.push(row);
+    }
+    (old, new)
+}
+
+/// Why a stage cannot go on that is to take back a row which it never had: what its rows come to would be wrong from here on.
+pub fn unknown_row(stage: &str) -> HandlerError {
+    HandlerError::reject(format!(
+        "stage `{stage}` is to take back a row that it never had: the table had it before the stage was there, or its record was \
+         skipped. `topology processors reset` lets the processor read all rows again"
+    ))
+}
+
+impl<V: Encode> Encode for Change<V> {
+    fn encode(&self, out: &mut Vec<u8>) {
+        self.old.encode(out);
+        self.new.encode(out);
+        self.time.encode(out);
+    }
+}
+
+impl<V: Decode> Decode for Change<V> {
+    fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
+        Ok(Self { old: Decode::decode(cursor)?, new: Decode::decode(cursor)?, time: Decode::decode(cursor)? })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn change(old: Option<i64>, new: Option<i64>) -> Change<i64> {
+        Change { old, new, time: 5 }
+    }
+
+    #[test]
+    fn a_row_that_no_longer_passes_is_gone_and_one_that_never_did_says_nothing() {
+        let even = |row: &i64| (row % 2 == 0).then_some(*row);
+        assert_eq!(change(Some(2), Some(4)).then(even), Some(change(Some(2), Some(4))));
+        assert_eq!(change(Some(2), Some(3)).then(even), Some(change(Some(2), None)));
+        assert_eq!(change(Some(1), Some(4)).then(even), Some(change(None, Some(4))));
+        assert_eq!(change(Some(1), Some(3)).then(even), None);
+        assert_eq!(change(Some(2), None).then(even), Some(change(Some(2), None)));
+        assert_eq!(change(Some(1), None).then(even), None);
+    }
+
+    #[test]
+    fn rows_are_deleted_before_the_remaining_rows_are_updated() {
+        let between = |old: &[i64], new: &[i64]| Change::between(old.to_vec(), new.to_vec(), 5).collect::<Vec<_>>();
+        assert_eq!(between(&[1], &[2]), [change(Some(1), Some(2))]);
+        assert_eq!(between(&[1, 2], &[3]), [change(Some(1), None), change(Some(2), Some(3))]);
+        assert_eq!(between(&[], &[1, 2]), [change(None, Some(1)), change(None, Some(2))]);
+        assert_eq!(between(&[], &[]), []);
+    }
+
+    #[test]
+    fn a_join_says_nothing_where_nothing_was_and_is() {
+        let inner = |left: Option<&i64>, right: Option<&i64>| Some(left? + right?);
+        assert_eq!(change(None, Some(1)).join(None, inner), None);
+        assert_eq!(change(None, None).join(Some((&1, 9)), inner), None);
+        let outer = |left: Option<&i64>, right: Option<&i64>| {
+            (left.is_some() || right.is_some()).then(|| left.unwrap_or(&0) + right.unwrap_or(&0))
+        };
+        assert_eq!(change(None, None).join(None, outer), None);
+        // It has the later time of the two rows.
+        assert_eq!(
+            change(Some(1), None).join(Some((&1, 9)), outer),
+            Some(Change { old: Some(2), new: Some(1), time: 9 })
+        );
+    }
+
+    #[test]
+    fn a_row_that_changes_its_group_leaves_one_before_it_comes_to_the_other() {
+        let groups = |change: Change<i64>| change.by(|row| row / 10).collect::<Vec<_>>();
+        assert_eq!(groups(change(Some(11), Some(12))), [(1, change(Some(11), Some(12)))]);
+        assert_eq!(groups(change(Some(11), Some(22))), [(1, change(Some(11), None)), (2, change(None, Some(22)))]);
+        assert_eq!(groups(change(None, Some(22))), [(2, change(None, Some(22)))]);
+        assert_eq!(groups(change(Some(11), None)), [(1, change(Some(11), None))]);
+        assert_eq!(groups(change(None, None)), []);
+    }
+}

@@ -1,0 +1,152 @@
+//! Which records came before: duplicates are left out.
+//!
+//! A record counts if none with the same key has counted whose time is near. What came is remembered for twice that long by the
+//! clock of the records, so that late ones find those that they repeat.
+//!
+//! A stage that passes on each payment once in ten minutes:
+//!
+//! ```
+//! use topology_runtime::format::{Long, Utf8};
+//! use topology_runtime::stream::Once;
+//! use topology_runtime::{HandlerError, Output, Topic};
+//!
+//! const UNIQUE: Topic<Utf8, Long> = Topic::new("unique-payments");
+//!
+//! struct State {
+//!     payments: Once<Utf8>,
+//! }
+//!
+//! fn payment(key: &str, event: &i64, state: &mut State, output: &mut Output) -> Result<(), HandlerError> {
+//!     if state.payments.is_first(key, output.time()) { output.send(&UNIQUE, key, event) } else { Ok(()) }
+//! }
+//! # let _ = (payment, Once::<Utf8>::new(1, 600_000));
+//! ```
+
+use std::fmt;
+use std::marker::PhantomData;
+
+use super::table::written;
+use crate::streams::state::key::Key;
+use crate::streams::state::store::{ChangeSink, IncompatibleState, Store};
+use crate::streams::state::time_indexed::TimeIndexedStore;
+
+/// The keys that came, and when.
+pub struct Deduplicate<K> {
+    within: i64,
+    series: TimeIndexedStore<i64, ()>,
+    key: Vec<u8>,
+    keys: PhantomData<fn() -> K>,
+}
+
+impl<K: Key> Deduplicate<K> {
+    /// One that has seen nothing. `form` differs between keys that mean different things; `within` is the longest time between
+    /// two records that are the same, in milliseconds.
+    pub fn new(form: u32, within: i64) -> Self {
+        Self { within, series: TimeIndexedStore::new(form, |time, _| time), key: Vec::new(), keys: PhantomData }
+    }
+
+    /// Whether a record of this key and time is none that came before. From now on it did.
+    pub fn is_first(&mut self, key: &K::Borrowed, time: i64) -> bool {
+        self.series.pass(time);
+        let key = written::<K>(&mut self.key, key);
+        let near = time.saturating_sub(self.within)..=time.saturating_add(self.within);
+        let is_first = self.series.range(key, near).next().is_none();
+        if is_first {
+            self.series.replace(key, time, time, Some(()));
+        }
+        is_first
+    }
+}
+
+impl<K: Key> Store for Deduplicate<K> {
+    fn keep(&mut self) {
+        let needed = self.series.now().saturating_sub(self.within).saturating_sub(self.within);
+        while self.series.next_due(needed).is_some() {}
+        self.series.keep();
+    }
+
+    fn undo(&mut self) {
+        self.series.undo();
+    }
+
+    fn changes(&mut self, tell: ChangeSink<'_>) {
+        self.series.changes(tell);
+        self.series.tell_clock(tell);
+    }
+
+    fn uncommitted(&mut self, tell: ChangeSink<'_>) {
+        self.series.uncommitted(tell);
+    }
+
+    fn all(&mut self, tell: ChangeSink<'_>) {
+        self.series.tell_all(tell);
+    }
+
+    fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
+        self.series.restore(key, value, time)
+    }
+
+    fn advance(&mut self, watermark: i64) {
+        self.series.advance(watermark);
+    }
+
+    fn reset_clock(&mut self, watermark: i64) {
+        self.series.reset_clock(watermark);
+    }
+
+    fn now(&self) -> Option<i64> {
+        Some(self.series.now())
+    }
+
+    fn len(&self) -> usize {
+        self.series.len()
+    }
+}
+
+impl<K> fmt::Debug for Deduplicate<K> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Once").field("within", &self.within).field("seen", &self.series).finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::schema::format::Utf8;
+
+    fn first(seen: &mut Deduplicate<Utf8>, key: &str, time: i64) -> bool {
+        let is_first = seen.is_first(key, time);
+        seen.keep();
+        is_first
+    }
+
+    #[test]
+    fn a_duplicate_is_found_by_its_own_time_even_if_it_is_late() {
+        let mut seen = Deduplicate::new(1, 10);
+        let times = [100, 110, 111, 95, 89, 120];
+        assert_eq!(times.map(|time| first(&mut seen, "a", time)), [true, false, true, false, true, false]);
+        assert!(first(&mut seen, "b", 100));
+    }
+
+    #[test]
+    fn a_record_that_failed_has_not_come() {
+        let mut seen = Deduplicate::<Utf8>::new(1, 10);
+        assert!(seen.is_first("a", 5));
+        seen.undo();
+        assert!(first(&mut seen, "a", 5));
+        // It is so after a restart too.
+        let mut again = Deduplicate::<Utf8>::new(1, 10);
+        seen.changes(&mut |key, value, time| again.restore(key, value, time).expect("it is of the same form"));
+        assert!(!first(&mut again, "a", 6));
+    }
+
+    #[test]
+    fn what_nothing_can_repeat_is_forgotten() {
+        let mut seen = Deduplicate::new(1, 10);
+        for time in 0..1000 {
+            first(&mut seen, &time.to_string(), time);
+            seen.changes(&mut |_, _, _| {});
+        }
+        assert_eq!(seen.len(), 21);
+    }
+}

@@ -1,0 +1,201 @@
+//! Reads global tables from a cluster: to their ends before the service begins, and on from there for as long as it runs.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use rdkafka::config::{ClientConfig, FromClientConfigAndContext as _};
+use rdkafka::consumer::Consumer as _;
+use rdkafka::error::{KafkaError, RDKafkaErrorCode};
+use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
+use tokio::sync::mpsc;
+use tokio::task::JoinHandle;
+use tokio::time::timeout;
+
+use super::{GlobalTable, Globals};
+use crate::engine::{Failure, RawRecord};
+use crate::librdkafka::PartitionQueue;
+use crate::schema::registry::{Registry, RegistryError};
+use crate::schema::topic_schemas::{Reading, SideSchemas};
+use crate::service::backoff::Backoff;
+use crate::service::readiness::{Need, Readiness};
+use crate::service::{Service, Shutdown};
+use crate::streams::state::restore::{QuietContext, StandaloneConsumer};
+
+/// How many records are taken at once.
+const TAKEN: usize = 1000;
+/// How long one question to the cluster may take.
+const PATIENCE: Duration = Duration::from_secs(10);
+/// For how long a schema is asked for that the registry does not know: one that was just registered reaches the followers of a
+/// registry after its leader.
+const NEWS: Duration = Duration::from_secs(5);
+/// How long nobody looks after a partition where nothing comes.
+const IDLE: Duration = Duration::from_secs(1);
+/// How often a topic is asked for new partitions.
+const WIDENED: Duration = Duration::from_secs(30);
+
+/// Follows one table.
+#[derive(Clone)]
+struct GlobalTableFollower {
+    globals: Arc<Globals>,
+    number: usize,
+    config: ClientConfig,
+    registry: Registry,
+    ending: Shutdown,
+    readiness: Arc<Readiness>,
+    /// Dropped by each partition once it is read to its end.
+    reading: Option<mpsc::Sender<()>>,
+}
+
+impl Globals {
+    /// Returns when every table is read to its end, or when the service ends.
+    pub(crate) async fn follow(self: &Arc<Self>, config: &ClientConfig, service: &Service) {
+        let (reading, mut read) = mpsc::channel(1);
+        for (number, table) in self.0.iter().enumerate() {
+            let mut follower = GlobalTableFollower {
+                globals: Arc::clone(self),
+                number,
+                config: config.clone(),
+                registry: service.registry().clone(),
+                ending: service.ending().clone(),
+                readiness: Arc::clone(service.readiness()),
+                reading: Some(reading.clone()),
+            };
+            let (topic, mut backoff) = (table.schemas.topic, Backoff::startup());
+            let begun = loop {
+                match follower.begin(0).await {
+                    Ok(begun) => break begun,
+                    Err(_) if service.ending().is_set() => return,
+                    Err(error) => {
+                        service.waits(Need::State, &format!("waiting for the global table `{topic}`: {error}"))
+                    }
+                }
+                service.pause(backoff.pause()).await;
+            };
+            service.waits_quietly(Need::State, &format!("reading the global table `{topic}`"));
+            follower.reading = None;
+            tokio::spawn(follower.widen(begun));
+        }
+        drop(reading);
+        tokio::select! {
+            _ = read.recv() => {}
+            () = service.ending().wait() => {}
+        }
+        service.readiness().met(Need::State);
+    }
+}
+
+impl GlobalTableFollower {
+    fn table(&self) -> &GlobalTable {
+        &self.globals.0[self.number]
+    }
+
+    /// Follows the partitions from `first` on with a client of their own. Says how many there are.
+    async fn begin(&self, first: i32) -> Result<(Arc<StandaloneConsumer>, i32), KafkaError> {
+        let (config, topic) = (self.config.clone(), self.table().schemas.topic);
+        let begun = tokio::task::spawn_blocking(move || {
+            let client = Arc::new(StandaloneConsumer::from_config_and_context(&config, QuietContext)?);
+            let count = count(&client, topic)?;
+            let mut all = TopicPartitionList::new();
+            let queues = (first..count).filter_map(|partition| PartitionQueue::open(&client, topic, partition));
+            let queues: Vec<PartitionQueue> = queues.collect();
+            for partition in first..count {
+                all.add_partition_offset(topic, partition, Offset::Beginning)?;
+            }
+            client.assign(&all)?;
+            Ok((client, queues, count))
+        });
+        let (client, queues, count) = ended(begun).await?;
+        for queue in queues {
+            tokio::spawn(self.clone().partition(Arc::clone(&client), queue));
+        }
+        Ok((client, count))
+    }
+
+    /// Looks for new partitions until the service ends.
+    async fn widen(self, (client, mut partitions): (Arc<StandaloneConsumer>, i32)) {
+        let topic = self.table().schemas.topic;
+        while timeout(WIDENED, self.ending.wait()).await.is_err() {
+            let asked = Arc::clone(&client);
+            let now = ended(tokio::task::spawn_blocking(move || count(&asked, topic))).await;
+            if now.is_ok_and(|now| now > partitions)
+                && let Ok((_, now)) = self.begin(partitions).await
+            {
+                partitions = now;
+            }
+        }
+    }
+
+    async fn partition(mut self, client: Arc<StandaloneConsumer>, queue: PartitionQueue) {
+        while !self.ending.is_set() {
+            client.poll(Duration::ZERO);
+            let batch = queue.take(TAKEN);
+            for record in (0..batch.len()).filter_map(|index| batch.get(index)) {
+                match record.error() {
+                    None => self.put(&RawRecord::fetched(record)).await,
+                    Some(RDKafkaErrorCode::PartitionEOF) => self.reading = None,
+                    Some(code) => tracing::warn!(topic = self.table().schemas.topic, "{code}"),
+                }
+            }
+            if batch.len() == 0 {
+                timeout(IDLE, queue.filled()).await.ok();
+            }
+        }
+    }
+
+    async fn put(&self, raw: &RawRecord<'_>) {
+        loop {
+            match self.table().put(raw) {
+                Ok(()) => return,
+                Err(Failure::UnknownSchema { schemas, id }) => {
+                    let mut learning = std::pin::pin!(learn(&self.registry, &self.ending, &schemas, id));
+                    if timeout(IDLE, &mut learning).await.is_err() {
+                        let _stall = self.readiness.stall(format!("waiting for the registry to tell schema id {id}"));
+                        learning.await;
+                    }
+                }
+                Err(failure) => {
+                    let (topic, partition, offset) = (self.table().schemas.topic, raw.partition, raw.offset);
+                    tracing::error!(
+                        topic,
+                        partition,
+                        offset,
+                        "the global table goes on without this record: {failure}"
+                    );
+                    return;
+                }
+            }
+            if self.ending.is_set() {
+                return;
+            }
+        }
+    }
+}
+
+/// Asks the registry what `id` is, until it answers or the service ends.
+pub(crate) async fn learn(registry: &Registry, ending: &Shutdown, schemas: &SideSchemas, id: u32) {
+    let (began, mut backoff) = (Instant::now(), Backoff::startup());
+    while !ending.is_set() {
+        match registry.schema(id).await {
+            Ok(writer) => return schemas.learn(id, Reading::of(schemas, &writer)),
+            Err(RegistryError::NotFound { .. }) if began.elapsed() > NEWS => {
+                return schemas.learn(id, Reading::unregistered());
+            }
+            Err(error) => tracing::warn!(id, "waiting for the registry to tell a schema: {error}"),
+        }
+        timeout(backoff.pause(), ending.wait()).await.ok();
+    }
+}
+
+/// How many partitions a topic has.
+pub(crate) fn count(client: &StandaloneConsumer, topic: &str) -> Result<i32, KafkaError> {
+    let metadata = client.fetch_metadata(Some(topic), PATIENCE)?;
+    match metadata.topics().first().map_or(0, |topic| topic.partitions().len()) {
+        0 => Err(KafkaError::MetadataFetch(RDKafkaErrorCode::UnknownTopicOrPartition)),
+        count => Ok(i32::try_from(count).unwrap_or(i32::MAX)),
+    }
+}
+
+/// What was asked on a thread for blocking work.
+pub(crate) async fn ended<T>(asked: JoinHandle<Result<T, KafkaError>>) -> Result<T, KafkaError> {
+    asked.await.unwrap_or_else(|error| Err(KafkaError::ClientCreation(error.to_string())))
+}

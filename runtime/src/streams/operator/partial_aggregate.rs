@@ -1,0 +1,191 @@
+//! Records of one key that are one on their way to their partition.
+//!
+//! Whoever counts the records of a key has to know only how many there are. So where a stage adds records up that have got new
+//! keys, what it would make of them is added up before they are written to the topic between: one record there stands for all of
+//! a key that are committed together.
+//!
+//! Earlier releases wrote each record as it is. What they have left in the topic is read as that; what is written now they
+//! refuse, for no format of theirs has bytes like these, and so none of them counts several records as one.
+
+use topology_codec::{Cursor, Decode, Encode};
+
+use crate::record::partial_aggregate::MARK;
+
+/// What records come to that can be added to what others come to. Generated code implements it.
+pub trait Total: Encode + Decode + Send + Sync + 'static {
+    /// Differs between totals whose bytes mean different things.
+    const FORM: u32;
+
+    /// Adds what another one is made of.
+    fn merge(&mut self, other: Self);
+}
+
+/// What has come to the partition of a key.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Subtotal<V, T> {
+    /// A record as it is.
+    One(V),
+    /// What several come to.
+    Of(T),
+}
+
+pub(crate) fn write(total: &impl Total, out: &mut Vec<u8>) {
+    out.extend_from_slice(&MARK);
+    out.extend_from_slice(&form_of(total).to_be_bytes());
+    total.encode(out);
+}
+
+fn form_of<T: Total>(_: &T) -> u32 {
+    T::FORM
+}
+
+/// The total in these bytes, if they are one of this form.
+pub(crate) fn read<T: Total>(bytes: &[u8]) -> Option<T> {
+    let mut cursor = Cursor::new(bytes.strip_prefix(&MARK)?.strip_prefix(&T::FORM.to_be_bytes())?);
+    let total = T::decode(&mut cursor).ok()?;
+    cursor.finish().is_ok().then_some(total)
+}
+
+/// Appends what two totals come to. Says whether both are such.
+pub(crate) fn join<T: Total>(earlier: &[u8], later: &[u8], out: &mut Vec<u8>) -> bool {
+    let (Some(mut total), Some(other)) = (read::<T>(earlier), read::<T>(later)) else { return false };
+    total.merge(other);
+    write(&total, out);
+    true
+}
+
+#[cfg(test)]
+mod tests {
+    use topology_codec::DecodeError;
+
+    use super::*;
+    use crate::engine::output::Output;
+    use crate::processor::Processor;
+    use crate::record::error::HandlerError;
+    use crate::schema::format::{Format, Int, Long, Utf8};
+    use crate::schema::topic::Topic;
+    use crate::schema::topic_schemas::{SideSchemas, TopicSchemas, Undecodable};
+    use crate::service::context::ServiceInfo;
+    use crate::streams::operator::aggregate::Count;
+    use crate::streams::operator::table::Table;
+    use crate::streams::state::store::Store;
+    use crate::streams::sub_topology::{State, SubTopology};
+    use crate::testing::{Harness, Outcome};
+
+    const INFO: ServiceInfo = ServiceInfo { topology: "texts", name: "words" };
+    const LINES: Topic<Utf8, Utf8> = Topic::new("lines");
+    const BY_WORD: Topic<Utf8, Utf8> = Topic::new("texts-words-by-word-repartition");
+    const COUNTS: Topic<Utf8, Long> = Topic::new("counts");
+
+    /// How often there was a word. Differs in what its bytes mean by `FORM`.
+    #[derive(Clone, Debug, Default, PartialEq)]
+    struct Words<const FORM: u32>(Count);
+
+    impl<const FORM: u32> Encode for Words<FORM> {
+        fn encode(&self, out: &mut Vec<u8>) {
+            self.0.encode(out);
+        }
+    }
+
+    impl<const FORM: u32> Decode for Words<FORM> {
+        fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
+            Count::decode(cursor).map(Self)
+        }
+    }
+
+    impl<const FORM: u32> Total for Words<FORM> {
+        const FORM: u32 = FORM;
+
+        fn merge(&mut self, other: Self) {
+            self.0.merge(other.0);
+        }
+    }
+
+    fn one<const FORM: u32>() -> Words<FORM> {
+        let mut words = Words::default();
+        words.0.add();
+        words
+    }
+
+    struct Kept(Table<Utf8, Words<1>>);
+
+    impl State for Kept {
+        fn new() -> Self {
+            Self(Table::new(1))
+        }
+
+        fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+            see("texts-words-counts-changelog", &mut self.0);
+        }
+    }
+
+    fn split<const FORM: u32>(_: &str, line: &str, output: &mut Output) -> Result<(), HandlerError> {
+        line.split(' ').try_for_each(|word| output.subtotal(&BY_WORD, word, one::<FORM>()))
+    }
+
+    fn count(
+        word: &str,
+        come: &Subtotal<String, Words<1>>,
+        kept: &mut Kept,
+        output: &mut Output,
+    ) -> Result<(), HandlerError> {
+        let (words, time) = match come {
+            Subtotal::One(_) => kept.0.update(word, output.time(), |words| words.0.add()),
+            Subtotal::Of(other) => kept.0.update(word, output.time(), |words| Total::merge(words, other.clone())),
+        };
+        output.at(time, |output| output.update(&COUNTS, word, &words.0.value()))
+    }
+
+    /// One whose first part writes subtotals of a form.
+    fn counter<const FORM: u32>() -> Harness {
+        let part = SubTopology::<Kept>::new().input(BY_WORD.with_subtotals::<Words<1>>(), count);
+        Harness::from(
+            Processor::new(INFO, "texts-words").flow(LINES, split::<FORM>).part(part).sink(COUNTS).repartition(BY_WORD),
+        )
+    }
+
+    fn counts(harness: &mut Harness) -> Vec<(String, i64)> {
+        harness.written(&COUNTS).into_iter().map(|record| (record.key, record.value)).collect()
+    }
+
+    #[test]
+    fn subtotals_count_beside_the_records_of_an_earlier_release() {
+        let mut harness = counter::<1>();
+        assert_eq!(harness.send(&LINES, "", "a b a"), Outcome::Done);
+        assert_eq!(harness.send_bytes(&BY_WORD, Some(b"a"), Some(b"a")), Outcome::Done);
+        let expected = [("a", 1), ("b", 1), ("a", 2), ("a", 3)];
+        assert_eq!(counts(&mut harness), expected.map(|(word, count)| (word.to_owned(), count)));
+    }
+
+    #[test]
+    fn subtotals_for_a_stage_that_is_gone_are_passed_over() {
+        let mut harness = counter::<2>();
+        assert_eq!(harness.send(&LINES, "", "a"), Outcome::Done);
+        assert_eq!(counts(&mut harness), []);
+    }
+
+    #[test]
+    fn two_subtotals_are_one() {
+        let [mut first, mut both] = [Vec::new(), Vec::new()];
+        write(&one::<1>(), &mut first);
+        assert!(join::<Words<1>>(&first, &first, &mut both));
+        assert_eq!(read::<Words<1>>(&both).map(|words| words.0.value()), Some(2));
+        assert!(read::<Words<2>>(&both).is_none() && !join::<Words<2>>(&first, &first, &mut both));
+    }
+
+    /// The formats in which releases before subtotals read a topic that may have some.
+    #[test]
+    fn earlier_releases_take_no_subtotal_for_a_record() {
+        fn refuses<F: Format>(bytes: &[u8]) -> bool {
+            let schemas = TopicSchemas::of(Topic::<F, F>::new("t"));
+            F::decode(Some(bytes), &schemas.value).is_err()
+        }
+        let mut bytes = Vec::new();
+        write(&Words::<0>::default(), &mut bytes);
+        // However little follows, it is longer than any number.
+        bytes.truncate(MARK.len() + size_of::<u32>());
+        assert!(refuses::<Utf8>(&bytes) && refuses::<Int>(&bytes) && refuses::<Long>(&bytes));
+        let framed = SideSchemas::new("t-value".to_owned(), &[], &[]).read_frame(&bytes, |_, _| Ok(()));
+        assert!(matches!(framed, Err(Undecodable::NotFramed(_))));
+    }
+}

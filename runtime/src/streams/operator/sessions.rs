@@ -1,0 +1,276 @@
+//! One value for each key and session.
+//!
+//! A session lasts for as long as records of a key come with no gap that is longer than allowed. A late record can make one of
+//! several: their values are merged. When the gap and the grace have passed by the clock of the records, a session takes no more
+//! of them, its value is final, and it is forgotten.
+//!
+//! A stage that counts the pages of each visit, and tells every change:
+//!
+//! ```
+//! use topology_runtime::format::{Long, Nullable, Utf8};
+//! use topology_runtime::stream::aggregate::Count;
+//! use topology_runtime::stream::{Gap, Sessions};
+//! use topology_runtime::{HandlerError, Output, Topic};
+//!
+//! const VISITS: Topic<Utf8, Nullable<Long>> = Topic::new("visits");
+//!
+//! struct State {
+//!     visits: Sessions<Utf8, Count>,
+//! }
+//!
+//! fn page(key: &str, _: &str, state: &mut State, output: &mut Output) -> Result<(), HandlerError> {
+//!     let time = output.time();
+//!     for window in state.visits.of(key, time, |all, one| all.merge(one)) {
+//!         let (pages, time) = state.visits.update(key, window, time, |pages| pages.add());
+//!         let pages = pages.value();
+//!         while let Some(gone) = state.visits.next_merged() {
+//!             output.at(gone.end.0 - 1, |output| output.send(&VISITS, &format!("{key}@{}", gone.start.0), &None))?;
+//!         }
+//!         output.at(time, |output| output.send(&VISITS, &format!("{key}@{}", window.start.0), &Some(pages)))?;
+//!     }
+//!     Ok(())
+//! }
+//! # let _ = (page, Sessions::<Utf8, Count>::new(1, Gap { gap: 60_000, grace: 0 }));
+//! ```
+
+use std::fmt;
+use std::marker::PhantomData;
+use std::option::IntoIter;
+
+use topology_codec::{Decode, Encode, TimestampMillis};
+
+use super::table::written;
+use super::window::Window;
+use super::windowed::Final;
+use crate::streams::state::key::Key;
+use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, Store};
+use crate::streams::state::time_indexed::TimeIndexedStore;
+
+/// When a session is over.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SessionWindows {
+    /// The longest time between two records of a session, in milliseconds.
+    pub gap: i64,
+    /// For how long after that a session takes late records.
+    pub grace: i64,
+}
+
+/// Values by key and session.
+pub struct Sessions<K, V> {
+    gap: SessionWindows,
+    /// By the time of the first record; the time of a value is that of the last one.
+    series: TimeIndexedStore<i64, V>,
+    /// What has become a part of another session, the earliest last.
+    merged: Vec<Window>,
+    key: Vec<u8>,
+    keys: PhantomData<fn() -> K>,
+}
+
+impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sessions<K, V> {
+    /// An empty store. `form` differs between values that mean different things.
+    pub fn new(form: u32, gap: SessionWindows) -> Self {
+        let series = TimeIndexedStore::new(form, |_, last| last);
+        Self { gap, series, merged: Vec::new(), key: Vec::new(), keys: PhantomData }
+    }
+
+    /// The session that takes a record of this time; none if it comes too late. What was several sessions until now is one,
+    /// and `merge` puts each later value into the earliest.
+    pub fn of(&mut self, key: &K::Borrowed, time: i64, mut merge: impl FnMut(&mut V, V)) -> IntoIter<Window> {
+        self.merged.clear();
+        self.series.pass(time);
+        let (gap, open) = (self.gap.gap, self.open());
+        let key = written::<K>(&mut self.key, key);
+        let near = self.series.range(key, i64::MIN..=time.saturating_add(gap)).rev();
+        let near = near.take_while(|(.., last)| *last >= open && *last >= time.saturating_sub(gap));
+        let near: Vec<(i64, i64)> = near.map(|(first, _, last)| (first, last)).collect();
+        let first = near.last().map_or(time, |(first, _)| time.min(*first));
+        let last = near.first().map_or(time, |(_, last)| time.max(*last));
+        if last < open {
+            return None.into_iter();
+        }
+        if near != [(first, last)] {
+            self.merged.extend(near.iter().map(|(first, last)| session(*first, *last)));
+        }
+        if near.len() > 1 || near.first().is_some_and(|(old, _)| *old != first) {
+            let mut values = near.iter().rev().filter_map(|(first, _)| Some(self.series.get(key, *first)?.0.clone()));
+            let whole = values.next().map(|mut whole| {
+                values.for_each(|value| merge(&mut whole, value));
+                whole
+            });
+            near.iter().for_each(|(first, _)| self.series.replace(key, *first, self.series.now(), None));
+            self.series.replace(key, first, last, whole);
+        }
+        Some(session(first, last)).into_iter()
+    }
+
+    /// Changes the value of a key in a session, which begins as the default one. Says the time of its last record as well.
+    pub fn update(&mut self, key: &K::Borrowed, window: Window, time: i64, change: impl FnOnce(&mut V)) -> (&V, i64) {
+        self.series.update(written::<K>(&mut self.key, key), window.start.0, time, V::default, change)
+    }
+
+    /// The next session that has become a part of the one that takes the record in work: what was told of it is no more.
+    pub fn next_merged(&mut self) -> Option<Window> {
+        self.merged.pop()
+    }
+
+    /// The clock goes on without a record.
+    pub fn pass(&mut self, time: i64) {
+        self.series.pass(time);
+    }
+
+    /// The next final value of the sessions that the record in work has closed.
+    pub fn next_final(&mut self) -> Option<Final<K::Value, V>> {
+        let open = self.open();
+        while let Some(due) = self.series.next_due(open) {
+            if let Some(key) = K::read(due.key) {
+                let window = session(due.place, due.time);
+                return Some(Final { key, window, value: due.value.clone(), time: due.time });
+            }
+        }
+        None
+    }
+
+    /// The earliest time that the last record of an open session can have.
+    fn open(&self) -> i64 {
+        self.series.now().saturating_sub(self.gap.grace).saturating_sub(self.gap.gap)
+    }
+}
+
+fn session(first: i64, last: i64) -> Window {
+    Window { start: TimestampMillis(first), end: TimestampMillis(last.saturating_add(1)) }
+}
+
+impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Sessions<K, V> {
+    fn keep(&mut self) {
+        let open = self.open();
+        while self.series.next_due(open).is_some() {}
+        self.series.keep();
+    }
+
+    fn undo(&mut self) {
+        self.series.undo();
+    }
+
+    fn changes(&mut self, tell: ChangeSink<'_>) {
+        self.series.changes(tell);
+    }
+
+    fn uncommitted(&mut self, tell: ChangeSink<'_>) {
+        self.series.uncommitted(tell);
+    }
+
+    fn all(&mut self, tell: ChangeSink<'_>) {
+        self.series.tell_all(tell);
+    }
+
+    fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
+        self.series.restore(key, value, time)
+    }
+
+    fn advance(&mut self, watermark: i64) {
+        self.series.advance(watermark);
+    }
+
+    fn reset_clock(&mut self, watermark: i64) {
+        self.series.reset_clock(watermark);
+    }
+
+    fn due(&self) -> Option<i64> {
+        Some(
+            self.series
+                .first_due(i64::MIN)?
+                .saturating_add(self.gap.gap)
+                .saturating_add(self.gap.grace)
+                .saturating_add(1),
+        )
+    }
+
+    fn now(&self) -> Option<i64> {
+        Some(self.series.now())
+    }
+
+    fn len(&self) -> usize {
+        self.series.len()
+    }
+}
+
+impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Readable for Sessions<K, V> {
+    type Key = K;
+    type Kept = V;
+    type Span = Window;
+
+    fn keys(&self, see: &mut dyn FnMut(&[u8], Window)) {
+        self.series.all().for_each(|(key, first, _, last)| see(key, session(first, last)));
+    }
+
+    fn values(&self, key: &[u8], see: See<'_, Window, V>) {
+        let sessions = self.series.range(key, i64::MIN..=i64::MAX);
+        sessions.for_each(|(first, value, last)| see(session(first, last), Some(value), last));
+    }
+}
+
+impl<K, V> fmt::Debug for Sessions<K, V> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Sessions").field("gap", &self.gap).field("open", &self.series).finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::schema::format::Utf8;
+
+    type Letters = Sessions<Utf8, String>;
+
+    /// Adds a letter. Says which sessions are no more, and what there is instead.
+    fn add(sessions: &mut Letters, time: i64, letter: char) -> Option<(Vec<i64>, Window, String)> {
+        let window = sessions.of("a", time, |all, one| *all = format!("({all}{one})")).next()?;
+        let merged = std::iter::from_fn(|| sessions.next_merged()).map(|window| window.start.0).collect();
+        let letters = sessions.update("a", window, time, |letters| letters.push(letter)).0.clone();
+        sessions.keep();
+        Some((merged, window, letters))
+    }
+
+    fn letters() -> Letters {
+        Sessions::new(1, SessionWindows { gap: 10, grace: 5 })
+    }
+
+    #[test]
+    fn a_record_between_sessions_makes_them_one_the_earliest_first_and_is_added_last() {
+        let mut sessions = letters();
+        for (time, letter) in [(0, 'a'), (12, 'b'), (24, 'c')] {
+            // The sessions that are merged are told as gone in order.
+            assert_eq!(add(&mut sessions, time, letter), Some((vec![], session(time, time), letter.to_string())));
+        }
+        assert_eq!(add(&mut sessions, 18, 'd'), Some((vec![12, 24], session(12, 24), "(bc)d".to_owned())));
+    }
+
+    #[test]
+    fn a_late_record_counts_if_it_makes_an_open_session_longer() {
+        let mut sessions = letters();
+        add(&mut sessions, 20, 'a');
+        add(&mut sessions, 35, 'b');
+        // By itself a session of 19 would be over.
+        assert_eq!(add(&mut sessions, 19, 'c'), Some((vec![20], session(19, 20), "ac".to_owned())));
+        assert_eq!(add(&mut sessions, 8, 'd'), None);
+    }
+
+    #[test]
+    fn a_session_is_final_when_gap_and_grace_have_passed_and_only_once() {
+        let mut sessions = letters();
+        add(&mut sessions, 0, 'a');
+        let at = |sessions: &mut Letters, time| {
+            sessions.of("b", time, |_, _| {}).for_each(|window| {
+                sessions.update("b", window, time, |_| {});
+            });
+            sessions.next_final().map(|closed| (closed.key, closed.window, closed.value))
+        };
+        assert_eq!(at(&mut sessions, 15), None);
+        let first = Some(("a".to_owned(), session(0, 0), "a".to_owned()));
+        assert_eq!(at(&mut sessions, 16), first);
+        sessions.undo();
+        assert_eq!(at(&mut sessions, 16), first);
+        sessions.keep();
+        assert_eq!(at(&mut sessions, 17), None);
+    }
+}

@@ -1,0 +1,344 @@
+//! One value for each key and sliding window.
+//!
+//! Wherever a person puts a window of this length over the records of a key, its value is here: there is a window that ends
+//! with each record, and one that begins after each. A window takes late records until its grace has passed by the clock of the
+//! records.
+//!
+//! A stage that counts the attempts of any ten minutes, and tells every change:
+//!
+//! ```
+//! use topology_runtime::format::{Long, Utf8};
+//! use topology_runtime::stream::aggregate::Count;
+//! use topology_runtime::stream::{Reach, Sliding};
+//! use topology_runtime::{HandlerError, Output, Topic};
+//!
+//! const ATTEMPTS: Topic<Utf8, Long> = Topic::new("attempts");
+//!
+//! struct State {
+//!     recent: Sliding<Utf8, Count>,
+//! }
+//!
+//! fn attempt(key: &str, _: &str, state: &mut State, output: &mut Output) -> Result<(), HandlerError> {
+//!     let time = output.time();
+//!     for window in state.recent.of(key, time) {
+//!         let (attempts, time) = state.recent.update(key, window, time, |attempts| attempts.add());
+//!         let (key, attempts) = (format!("{key}@{}", window.start.0), attempts.value());
+//!         output.at(time, |output| output.send(&ATTEMPTS, &key, &attempts))?;
+//!     }
+//!     Ok(())
+//! }
+//! # let _ = (attempt, Sliding::<Utf8, Count>::new(1, Reach { reach: 600_000, grace: 0 }));
+//! ```
+
+use std::fmt;
+use std::marker::PhantomData;
+use std::vec::IntoIter;
+
+use topology_codec::{Decode, Encode};
+
+use super::table::written;
+use super::window::Window;
+use super::windowed::Final;
+use crate::streams::state::interner::KeyId;
+use crate::streams::state::key::Key;
+use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, Store};
+use crate::streams::state::time_indexed::TimeIndexedStore;
+
+/// How long a sliding window is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SlidingWindows {
+    /// The longest time between two records of a window, in milliseconds.
+    pub reach: i64,
+    /// For how long after its end a window takes late records.
+    pub grace: i64,
+}
+
+/// Values by key and sliding window.
+pub struct Sliding<K, V> {
+    reach: SlidingWindows,
+    /// By the start of the window; the time of a value is that of its last record. Windows are kept for as long as the values
+    /// of others can begin with theirs.
+    series: TimeIndexedStore<i64, V>,
+    /// Behind the last final value that was given for the record in work.
+    next: Option<(i64, KeyId)>,
+    key: Vec<u8>,
+    keys: PhantomData<fn() -> K>,
+}
+
+/// The windows of a key around the time of a record.
+#[derive(Default)]
+struct Around {
+    /// Where those begin that the record is in.
+    starts: Vec<i64>,
+    /// Whether the window that ends with the record is there, and the one that begins after it.
+    has_left: bool,
+    has_right: bool,
+    /// The last window that ends before the record, and the latest that has the record and perhaps later ones.
+    earlier: Option<i64>,
+    later: Option<(i64, i64)>,
+    /// When the record before this one was.
+    previous: Option<i64>,
+}
+
+impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sliding<K, V> {
+    /// An empty store. `form` differs between values that mean different things.
+    pub fn new(form: u32, reach: SlidingWindows) -> Self {
+        let series = TimeIndexedStore::new(form, |start, _| start);
+        Self { reach, series, next: None, key: Vec::new(), keys: PhantomData }
+    }
+
+    /// The windows whose values a record of this time changes or begins; none if it comes too late.
+    pub fn of(&mut self, key: &K::Borrowed, time: i64) -> IntoIter<Window> {
+        self.series.pass(time);
+        let (reach, open) = (self.reach.reach, self.open(self.series.now()));
+        if time < open.max(0) {
+            return Vec::new().into_iter();
+        }
+        let key = written::<K>(&mut self.key, key);
+        let mut around = Around::new(&self.series, key, time, reach);
+        let left = (time - reach).max(0);
+        if let Some(previous) = around.previous {
+            let start = previous + 1;
+            if start + reach >= time && self.series.get(key, start).is_none() {
+                around.starts.push(start);
+            }
+        }
+        if !around.has_left && left >= open && !around.starts.contains(&left) {
+            let is_near = around.previous.is_some_and(|previous| left <= previous);
+            let first = around.earlier.filter(|_| is_near).and_then(|start| self.series.get(key, start));
+            if let Some(value) = first.map(|(value, _)| value.clone()) {
+                self.series.replace(key, left, time, Some(value));
+            }
+            around.starts.push(left);
+        }
+        if !around.has_right
+            && let Some((start, last)) = around.later.filter(|(_, last)| *last > time)
+            && let Some(value) = self.series.get(key, start).map(|(value, _)| value.clone())
+        {
+            self.series.replace(key, time + 1, last, Some(value));
+            around.starts.push(time + 1);
+        }
+        let starts = around.starts.into_iter().filter(|start| *start >= open);
+        let windows: Vec<_> = starts.map(|start| Window::new(start, reach + 1)).collect();
+        windows.into_iter()
+    }
+
+    /// Changes the value of a key in a window, which begins as the default one; the window that begins after the record stays
+    /// as it is. Says the time of the latest record as well.
+    pub fn update(&mut self, key: &K::Borrowed, window: Window, time: i64, change: impl FnOnce(&mut V)) -> (&V, i64) {
+        let (key, start) = (written::<K>(&mut self.key, key), window.start.0);
+        let is_in = start <= time;
+        let change = |value: &mut V| {
+            if is_in {
+                change(value)
+            }
+        };
+        self.series.update(key, start, if is_in { time } else { i64::MIN }, V::default, change)
+    }
+
+    /// The clock goes on without a record.
+    pub fn pass(&mut self, time: i64) {
+        self.series.pass(time);
+    }
+
+    /// The next final value of the windows that the record in work has closed.
+    pub fn next_final(&mut self) -> Option<Final<K::Value, V>> {
+        let from = self.next.unwrap_or((self.open(self.series.before()), 0));
+        let open = self.open(self.series.now());
+        for found in self.series.due(from, open) {
+            self.next = Some((found.place, found.number + 1));
+            if let Some(key) = K::read(found.key) {
+                let window = Window::new(found.place, self.reach.reach + 1);
+                return Some(Final { key, window, value: found.value.clone(), time: found.time });
+            }
+        }
+        None
+    }
+
+    /// The earliest start of an open window.
+    fn open(&self, now: i64) -> i64 {
+        now.saturating_sub(self.reach.grace).saturating_sub(self.reach.reach)
+    }
+}
+
+impl Around {
+    fn new<V: Encode + Decode + Clone>(series: &TimeIndexedStore<i64, V>, key: &[u8], time: i64, reach: i64) -> Self {
+        let mut around = Self::default();
+        // No window begins before 1970: records before the end of the first one share it.
+        let is_early = time < reach;
+        for (start, _, last) in series.range(key, (time - 2 * reach).max(0)..=time + 1).rev() {
+            if start == time + 1 {
+                around.has_right = true;
+                continue;
+            }
+            if start + reach < time {
+                (around.earlier, around.previous) = (Some(start), Some(last));
+                break;
+            }
+            around.starts.push(start);
+            if start + reach == time || (is_early && start == 0) {
+                around.has_left = true;
+                around.previous = Some(last).filter(|last| *last < time);
+            }
+            if start + reach > time {
+                around.later.get_or_insert((start, last));
+            } else if last == time {
+                // The windows around this time are all there since the last record of it.
+                around.has_right = true;
+                break;
+            }
+        }
+        around
+    }
+}
+
+impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Sliding<K, V> {
+    fn keep(&mut self) {
+        let needed = self.open(self.series.now()).saturating_sub(2 * self.reach.reach);
+        while self.series.next_due(needed).is_some() {}
+        self.series.keep();
+        self.next = None;
+    }
+
+    fn undo(&mut self) {
+        self.series.undo();
+        self.next = None;
+    }
+
+    fn changes(&mut self, tell: ChangeSink<'_>) {
+        self.series.changes(tell);
+    }
+
+    fn uncommitted(&mut self, tell: ChangeSink<'_>) {
+        self.series.uncommitted(tell);
+    }
+
+    fn all(&mut self, tell: ChangeSink<'_>) {
+        self.series.tell_all(tell);
+    }
+
+    fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
+        self.series.restore(key, value, time)
+    }
+
+    fn advance(&mut self, watermark: i64) {
+        self.series.advance(watermark);
+    }
+
+    fn reset_clock(&mut self, watermark: i64) {
+        self.series.reset_clock(watermark);
+    }
+
+    fn due(&self) -> Option<i64> {
+        let start = self.series.first_due(self.open(self.series.now()))?;
+        Some(start.saturating_add(self.reach.reach).saturating_add(self.reach.grace).saturating_add(1))
+    }
+
+    fn now(&self) -> Option<i64> {
+        Some(self.series.now())
+    }
+
+    fn len(&self) -> usize {
+        self.series.len()
+    }
+}
+
+/// Windows that are over are still there for those to come, and not to be seen.
+impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Readable for Sliding<K, V> {
+    type Key = K;
+    type Kept = V;
+    type Span = Window;
+
+    fn keys(&self, see: &mut dyn FnMut(&[u8], Window)) {
+        let open = self.open(self.series.now());
+        let windows = self.series.all().filter(|(_, start, ..)| *start >= open);
+        windows.for_each(|(key, start, ..)| see(key, Window::new(start, self.reach.reach + 1)));
+    }
+
+    fn values(&self, key: &[u8], see: See<'_, Window, V>) {
+        let windows = self.series.range(key, self.open(self.series.now())..=i64::MAX);
+        windows.for_each(|(start, value, time)| see(Window::new(start, self.reach.reach + 1), Some(value), time));
+    }
+}
+
+impl<K, V> fmt::Debug for Sliding<K, V> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Sliding").field("reach", &self.reach).field("windows", &self.series).finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::schema::format::Utf8;
+
+    /// Adds a letter. Says where the windows begin that have changed, and what is in them.
+    fn add(windows: &mut Sliding<Utf8, String>, time: i64, letter: char) -> Vec<(i64, String)> {
+        let all = windows.of("a", time).map(|window| {
+            let letters = windows.update("a", window, time, |letters| letters.push(letter)).0;
+            (window.start.0, letters.clone())
+        });
+        let mut all: Vec<_> = all.collect();
+        windows.keep();
+        all.sort();
+        all
+    }
+
+    fn windows(grace: i64) -> Sliding<Utf8, String> {
+        Sliding::new(1, SlidingWindows { reach: 10, grace })
+    }
+
+    fn values(expected: &[(i64, &str)]) -> Vec<(i64, String)> {
+        expected.iter().map(|(start, letters)| (*start, (*letters).to_owned())).collect()
+    }
+
+    #[test]
+    fn a_window_ends_with_each_record_and_another_begins_after_it() {
+        let mut windows = windows(10);
+        assert_eq!(add(&mut windows, 20, 'a'), values(&[(10, "a")]));
+        assert_eq!(add(&mut windows, 25, 'b'), values(&[(15, "ab"), (21, "b")]));
+        assert_eq!(add(&mut windows, 22, 'c'), values(&[(12, "ac"), (15, "abc"), (21, "bc"), (23, "b")]));
+    }
+
+    #[test]
+    fn a_sliding_window_takes_a_record_until_its_end_is_before_the_grace() {
+        let mut windows = windows(5);
+        add(&mut windows, 95, 'a');
+        add(&mut windows, 100, 'b');
+        assert_eq!(add(&mut windows, 84, 'c'), []);
+        assert_eq!(add(&mut windows, 85, 'd'), values(&[(85, "ad"), (86, "a")]));
+    }
+
+    #[test]
+    fn records_before_the_end_of_the_first_window_share_it() {
+        let mut windows = windows(100);
+        assert_eq!(add(&mut windows, 3, 'a'), values(&[(0, "a")]));
+        assert_eq!(add(&mut windows, 7, 'b'), values(&[(0, "ab"), (4, "b")]));
+    }
+
+    #[test]
+    fn what_is_over_is_forgotten() {
+        let mut windows = windows(0);
+        for time in 0..1000 {
+            add(&mut windows, time, 'a');
+            windows.changes(&mut |_, _, _| {});
+        }
+        assert!(windows.len() < 50, "{windows:?}");
+    }
+
+    #[test]
+    fn a_final_value_is_told_once_though_a_record_brings_several() {
+        let mut windows = Sliding::<Utf8, i64>::new(1, SlidingWindows { reach: 10, grace: 0 });
+        let over = |windows: &mut Sliding<Utf8, i64>, time| {
+            for window in windows.of("a", time) {
+                windows.update("a", window, time, |count| *count += 1);
+            }
+            std::iter::from_fn(|| windows.next_final()).map(|closed| closed.window.start.0).collect::<Vec<_>>()
+        };
+        assert!(over(&mut windows, 20).is_empty());
+        windows.keep();
+        assert_eq!([50, 50].map(|time| over(&mut windows, time)), [vec![10], vec![]]);
+        windows.undo();
+        assert_eq!(over(&mut windows, 50), [10]);
+    }
+}

@@ -1,0 +1,389 @@
+//! Records of two streams that belong together: those with the same key whose times are near.
+//!
+//! A record waits for as long as one of the other stream can come that belongs to it, by the clock of both. One that nothing
+//! came for is told then, if the join asks for it.
+//!
+//! Stages that put payments beside their orders, and tell of orders that nobody has paid within an hour:
+//!
+//! ```
+//! use topology_runtime::format::{Long, Utf8};
+//! use topology_runtime::stream::{Join, Pair, Pairs, Within};
+//! use topology_runtime::{HandlerError, Output, Topic};
+//!
+//! const PAID: Topic<Utf8, Utf8> = Topic::new("paid");
+//!
+//! struct State {
+//!     paid: Pairs<Utf8, String, i64>,
+//! }
+//!
+//! fn order(key: &str, event: &str, state: &mut State, output: &mut Output) -> Result<(), HandlerError> {
+//!     for pair in state.paid.left(key, output.time(), event.to_owned()) {
+//!         paid(&pair, output)?;
+//!     }
+//!     Ok(())
+//! }
+//!
+//! fn payment(key: &str, event: &i64, state: &mut State, output: &mut Output) -> Result<(), HandlerError> {
+//!     for pair in state.paid.right(key, output.time(), *event) {
+//!         paid(&pair, output)?;
+//!     }
+//!     Ok(())
+//! }
+//!
+//! fn paid(pair: &Pair<String, String, i64>, output: &mut Output) -> Result<(), HandlerError> {
+//!     let Some(order) = &pair.left else { return Ok(()) };
+//!     let event = format!("{order}: {}", pair.right.unwrap_or(0));
+//!     output.at(pair.time, |output| output.send(&PAID, &pair.key, &event))
+//! }
+//! # let within = Within { before: 0, after: 3_600_000, grace: 60_000 };
+//! # let _ = (order, payment, Pairs::<Utf8, String, i64>::new(1, within, Join::Left));
+//! ```
+
+use std::fmt;
+use std::marker::PhantomData;
+use std::vec::IntoIter;
+
+use topology_codec::{Decode, Encode};
+
+use super::table::written;
+use crate::streams::state::key::Key;
+use crate::streams::state::store::{ChangeSink, IncompatibleState, Store};
+use crate::streams::state::time_indexed::TimeIndexedStore;
+
+/// How near the times of two records must be.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct JoinWindow {
+    /// How much earlier than the record on the left the one on the right can be, in milliseconds.
+    pub before: i64,
+    /// How much later it can be.
+    pub after: i64,
+    /// For how long after that late records are waited for.
+    pub grace: i64,
+}
+
+/// Which records are told that nothing came for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Join {
+    /// None.
+    Inner,
+    /// Those on the left.
+    Left,
+    /// Those of both sides.
+    Outer,
+}
+
+/// Two records that belong together, or one that nothing came for.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Joined<K, L, R> {
+    /// The key of both.
+    pub key: K,
+    /// The one on the left.
+    pub left: Option<L>,
+    /// The one on the right.
+    pub right: Option<R>,
+    /// The later of their times.
+    pub time: i64,
+}
+
+/// Records that wait for those that belong to them.
+pub struct StreamJoin<K, L, R> {
+    within: JoinWindow,
+    join: Join,
+    left: Side<L>,
+    right: Side<R>,
+    was_late: bool,
+    key: Vec<u8>,
+    keys: PhantomData<fn() -> K>,
+}
+
+/// The records of one stream, by time and by a number among those of the same time; each with whether another has come for it.
+type Side<T> = TimeIndexedStore<(i64, u32), (bool, T)>;
+
+/// The numbers of the records on the right begin here, and so the changelog can have both sides.
+const RIGHT: u32 = 1 << 31;
+
+impl<K, L, R> StreamJoin<K, L, R>
+where
+    K: Key,
+    L: Encode + Decode + Clone + Send + Sync,
+    R: Encode + Decode + Clone + Send + Sync,
+{
+    /// An empty store. `form` differs between values that mean different things.
+    pub fn new(form: u32, within: JoinWindow, join: Join) -> Self {
+        let (left, right) =
+            (TimeIndexedStore::new(form, |(time, _), _| time), TimeIndexedStore::new(form, |(time, _), _| time));
+        Self { within, join, left, right, was_late: false, key: Vec::new(), keys: PhantomData }
+    }
+
+    /// What a record on the left leads to: first the records that nothing comes for any more, then its own pairs.
+    pub fn left(&mut self, key: &K::Borrowed, time: i64, value: L) -> IntoIter<Joined<K::Value, L, R>> {
+        let mut pairs = self.over(time);
+        let (JoinWindow { before, after, .. }, tells) = (self.within, self.join != Join::Inner);
+        let is_over = time < self.left_open();
+        self.was_late = is_over;
+        let key = written::<K>(&mut self.key, key);
+        let others = meet(&mut self.right, key, (time.saturating_sub(before), time.saturating_add(after)));
+        let is_alone = others.is_empty();
+        let pair = |right, time| Some(Joined { key: K::read(key)?, left: Some(value.clone()), right, time });
+        pairs.extend(others.into_iter().filter_map(|(right, at)| pair(Some(right), time.max(at))));
+        if is_over && is_alone && tells {
+            pairs.extend(pair(None, time));
+        }
+        if !is_over {
+            wait(&mut self.left, key, (time, 0), (!is_alone, value));
+        }
+        pairs.into_iter()
+    }
+
+    /// What a record on the right leads to: first the records that nothing comes for any more, then its own pairs.
+    pub fn right(&mut self, key: &K::Borrowed, time: i64, value: R) -> IntoIter<Joined<K::Value, L, R>> {
+        let mut pairs = self.over(time);
+        let (JoinWindow { before, after, .. }, tells) = (self.within, self.join == Join::Outer);
+        let is_over = time < self.right_open();
+        self.was_late = is_over;
+        let key = written::<K>(&mut self.key, key);
+        let others = meet(&mut self.left, key, (time.saturating_sub(after), time.saturating_add(before)));
+        let is_alone = others.is_empty();
+        let pair = |left, time| Some(Joined { key: K::read(key)?, left, right: Some(value.clone()), time });
+        pairs.extend(others.into_iter().filter_map(|(left, at)| pair(Some(left), time.max(at))));
+        if is_over && is_alone && tells {
+            pairs.extend(pair(None, time));
+        }
+        if !is_over {
+            wait(&mut self.right, key, (time, RIGHT), (!is_alone, value));
+        }
+        pairs.into_iter()
+    }
+
+    /// The clock goes on, which lets go of the records that nothing comes for any more. Says which of them are to be told, the
+    /// earliest first.
+    pub fn over(&mut self, time: i64) -> Vec<Joined<K::Value, L, R>> {
+        self.left.pass(time);
+        self.right.pass(time);
+        let (left_open, right_open) = (self.left_open(), self.right_open());
+        let mut pairs = Vec::new();
+        while let Some(due) = self.left.next_due(left_open) {
+            if self.join != Join::Inner
+                && let (false, left) = due.value
+                && let Some(key) = K::read(due.key)
+            {
+                pairs.push(Joined { key, left: Some(left.clone()), right: None, time: due.time });
+            }
+        }
+        while let Some(due) = self.right.next_due(right_open) {
+            if self.join == Join::Outer
+                && let (false, right) = due.value
+                && let Some(key) = K::read(due.key)
+            {
+                pairs.push(Joined { key, left: None, right: Some(right.clone()), time: due.time });
+            }
+        }
+        pairs.sort_by_key(|pair| pair.time);
+        pairs
+    }
+
+    /// Whether the last record came after its join window had closed, so that it was not stored and may have missed partners.
+    pub fn was_late(&self) -> bool {
+        self.was_late
+    }
+
+    /// The watermark at which the first unmatched record is emitted, given the earliest one of each side.
+    fn first_due(&self, left: Option<i64>, right: Option<i64>) -> Option<i64> {
+        let JoinWindow { before, after, grace } = self.within;
+        let left = left.filter(|_| self.join != Join::Inner).map(|time| time.saturating_add(after));
+        let right = right.filter(|_| self.join == Join::Outer).map(|time| time.saturating_add(before));
+        Some(left.into_iter().chain(right).min()?.saturating_add(grace).saturating_add(1))
+    }
+
+    /// The earliest time of a record on the left that one on the right can still come for.
+    fn left_open(&self) -> i64 {
+        self.left.now().saturating_sub(self.within.grace).saturating_sub(self.within.after)
+    }
+
+    fn right_open(&self) -> i64 {
+        self.right.now().saturating_sub(self.within.grace).saturating_sub(self.within.before)
+    }
+}
+
+/// The records of a key that wait with these times. Something has come for them.
+fn meet<T: Encode + Decode + Clone>(side: &mut Side<T>, key: &[u8], (from, to): (i64, i64)) -> Vec<(T, i64)> {
+    let mut alone = Vec::new();
+    let met = side.range(key, (from, 0)..=(to, u32::MAX)).map(|(place, (is_met, value), time)| {
+        if !is_met {
+            alone.push(place);
+        }
+        (value.clone(), time)
+    });
+    let met = met.collect();
+    for place in alone {
+        let (_, value) = side.get(key, place).expect("it was found").0.clone();
+        side.replace(key, place, place.0, Some((true, value)));
+    }
+    met
+}
+
+/// Lets a record wait behind those of the same time.
+fn wait<T: Encode + Decode + Clone>(side: &mut Side<T>, key: &[u8], (time, first): (i64, u32), value: (bool, T)) {
+    let last = side.range(key, (time, 0)..=(time, u32::MAX)).next_back();
+    let number = last.map_or(first, |((_, number), ..)| number + 1);
+    side.replace(key, (time, number), time, Some(value));
+}
+
+impl<K, L, R> Store for StreamJoin<K, L, R>
+where
+    K: Key,
+    L: Encode + Decode + Clone + Send + Sync,
+    R: Encode + Decode + Clone + Send + Sync,
+{
+    fn keep(&mut self) {
+        self.left.keep();
+        self.right.keep();
+    }
+
+    fn undo(&mut self) {
+        self.left.undo();
+        self.right.undo();
+    }
+
+    fn changes(&mut self, tell: ChangeSink<'_>) {
+        self.left.changes(tell);
+        self.right.changes(tell);
+    }
+
+    fn uncommitted(&mut self, tell: ChangeSink<'_>) {
+        self.left.uncommitted(tell);
+        self.right.uncommitted(tell);
+    }
+
+    fn all(&mut self, tell: ChangeSink<'_>) {
+        self.left.tell_all(tell);
+        self.right.tell_all(tell);
+    }
+
+    fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
+        let number = key.last_chunk().copied().map(u32::from_be_bytes).ok_or(IncompatibleState)?;
+        self.left.restore_clock(time);
+        self.right.restore_clock(time);
+        if number < RIGHT { self.left.restore(key, value, time) } else { self.right.restore(key, value, time) }
+    }
+
+    fn advance(&mut self, watermark: i64) {
+        self.left.advance(watermark);
+        self.right.advance(watermark);
+    }
+
+    fn reset_clock(&mut self, watermark: i64) {
+        self.left.reset_clock(watermark);
+        self.right.reset_clock(watermark);
+    }
+
+    fn due(&self) -> Option<i64> {
+        self.first_due(self.left.first_due(i64::MIN), self.right.first_due(i64::MIN))
+    }
+
+    fn pending(&self) -> Option<i64> {
+        let (left, right) =
+            (self.left.first_due_of(|(is_met, _)| !is_met), self.right.first_due_of(|(is_met, _)| !is_met));
+        self.first_due(left, right)
+    }
+
+    fn now(&self) -> Option<i64> {
+        Some(self.left.now())
+    }
+
+    fn len(&self) -> usize {
+        self.left.len() + self.right.len()
+    }
+}
+
+impl<K, L, R> fmt::Debug for StreamJoin<K, L, R> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut fields = f.debug_struct("Pairs");
+        fields.field("left", &self.left).field("right", &self.right).finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::schema::format::Utf8;
+
+    type Letters = StreamJoin<Utf8, String, String>;
+
+    const WITHIN: JoinWindow = JoinWindow { before: 2, after: 10, grace: 5 };
+
+    fn text(pairs: IntoIter<Joined<String, String, String>>) -> Vec<(String, i64)> {
+        let text = |value: Option<String>| value.unwrap_or_else(|| "-".to_owned());
+        pairs.map(|pair| (format!("{}{}{}", pair.key, text(pair.left), text(pair.right)), pair.time)).collect()
+    }
+
+    fn left(pairs: &mut Letters, key: &str, time: i64, value: &str) -> Vec<(String, i64)> {
+        let found = text(pairs.left(key, time, value.to_owned()));
+        pairs.keep();
+        found
+    }
+
+    fn right(pairs: &mut Letters, key: &str, time: i64, value: &str) -> Vec<(String, i64)> {
+        let found = text(pairs.right(key, time, value.to_owned()));
+        pairs.keep();
+        found
+    }
+
+    fn found(expected: &[(&str, i64)]) -> Vec<(String, i64)> {
+        expected.iter().map(|(pair, time)| ((*pair).to_owned(), *time)).collect()
+    }
+
+    #[test]
+    fn both_ends_of_the_window_are_in_it_and_change_places_for_the_other_side() {
+        let mut pairs = Letters::new(1, WITHIN, Join::Inner);
+        left(&mut pairs, "a", 100, "x");
+        let times = [97, 98, 110, 111];
+        let ends = times.map(|time| right(&mut pairs, "a", time, "y").len());
+        assert_eq!(ends, [0, 1, 1, 0]);
+        let mut pairs = Letters::new(1, WITHIN, Join::Inner);
+        right(&mut pairs, "a", 100, "y");
+        let ends = [89, 90, 102, 103].map(|time| left(&mut pairs, "a", time, "x").len());
+        assert_eq!(ends, [0, 1, 1, 0]);
+    }
+
+    #[test]
+    fn records_of_the_same_key_and_time_all_count() {
+        let mut pairs = Letters::new(1, WITHIN, Join::Inner);
+        left(&mut pairs, "a", 5, "x");
+        left(&mut pairs, "a", 5, "y");
+        assert_eq!(right(&mut pairs, "a", 5, "v"), found(&[("axv", 5), ("ayv", 5)]));
+        assert_eq!(right(&mut pairs, "a", 5, "w"), found(&[("axw", 5), ("ayw", 5)]));
+    }
+
+    #[test]
+    fn a_pair_has_the_later_time() {
+        let mut pairs = Letters::new(1, WITHIN, Join::Inner);
+        right(&mut pairs, "a", 9, "y");
+        assert_eq!(left(&mut pairs, "a", 5, "x"), found(&[("axy", 9)]));
+    }
+
+    #[test]
+    fn what_nothing_came_for_is_told_once_when_its_grace_is_over_in_order_of_time() {
+        let mut pairs = Letters::new(1, WITHIN, Join::Outer);
+        left(&mut pairs, "b", 3, "x");
+        left(&mut pairs, "a", 2, "x");
+        right(&mut pairs, "c", 11, "y");
+        right(&mut pairs, "d", 11, "y");
+        left(&mut pairs, "d", 11, "x");
+        // The other side moves time as well.
+        assert_eq!(right(&mut pairs, "e", 17, "y"), []);
+        assert_eq!(text(pairs.right("e", 19, "z".to_owned())), found(&[("ax-", 2), ("bx-", 3), ("c-y", 11)]));
+        pairs.undo();
+        assert_eq!(right(&mut pairs, "e", 19, "z"), found(&[("ax-", 2), ("bx-", 3), ("c-y", 11)]));
+        assert_eq!(right(&mut pairs, "e", 20, "z"), []);
+    }
+
+    #[test]
+    fn a_record_that_comes_when_its_time_is_over_is_told_at_once() {
+        let mut pairs = Letters::new(1, WITHIN, Join::Left);
+        right(&mut pairs, "a", 100, "y");
+        assert_eq!(left(&mut pairs, "a", 84, "x"), found(&[("ax-", 84)]));
+        assert_eq!(left(&mut pairs, "a", 85, "x"), []);
+        assert_eq!(pairs.len(), 2);
+    }
+}

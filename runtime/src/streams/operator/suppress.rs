@@ -1,0 +1,309 @@
+//! Changes that are held back for a while, so that one that comes soon after takes their place.
+//!
+//! A key whose value changes is told after a wait by the clock of the records, which begins with the first change that is held
+//! back, and then with the last value. Time stands still while no records come, and so does what is held back.
+//!
+//! A stage that tells the level of a tank once a minute:
+//!
+//! ```
+//! use topology_runtime::format::{Long, Nullable, Utf8};
+//! use topology_runtime::stream::{Held, Hold};
+//! use topology_runtime::{HandlerError, Output, Topic};
+//!
+//! const LEVELS: Topic<Utf8, Nullable<Long>> = Topic::new("levels");
+//!
+//! struct State {
+//!     levels: Held<Utf8, i64>,
+//! }
+//!
+//! fn level(key: &str, event: &Option<i64>, state: &mut State, output: &mut Output) -> Result<(), HandlerError> {
+//!     state.levels.put(key, output.time(), event.clone());
+//!     while let Some(due) = state.levels.next_due() {
+//!         output.at(due.time, |output| output.send(&LEVELS, &due.key, &due.value))?;
+//!     }
+//!     Ok(())
+//! }
+//! # let _ = (level, Held::<Utf8, i64>::new(1, Hold { wait: 60_000, most: 100_000 }));
+//! ```
+
+use std::fmt;
+use std::marker::PhantomData;
+
+use topology_codec::{Cursor, Decode, DecodeError, Encode};
+
+use super::change::Change;
+use super::table::written;
+use crate::streams::state::key::Key;
+use crate::streams::state::store::{ChangeSink, IncompatibleState, Store};
+use crate::streams::state::time_indexed::{SortKey, TimeIndexedStore};
+
+/// How much is held back.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct SuppressConfig {
+    /// For how long, in milliseconds.
+    pub wait: i64,
+    /// How many keys at most: of more, those that have waited longest are told early.
+    pub most: usize,
+}
+
+/// The last value of each key that has changed. With `i64` for `W`, that of each key and window.
+pub struct SuppressBuffer<K, V, W = ()> {
+    hold: SuppressConfig,
+    /// The time is that of the first change that is held back.
+    series: TimeIndexedStore<W, SuppressedUpdate<V>>,
+    key: Vec<u8>,
+    keys: PhantomData<fn() -> K>,
+}
+
+/// The changes of a row since it was last emitted, as one change.
+#[derive(Clone)]
+struct SuppressedUpdate<V>(Change<V>);
+
+/// Precedes the retracted row of a [`SuppressedUpdate`]. An entry without one ends after its new value, as all entries of format 1 do.
+const FORMAT: i32 = 2;
+
+impl<V: Encode> Encode for SuppressedUpdate<V> {
+    fn encode(&self, out: &mut Vec<u8>) {
+        self.0.time.encode(out);
+        self.0.new.encode(out);
+        if let Some(old) = &self.0.old {
+            FORMAT.encode(out);
+            old.encode(out);
+        }
+    }
+}
+
+impl<V: Decode> Decode for SuppressedUpdate<V> {
+    fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
+        let (time, new) = Decode::decode(cursor)?;
+        // The bytes of another format remain unread, which the store reports as incompatible state.
+        let has_old = i32::decode(&mut Cursor::new(cursor.rest())).is_ok_and(|format| format == FORMAT);
+        let old = if has_old { Some(<(i32, V)>::decode(cursor)?.1) } else { None };
+        Ok(Self(Change { old, new, time }))
+    }
+}
+
+/// A value that has been held back for long enough.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Emitted<K, V> {
+    /// The key.
+    pub key: K,
+    /// Its last value; none if it is gone.
+    pub value: Option<V>,
+    /// When that came.
+    pub time: i64,
+}
+
+impl<K: Key, V: Encode + Decode + Clone + Send + Sync> SuppressBuffer<K, V> {
+    /// One that holds nothing back. `form` differs between values that mean different things.
+    pub fn new(form: u32, hold: SuppressConfig) -> Self {
+        Self::empty(form, hold)
+    }
+
+    /// Holds a value back, in the place of the one before it.
+    pub fn put(&mut self, key: &K::Borrowed, time: i64, value: Option<V>) {
+        self.put_in(key, (), time, value);
+    }
+}
+
+impl<K: Key, V: Encode + Decode + Clone + Send + Sync, W: SortKey> SuppressBuffer<K, V, W> {
+    /// As `new`, with or without windows.
+    pub fn empty(form: u32, hold: SuppressConfig) -> Self {
+        Self { hold, series: TimeIndexedStore::new(form, |_, first| first), key: Vec::new(), keys: PhantomData }
+    }
+
+    /// Holds a value back, in the place of the one before it in the window that begins there.
+    pub fn put_in(&mut self, key: &K::Borrowed, window: W, time: i64, value: Option<V>) {
+        self.put_change(key, window, Change { old: None, new: value, time });
+    }
+
+    /// Holds a change back. It is combined with the pending change of its row, and retracts the version that was last emitted.
+    pub fn put_change(&mut self, key: &K::Borrowed, window: W, change: Change<V>) {
+        self.combine(key, window, change, |first| first);
+    }
+
+    /// As [`put_change`](Self::put_change), for a session. The retraction of a merged session is due at once, so that it
+    /// precedes the session that replaces it.
+    pub fn put_session(&mut self, key: &K::Borrowed, window: W, change: Change<V>) {
+        let is_merged = change.new.is_none();
+        self.combine(key, window, change, |first| if is_merged { i64::MIN } else { first });
+    }
+
+    /// `since` maps the time of the first pending change to the time from which the row waits.
+    fn combine(&mut self, key: &K::Borrowed, window: W, mut change: Change<V>, since: impl FnOnce(i64) -> i64) {
+        self.series.pass(change.time);
+        let key = written::<K>(&mut self.key, key);
+        let mut first = change.time;
+        if let Some((SuppressedUpdate(pending), time)) = self.series.get(key, window) {
+            (change.old, first) = (pending.old.clone(), time);
+        }
+        self.series.replace(key, window, since(first), Some(SuppressedUpdate(change)));
+    }
+
+    /// The clock goes on without a record.
+    pub fn pass(&mut self, time: i64) {
+        self.series.pass(time);
+    }
+
+    /// The next value that is told now. All of them must be taken before the record in work is done.
+    pub fn next_due(&mut self) -> Option<Emitted<K::Value, V>> {
+        self.next_pending().map(|(key, change)| Emitted { key, value: change.new, time: change.time })
+    }
+
+    /// As [`next_due`](Self::next_due), with the retraction. A row that was inserted and deleted while it waited is skipped.
+    pub fn next_change(&mut self) -> Option<(K::Value, Change<V>)> {
+        std::iter::from_fn(|| self.next_pending()).find(|(_, change)| change.old.is_some() || change.new.is_some())
+    }
+
+    fn next_pending(&mut self) -> Option<(K::Value, Change<V>)> {
+        let over = self.series.now().saturating_sub(self.hold.wait).saturating_add(1);
+        loop {
+            let horizon = if self.series.len() > self.hold.most { i64::MAX } else { over };
+            let due = self.series.next_due(horizon)?;
+            if let Some(key) = K::read(due.key) {
+                return Some((key, due.value.0.clone()));
+            }
+        }
+    }
+}
+
+impl<K: Key, V: Encode + Decode + Clone + Send + Sync, W: SortKey> Store for SuppressBuffer<K, V, W> {
+    fn keep(&mut self) {
+        self.series.keep();
+    }
+
+    fn undo(&mut self) {
+        self.series.undo();
+    }
+
+    fn changes(&mut self, tell: ChangeSink<'_>) {
+        self.series.changes(tell);
+    }
+
+    fn uncommitted(&mut self, tell: ChangeSink<'_>) {
+        self.series.uncommitted(tell);
+    }
+
+    fn all(&mut self, tell: ChangeSink<'_>) {
+        self.series.tell_all(tell);
+    }
+
+    fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
+        self.series.restore(key, value, time)
+    }
+
+    fn advance(&mut self, watermark: i64) {
+        self.series.advance(watermark);
+    }
+
+    fn reset_clock(&mut self, watermark: i64) {
+        self.series.reset_clock(watermark);
+    }
+
+    fn due(&self) -> Option<i64> {
+        Some(self.series.first_due(i64::MIN)?.saturating_add(self.hold.wait))
+    }
+
+    fn now(&self) -> Option<i64> {
+        Some(self.series.now())
+    }
+
+    fn len(&self) -> usize {
+        self.series.len()
+    }
+}
+
+impl<K, V, W> fmt::Debug for SuppressBuffer<K, V, W> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Held").field("hold", &self.hold).field("values", &self.series).finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::schema::format::Utf8;
+
+    fn put(held: &mut SuppressBuffer<Utf8, i64>, key: &str, time: i64, value: i64) -> Vec<(String, i64, i64)> {
+        held.put(key, time, Some(value));
+        let told = std::iter::from_fn(|| held.next_due()).map(|told| (told.key, told.value.unwrap_or(0), told.time));
+        let told = told.collect();
+        held.keep();
+        told
+    }
+
+    #[test]
+    fn the_last_value_is_told_when_the_first_has_waited() {
+        let mut held = SuppressBuffer::new(1, SuppressConfig { wait: 10, most: 100 });
+        assert_eq!(put(&mut held, "a", 0, 1), []);
+        assert_eq!(put(&mut held, "a", 9, 2), []);
+        assert_eq!(put(&mut held, "b", 10, 3), [("a".to_owned(), 2, 9)]);
+        assert_eq!(put(&mut held, "a", 11, 4), []);
+    }
+
+    #[test]
+    fn each_window_of_a_key_has_its_own_last_value() {
+        let mut held = SuppressBuffer::<Utf8, i64, i64>::empty(1, SuppressConfig { wait: 10, most: 100 });
+        for (window, time, value) in [(0, 57, 1), (0, 59, 2), (60, 61, 7)] {
+            held.put_in("a", window, time, Some(value));
+        }
+        held.pass(71);
+        assert_eq!(std::iter::from_fn(|| held.next_due()?.value).collect::<Vec<_>>(), [2, 7]);
+    }
+
+    #[test]
+    fn a_pending_change_retracts_the_version_that_was_last_emitted_also_after_a_restart() {
+        let hold = SuppressConfig { wait: 10, most: 100 };
+        let (mut held, mut restored) =
+            (SuppressBuffer::<Utf8, i64>::new(1, hold), SuppressBuffer::<Utf8, i64>::new(1, hold));
+        for (key, old, new) in
+            [("a", Some(1), Some(2)), ("a", Some(2), Some(3)), ("b", None, Some(4)), ("b", Some(4), None)]
+        {
+            held.put_change(key, (), Change { old, new, time: 5 });
+        }
+        held.keep();
+        held.changes(&mut |key, value, time| restored.restore(key, value, time).expect("the form is the same"));
+        restored.pass(15);
+        let due: Vec<_> = std::iter::from_fn(|| restored.next_change()).collect();
+        assert_eq!(due, [("a".to_owned(), Change { old: Some(1), new: Some(3), time: 5 })]);
+    }
+
+    #[test]
+    fn an_entry_of_format_1_is_restored_as_an_insertion_and_one_of_an_unknown_format_is_refused() {
+        let mut held = SuppressBuffer::<Utf8, i64>::new(1, SuppressConfig { wait: 10, most: 100 });
+        // The form, the age, the time 5 and the value 3.
+        held.restore(b"a", Some(b"\0\0\0\x01\0\x0a\x02\x06"), 5).expect("format 1 is readable");
+        assert!(held.restore(b"b", Some(b"\0\0\0\x01\0\x0a\x02\x06\x06\x02"), 5).is_err());
+        held.pass(15);
+        assert_eq!(held.next_change(), Some(("a".to_owned(), Change { old: None, new: Some(3), time: 5 })));
+    }
+
+    #[test]
+    fn nothing_is_told_while_time_stands_still() {
+        let mut held = SuppressBuffer::new(1, SuppressConfig { wait: 10, most: 100 });
+        put(&mut held, "a", 5, 1);
+        let told = (0..20).flat_map(|value| put(&mut held, "b", 14, value));
+        assert_eq!(told.count(), 0);
+    }
+
+    #[test]
+    fn of_too_many_the_first_are_told_early() {
+        let mut held = SuppressBuffer::new(1, SuppressConfig { wait: 10, most: 2 });
+        put(&mut held, "a", 1, 1);
+        put(&mut held, "b", 0, 2);
+        assert_eq!(put(&mut held, "c", 2, 3), [("b".to_owned(), 2, 0)]);
+        assert_eq!(held.len(), 2);
+    }
+
+    #[test]
+    fn of_too_many_the_first_are_told_early_after_a_restart_too() {
+        let hold = SuppressConfig { wait: 10, most: 2 };
+        let (mut held, mut again) = (SuppressBuffer::new(1, hold), SuppressBuffer::new(1, hold));
+        for (key, time) in [("a", 1), ("c", 20), ("a", 25)] {
+            put(&mut held, key, time, 0);
+            held.changes(&mut |key, value, time| again.restore(key, value, time).expect("it is of the same form"));
+        }
+        // That `a` has waited since 1 was once.
+        assert_eq!(put(&mut again, "b", 26, 0), [("c".to_owned(), 0, 20)]);
+    }
+}

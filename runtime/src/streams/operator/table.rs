@@ -1,0 +1,323 @@
+//! One value for each key.
+
+use std::fmt;
+use std::io;
+use std::marker::PhantomData;
+use std::path::PathBuf;
+
+use topology_codec::{Decode, Encode};
+
+use super::change::Change;
+use crate::streams::state::disk::Disk;
+use crate::streams::state::entry::StateEntry;
+use crate::streams::state::key::Key;
+use crate::streams::state::key_value::KeyValueStore;
+use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, StateFingerprint, Store};
+
+/// Values by key.
+pub struct Table<K, V> {
+    slots: KeyValueStore<V>,
+    /// Where all values are, if not in memory.
+    disk: Option<Box<Disk>>,
+    is_on_disk: bool,
+    /// How many values are in memory then.
+    most: usize,
+    form: StateFingerprint,
+    /// The bytes of the key in work, and those of a value on its way to the changelog.
+    key: Vec<u8>,
+    value: Vec<u8>,
+    keys: PhantomData<fn() -> K>,
+}
+
+impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Table<K, V> {
+    /// An empty one. `form` differs between values that mean different things.
+    pub fn new(form: u32) -> Self {
+        Self {
+            slots: KeyValueStore::default(),
+            disk: None,
+            is_on_disk: false,
+            most: 50_000,
+            form: StateFingerprint(form),
+            key: Vec::new(),
+            value: Vec::new(),
+            keys: PhantomData,
+        }
+    }
+
+    /// The same with its values on disk, of which only those that were used last are in memory too. For more than fits there.
+    #[must_use]
+    pub fn on_disk(self) -> Self {
+        Self { is_on_disk: true, ..self }
+    }
+
+    /// The bytes of a key, whose value is in memory from here on if it has one.
+    fn warm(&mut self, key: &K::Borrowed) {
+        let key = written::<K>(&mut self.key, key);
+        if let Some(disk) = &mut self.disk
+            && !self.slots.knows(key)
+            && let Some(record) = disk.get(key)
+            // It was read once before it was put there.
+            && let Ok(value) = self.form.read(record.value)
+        {
+            self.slots.restore(key, Some(value), record.time);
+        }
+    }
+
+    /// The value of a key.
+    pub fn get(&mut self, key: &K::Borrowed) -> Option<&V> {
+        self.row(key).map(|(value, _)| value)
+    }
+
+    /// The value of a key, and when it came.
+    pub fn row(&mut self, key: &K::Borrowed) -> Option<(&V, i64)> {
+        self.warm(key);
+        self.slots.get(&self.key)
+    }
+
+    /// How many bytes the changelog gets for a key.
+    pub(crate) fn bytes(&mut self, key: &K::Borrowed) -> usize {
+        self.warm(key);
+        self.value.clear();
+        if let Some((value, _)) = self.slots.get(&self.key) {
+            self.form.write(value, &mut self.value);
+        }
+        self.key.len() + self.value.len()
+    }
+
+    /// Changes the value of a key, which begins as the default one. Says the time of the latest change as well.
+    pub fn update(&mut self, key: &K::Borrowed, time: i64, change: impl FnOnce(&mut V)) -> (&V, i64)
+    where
+        V: Default,
+    {
+        self.warm(key);
+        self.slots.update(&self.key, time, V::default, change)
+    }
+
+    /// Changes the value of a key that is made of rows, because one of them has changed. None if there is no value from which the old
+    /// row could be taken back: it was there before the store was.
+    pub fn update_by<R>(
+        &mut self,
+        key: &K::Borrowed,
+        time: i64,
+        row: &Change<R>,
+        change: impl FnOnce(&mut V),
+    ) -> Option<(&V, i64)>
+    where
+        V: Default,
+    {
+        self.warm(key);
+        if row.old.is_some() && self.slots.get(&self.key).is_none() {
+            return None;
+        }
+        Some(self.slots.update(&self.key, time, V::default, change))
+    }
+
+    /// The value that the latest [`update`](Self::update) or [`update_by`](Self::update_by) replaced; `None` if the key was new.
+    pub fn previous(&self) -> Option<&V> {
+        self.slots.previous()
+    }
+
+    /// Puts a value, or removes the one that is there. Gives the old one.
+    pub fn replace(&mut self, key: &K::Borrowed, time: i64, value: Option<V>) -> Option<V> {
+        self.warm(key);
+        self.slots.replace(&self.key, time, value).cloned()
+    }
+
+    /// Puts a row, or removes the one that is there. The last one to come is the row, whatever its time is.
+    pub fn change(&mut self, key: &K::Borrowed, time: i64, row: Option<V>) -> Change<V> {
+        Change { old: self.replace(key, time, row.clone()), new: row, time }
+    }
+}
+
+/// The bytes of a key, in a buffer that is used again.
+pub(crate) fn written<'b, K: Key>(buffer: &'b mut Vec<u8>, key: &K::Borrowed) -> &'b [u8] {
+    buffer.clear();
+    K::write(key, buffer);
+    buffer
+}
+
+impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Table<K, V> {
+    fn keep(&mut self) {
+        self.slots.keep();
+    }
+
+    fn undo(&mut self) {
+        self.slots.undo();
+    }
+
+    fn changes(&mut self, tell: ChangeSink<'_>) {
+        let Some(disk) = &mut self.disk else {
+            return self.slots.changes(self.form.told(&mut self.value, tell));
+        };
+        self.slots.changes(self.form.told(&mut self.value, &mut |key, value, time| {
+            match value {
+                Some(value) => disk.put(StateEntry { key, value, time }),
+                None => disk.remove(key),
+            }
+            tell(key, value, time);
+        }));
+        disk.settle();
+        self.slots.cool(self.most);
+    }
+
+    fn uncommitted(&mut self, tell: ChangeSink<'_>) {
+        self.slots.uncommitted(self.form.told(&mut self.value, tell));
+    }
+
+    fn all(&mut self, tell: ChangeSink<'_>) {
+        match &mut self.disk {
+            None => self.slots.tell_all(self.form.told(&mut self.value, tell)),
+            Some(disk) => {
+                if let Err(error) = disk.each(|StateEntry { key, value, time }| tell(key, Some(value), time)) {
+                    disk.fail(error);
+                }
+            }
+        }
+    }
+
+    fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
+        let read = value.map(|value| self.form.read(value)).transpose()?;
+        match (&mut self.disk, value) {
+            (None, _) => {}
+            (Some(disk), Some(value)) => disk.restore(StateEntry { key, value, time }),
+            (Some(disk), None) => disk.remove(key),
+        }
+        // A copy that an instance has left still has values in memory, which would be found before those on disk.
+        self.slots.restore(key, read.filter(|_| self.disk.is_none()), time);
+        Ok(())
+    }
+
+    fn len(&self) -> usize {
+        self.disk.as_ref().map_or(self.slots.len(), |disk| disk.len())
+    }
+
+    fn expect(&mut self, keys: usize) {
+        if self.disk.is_none() {
+            self.slots.expect(keys);
+        }
+    }
+
+    fn load(&mut self, key: &[u8], value: &[u8], time: i64) -> Result<(), IncompatibleState> {
+        if self.disk.is_some() {
+            return self.restore(key, Some(value), time);
+        }
+        self.slots.append(key, self.form.read(value)?, time);
+        Ok(())
+    }
+
+    fn loaded(&mut self) {
+        self.slots.index();
+    }
+
+    fn move_out(&mut self, most: usize) {
+        (self.is_on_disk, self.most) = (true, most);
+    }
+
+    fn settle(&mut self, path: &mut dyn FnMut() -> Option<PathBuf>) -> bool {
+        self.disk = if self.is_on_disk { path().map(|path| Box::new(Disk::new(path))) } else { None };
+        self.disk.is_some() == self.is_on_disk
+    }
+
+    fn has_clock(&self) -> bool {
+        false
+    }
+
+    fn take_fault(&mut self) -> Option<io::Error> {
+        self.disk.as_mut()?.take_fault()
+    }
+}
+
+impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Readable for Table<K, V> {
+    type Key = K;
+    type Kept = V;
+    type Span = ();
+
+    fn keys(&self, see: &mut dyn FnMut(&[u8], ())) {
+        self.slots.all().for_each(|(key, ..)| see(key, ()));
+        if let Some(disk) = &self.disk {
+            let others = disk.each(|record| {
+                if !self.slots.has(record.key) {
+                    see(record.key, ());
+                }
+            });
+            others.unwrap_or_else(|error| tracing::warn!("the keys on disk cannot be read: {error}"));
+        }
+    }
+
+    fn values(&self, key: &[u8], see: See<'_, (), V>) {
+        if let Some(disk) = self.disk.as_ref().filter(|_| !self.slots.has(key)) {
+            let shown = disk.show(key, |record| {
+                if let Ok(value) = self.form.read(record.value) {
+                    see((), Some(&value), record.time);
+                }
+            });
+            return shown.unwrap_or_else(|error| tracing::warn!("a value on disk cannot be read: {error}"));
+        }
+        self.slots.get(key).into_iter().for_each(|(value, time)| see((), Some(value), time));
+    }
+}
+
+impl<K, V> fmt::Debug for Table<K, V> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Table").field(&self.slots).finish()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::schema::format::Utf8;
+
+    #[test]
+    fn what_the_changelog_says_takes_the_place_of_what_was_used_before() {
+        let [mut left, mut next] = [Table::<Utf8, i64>::new(1).on_disk(), Table::new(1)];
+        assert!(left.settle(&mut || Some(std::env::temp_dir().join("copy"))));
+        for table in [&mut left, &mut next] {
+            table.change("tea", 0, Some(1));
+            table.change("rice", 0, Some(1));
+            table.keep();
+            table.changes(&mut |_, _, _| {});
+        }
+        next.change("tea", 1, Some(3));
+        next.change("rice", 1, None);
+        next.keep();
+        next.changes(&mut |key, value, time| left.restore(key, value, time).expect("it is of the same form"));
+        assert_eq!((left.get("tea").copied(), left.get("rice").copied()), (Some(3), None));
+    }
+
+    #[test]
+    fn an_aggregate_that_now_retracts_restores_the_state_that_it_wrote_before() {
+        let mut table = Table::<Utf8, i64>::new(0x8000_0007);
+        table.restore(b"tea", Some(b"\0\0\0\x07\x06"), 0).expect("the fingerprints differ only in the retraction bit");
+        assert_eq!(table.get("tea"), Some(&3));
+        assert!(table.restore(b"tea", Some(b"\0\0\0\x06\x06"), 0).is_err());
+    }
+
+    #[test]
+    fn what_is_on_disk_is_what_would_be_in_memory() {
+        let (mut memory, mut disk) = (Table::<Utf8, i64>::new(1), Table { most: 3, ..Table::new(1).on_disk() });
+        let path = std::env::temp_dir().join("table");
+        assert!(!disk.settle(&mut || None) && disk.settle(&mut || Some(path.clone())));
+        for step in 0..2000_i64 {
+            let key = (step * step % 17).to_string();
+            for table in [&mut memory, &mut disk] {
+                match step % 7 {
+                    0 => drop(table.change(&key, step, None)),
+                    1 => drop(table.change(&key, step, Some(step))),
+                    _ => drop(table.update(&key, step, |value| *value += step)),
+                }
+                if step % 5 == 0 { table.undo() } else { table.keep() }
+            }
+            assert_eq!(memory.row(&key), disk.row(&key), "step {step}");
+            if step % 3 == 0 {
+                let [told, other] = [&mut memory, &mut disk].map(|table| {
+                    let mut told = Vec::new();
+                    table.changes(&mut |key, value, time| told.push((key.to_vec(), value.map(<[u8]>::to_vec), time)));
+                    told
+                });
+                assert_eq!((told, memory.len()), (other, disk.len()), "step {step}");
+            }
+        }
+        assert!(disk.slots.len() <= 3 + 3 && disk.take_fault().is_none());
+    }
+}

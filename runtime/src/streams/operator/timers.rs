@@ -1,0 +1,525 @@
+//! What functions of one's own keep for each key, and when they are to be called again.
+//!
+//! A timer rings when the clock of the records has come to its time, before the record that has moved the clock is handled: what
+//! the call sees is not ahead of its time. A key has one timer. One that rings can be set again, and rings again before the same
+//! record if its new time is a later one that has come too; if it is not later, it waits for the next record.
+//!
+//! A stage that tells once a minute how many sales there have been:
+//!
+//! ```
+//! use topology_runtime::format::{Long, Utf8};
+//! use topology_runtime::stream::{Stage, Timers};
+//! use topology_runtime::{HandlerError, Output, Topic};
+//!
+//! const SALES: Topic<Utf8, Long> = Topic::new("sales-so-far");
+//!
+//! struct State {
+//!     sales: Timers<Utf8, i64>,
+//! }
+//!
+//! fn count(event: Option<i64>, kept: &mut Option<i64>, stage: &mut Stage<i64>) {
+//!     let count = kept.get_or_insert_default();
+//!     match event {
+//!         Some(_) => *count += 1,
+//!         None => stage.send(*count),
+//!     }
+//!     if stage.wakes_at().is_none() {
+//!         stage.wake_at(stage.time().0 + 60_000);
+//!     }
+//! }
+//!
+//! fn sale(key: &str, event: &i64, state: &mut State, output: &mut Output) -> Result<(), HandlerError> {
+//!     state.sales.pass_record(key, output.time());
+//!     while let Some(due) = state.sales.next_due()? {
+//!         output.at(due.time, |output| call(&due.key, None, state, output))?;
+//!     }
+//!     call(key, Some(*event), state, output)
+//! }
+//!
+//! fn call(key: &str, event: Option<i64>, state: &mut State, output: &mut Output) -> Result<(), HandlerError> {
+//!     let mut turn = state.sales.turn(key, output.time());
+//!     count(event, &mut turn.value, &mut turn.stage);
+//!     state.sales.put(key, turn).try_for_each(|count| output.send(&SALES, key, &count))
+//! }
+//! # let _ = (sale, Timers::<Utf8, i64>::new(1));
+//! ```
+
+use std::collections::BTreeSet;
+use std::fmt;
+use std::marker::PhantomData;
+use std::sync::Arc;
+use std::vec::IntoIter;
+
+use hashbrown::HashMap;
+use topology_codec::{Decode, Encode, TimestampMillis};
+
+use super::process::ProcessContext;
+use super::table::written;
+use crate::record::error::HandlerError;
+use crate::streams::state::clock::Clock;
+use crate::streams::state::key::Key;
+use crate::streams::state::key_value::KeyValueStore;
+use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, StateFingerprint, Store};
+
+/// How often one timer can ring before one record. A timer that rings each minute comes to that in two years without records.
+const MOST_RINGS: u32 = 1_000_000;
+
+/// What the changelog has behind each key: the entry of the clock has no key at all.
+const BEHIND_KEYS: u8 = 0;
+
+/// Values by key, each with the time at which its key wants to be called.
+pub struct Timers<K, V> {
+    slots: KeyValueStore<KeyState<V>>,
+    agenda: TimerQueue,
+    /// The time of the timer whose call is in work.
+    rings: Option<i64>,
+    /// The key and the time of the record in flight, while it is ahead of the watermark and its own timer may be due.
+    ahead: Option<(Arc<[u8]>, i64)>,
+    clock: Clock,
+    /// What time it is by the changelog.
+    logged: i64,
+    form: StateFingerprint,
+    /// The bytes of the key in work, and those of a key and a value on their way to the changelog.
+    key: Vec<u8>,
+    whole: Vec<u8>,
+    value: Vec<u8>,
+    keys: PhantomData<fn() -> K>,
+}
+
+/// When a key wakes, and what is kept for it.
+type KeyState<V> = (Option<i64>, Option<V>);
+
+/// The keys by the times at which they wake. What a key has says whether it still does.
+#[derive(Default)]
+struct TimerQueue {
+    order: BTreeSet<(i64, Arc<[u8]>)>,
+    /// Those whose time had come when they asked for it: they wait for the next record.
+    next: BTreeSet<(i64, Arc<[u8]>)>,
+    /// The keys whose timers the record in work has changed, and how often each has rung before it.
+    changed: HashMap<Arc<[u8]>, u32>,
+}
+
+/// A key whose time has come.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Due<K> {
+    /// The key.
+    pub key: K,
+    /// The time that it has asked for.
+    pub time: i64,
+}
+
+/// One call of a function: what is kept for the key, and the stage as the function sees it.
+#[derive(Debug)]
+pub struct Turn<V, T> {
+    /// What is kept for the key.
+    pub value: Option<V>,
+    /// The stage.
+    pub stage: ProcessContext<T>,
+    /// The timer that the key has.
+    wake: Option<i64>,
+}
+
+impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
+    /// An empty store. `form` differs between values that mean different things.
+    pub fn new(form: u32) -> Self {
+        Self {
+            slots: KeyValueStore::default(),
+            agenda: TimerQueue::default(),
+            rings: None,
+            ahead: None,
+            clock: Clock::default(),
+            logged: i64::MIN,
+            form: StateFingerprint(form),
+            key: Vec::new(),
+            whole: Vec::new(),
+            value: Vec::new(),
+            keys: PhantomData,
+        }
+    }
+
+    /// Sees a record of this time.
+    pub fn pass(&mut self, time: i64) {
+        self.clock.pass(time);
+        // A watermark can advance several times for one record.
+        if !self.clock.follows_watermark() {
+            self.agenda.go_on();
+        }
+    }
+
+    /// As [`pass`](Self::pass), for a record of this key. Its own timer is due up to the time of the record, even where the watermark
+    /// trails the records: otherwise the record could replace a timer that precedes it.
+    pub fn pass_record(&mut self, key: &K::Borrowed, time: i64) {
+        self.pass(time);
+        if time > self.clock.now() && self.agenda.order.first().is_some_and(|(first, _)| *first <= time) {
+            self.ahead = Some((written::<K>(&mut self.key, key).into(), time));
+        }
+    }
+
+    /// The next key whose time has come, the earliest first. All of them must be called before the record is handled.
+    ///
+    /// # Errors
+    ///
+    /// When a timer rings without an end in sight.
+    pub fn next_due(&mut self) -> Result<Option<Due<K::Value>>, HandlerError> {
+        let now = self.clock.now();
+        self.rings = None;
+        while let Some((time, name)) = self.agenda.next_due(now).or_else(|| self.due_ahead()) {
+            let is_set = self.slots.get(&name).is_some_and(|((wake, _), _)| *wake == Some(time));
+            let Some(key) = K::read(&name).filter(|_| is_set) else { continue };
+            if self.agenda.ring(name) > MOST_RINGS {
+                return Err(endless(time, now));
+            }
+            self.rings = Some(time);
+            return Ok(Some(Due { key, time }));
+        }
+        Ok(None)
+    }
+
+    /// Takes the timer of the record in flight off the agenda, if it is due by the time of that record.
+    fn due_ahead(&mut self) -> Option<(i64, Arc<[u8]>)> {
+        let (name, time) = self.ahead.take()?;
+        let wake = self.slots.get(&name).and_then(|((wake, _), _)| *wake).filter(|wake| *wake <= time)?;
+        let due = self.agenda.order.take(&(wake, Arc::clone(&name)))?;
+        self.ahead = Some((name, time));
+        Some(due)
+    }
+
+    /// The call for a key that was due, or else for a record.
+    pub fn turn<T>(&mut self, key: &K::Borrowed, time: i64) -> Turn<V, T> {
+        let kept = self.slots.get(written::<K>(&mut self.key, key));
+        let (wake, value) = kept.map(|(kept, _)| kept.clone()).unwrap_or_default();
+        // A timer that has rung is none any more.
+        let wake = wake.filter(|_| self.rings.is_none());
+        Turn { value, stage: ProcessContext { wake, ..ProcessContext::new(time) }, wake }
+    }
+
+    /// Keeps what a call has left. Gives what it sends.
+    pub fn put<T>(&mut self, key: &K::Borrowed, turn: Turn<V, T>) -> IntoIter<T> {
+        let Turn { value, stage: ProcessContext { time, wake, sent }, wake: before } = turn;
+        let key = written::<K>(&mut self.key, key);
+        if wake != before {
+            let name = key.into();
+            self.agenda.set(&name, before, wake, time);
+            self.agenda.changed.entry(name).or_default();
+        }
+        let is_kept = wake.is_some() || value.is_some();
+        self.slots.replace(key, self.clock.now(), is_kept.then_some((wake, value)));
+        sent.into_iter()
+    }
+
+    /// Forgets what is kept for a key, and its timer.
+    pub fn forget(&mut self, key: &K::Borrowed) {
+        let mut turn = self.turn::<()>(key, i64::MIN);
+        turn.value = None;
+        turn.stage.sleep();
+        self.put(key, turn);
+    }
+}
+
+impl TimerQueue {
+    /// What waits for the next record waits no more.
+    fn go_on(&mut self) {
+        self.order.extend(std::mem::take(&mut self.next));
+    }
+
+    /// Takes the first key away whose time has come.
+    fn next_due(&mut self, now: i64) -> Option<(i64, Arc<[u8]>)> {
+        self.order.first().filter(|(time, _)| *time <= now)?;
+        self.order.pop_first()
+    }
+
+    /// Sets the timer of a key, in a call at `time`.
+    fn set(&mut self, name: &Arc<[u8]>, before: Option<i64>, wake: Option<i64>, time: i64) {
+        if let Some(before) = before {
+            let place = (before, Arc::clone(name));
+            if !self.order.remove(&place) {
+                self.next.remove(&place);
+            }
+        }
+        if let Some(wake) = wake {
+            let rings = if wake > time { &mut self.order } else { &mut self.next };
+            rings.insert((wake, Arc::clone(name)));
+        }
+    }
+
+    /// Takes note that a timer rings. Says how often it has done so before the record in work.
+    fn ring(&mut self, name: Arc<[u8]>) -> u32 {
+        let rings = self.changed.entry(name).or_default();
+        *rings += 1;
+        *rings
+    }
+}
+
+/// A key as the changelog has it.
+fn logged<'b>(buffer: &'b mut Vec<u8>, key: &[u8]) -> &'b [u8] {
+    buffer.clear();
+    buffer.extend_from_slice(key);
+    buffer.push(BEHIND_KEYS);
+    buffer
+}
+
+fn endless(time: i64, now: i64) -> HandlerError {
+    let [time, now] = [time, now].map(TimestampMillis);
+    HandlerError::reject(format!(
+        "a timer has rung {MOST_RINGS} times before this record, and has only come to {time}, while the record is of {now}: \
+         either the time of the record is wrong, or `wake_at` is given times that are too near"
+    ))
+}
+
+impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Timers<K, V> {
+    fn keep(&mut self) {
+        self.slots.keep();
+        self.clock.keep();
+        self.agenda.go_on();
+        // Many timers can ring before one record, and the map would be as large for those that follow.
+        self.agenda.changed = HashMap::new();
+    }
+
+    fn undo(&mut self) {
+        self.slots.undo();
+        self.clock.undo();
+        (self.rings, self.ahead) = (None, None);
+        self.agenda.next.clear();
+        for (name, _) in std::mem::take(&mut self.agenda.changed) {
+            if let Some(wake) = self.slots.get(&name).and_then(|((wake, _), _)| *wake) {
+                self.agenda.order.insert((wake, name));
+            }
+        }
+    }
+
+    fn changes(&mut self, tell: ChangeSink<'_>) {
+        let (whole, now) = (&mut self.whole, self.clock.now());
+        let mut tell_key = |key: &[u8], value: Option<&[u8]>, time| tell(logged(whole, key), value, time);
+        self.slots.changes(self.form.told(&mut self.value, &mut tell_key));
+        // A record can move the clock and leave nothing else.
+        if now > self.logged {
+            self.form.write(&(), &mut self.value);
+            tell(&[], Some(&self.value), now);
+            self.logged = now;
+        }
+    }
+
+    fn uncommitted(&mut self, tell: ChangeSink<'_>) {
+        let whole = &mut self.whole;
+        let mut tell_key = |key: &[u8], value: Option<&[u8]>, time| tell(logged(whole, key), value, time);
+        self.slots.uncommitted(self.form.told(&mut self.value, &mut tell_key));
+    }
+
+    fn all(&mut self, tell: ChangeSink<'_>) {
+        let whole = &mut self.whole;
+        let mut tell_key = |key: &[u8], value: Option<&[u8]>, time| tell(logged(whole, key), value, time);
+        self.slots.tell_all(self.form.told(&mut self.value, &mut tell_key));
+        self.form.write(&(), &mut self.value);
+        tell(&[], Some(&self.value), self.clock.now());
+    }
+
+    fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
+        let Some((_, key)) = key.split_last() else {
+            value.map(|value| self.form.read::<()>(value)).transpose()?;
+            self.clock.restore(time);
+            self.logged = self.clock.now();
+            return Ok(());
+        };
+        let value: Option<KeyState<V>> = value.map(|value| self.form.read(value)).transpose()?;
+        let wake_of = |kept: Option<&KeyState<V>>| kept.and_then(|(wake, _)| *wake);
+        let (before, wake) = (wake_of(self.slots.get(key).map(|(kept, _)| kept)), wake_of(value.as_ref()));
+        if before != wake {
+            self.agenda.set(&key.into(), before, wake, i64::MIN);
+        }
+        self.slots.restore(key, value, time);
+        Ok(())
+    }
+
+    fn rings(&self) -> Option<i64> {
+        self.rings
+    }
+
+    fn advance(&mut self, watermark: i64) {
+        self.clock.advance(watermark);
+    }
+
+    fn reset_clock(&mut self, watermark: i64) {
+        self.clock.reset(watermark);
+        self.logged = watermark;
+    }
+
+    fn due(&self) -> Option<i64> {
+        self.agenda.order.first().map(|(time, _)| *time)
+    }
+
+    fn now(&self) -> Option<i64> {
+        Some(self.clock.now())
+    }
+
+    fn len(&self) -> usize {
+        self.slots.len()
+    }
+}
+
+impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Readable for Timers<K, V> {
+    type Key = K;
+    type Kept = V;
+    type Span = ();
+
+    fn keys(&self, see: &mut dyn FnMut(&[u8], ())) {
+        self.slots.all().filter(|(_, (_, value), _)| value.is_some()).for_each(|(key, ..)| see(key, ()));
+    }
+
+    fn values(&self, key: &[u8], see: See<'_, (), V>) {
+        let kept = self.slots.get(key).and_then(|((_, value), time)| Some((value.as_ref()?, time)));
+        kept.into_iter().for_each(|(value, time)| see((), Some(value), time));
+    }
+}
+
+impl<K, V> fmt::Debug for Timers<K, V> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Timers").field("kept", &self.slots).field("clock", &self.clock).finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::schema::format::Utf8;
+
+    type Counts = Timers<Utf8, i64>;
+
+    /// Calls a function that counts its calls, and sets the timer to what `wake` says.
+    fn call(timers: &mut Counts, key: &str, time: i64, wake: impl FnOnce() -> Option<i64>) {
+        let mut turn = timers.turn::<()>(key, time);
+        *turn.value.get_or_insert_default() += 1;
+        turn.stage.wake = wake();
+        timers.put(key, turn);
+    }
+
+    /// Lets a record come whose call asks for a time. Says which timers ring before it; each is set to what `again` makes of its
+    /// time.
+    fn handle(
+        timers: &mut Counts,
+        (key, time, wake): (&str, i64, Option<i64>),
+        again: fn(i64) -> Option<i64>,
+    ) -> Vec<(String, i64)> {
+        let mut rung = Vec::new();
+        timers.pass_record(key, time);
+        while let Some(due) = timers.next_due().expect("there is an end") {
+            call(timers, &due.key, due.time, || again(due.time));
+            rung.push((due.key, due.time));
+        }
+        call(timers, key, time, || wake);
+        rung
+    }
+
+    fn record(timers: &mut Counts, key: &str, time: i64, wake: Option<i64>) -> Vec<(String, i64)> {
+        let rung = handle(timers, (key, time, wake), |_| None);
+        timers.keep();
+        rung
+    }
+
+    fn rung(expected: &[(&str, i64)]) -> Vec<(String, i64)> {
+        expected.iter().map(|(key, time)| ((*key).to_owned(), *time)).collect()
+    }
+
+    /// What a new store makes of all that this one has told its changelog.
+    fn restarted(timers: &mut Counts) -> Counts {
+        let mut new = Counts::new(1);
+        timers.changes(&mut |key, value, time| new.restore(key, value, time).expect("it is of the same form"));
+        new
+    }
+
+    #[test]
+    fn timers_ring_once_in_order_before_a_record_that_is_as_late() {
+        let mut timers = Counts::new(1);
+        assert_eq!(record(&mut timers, "a", 0, Some(20)), []);
+        assert_eq!(record(&mut timers, "b", 1, Some(10)), []);
+        assert_eq!(record(&mut timers, "c", 9, None), []);
+        assert_eq!(record(&mut timers, "c", 20, None), rung(&[("b", 10), ("a", 20)]));
+        assert_eq!(record(&mut timers, "c", 30, None), []);
+    }
+
+    #[test]
+    fn a_record_ahead_of_the_watermark_fires_only_its_own_timer() {
+        let mut timers = Counts::new(1);
+        timers.advance(0);
+        record(&mut timers, "a", 0, Some(10));
+        record(&mut timers, "b", 0, Some(5));
+        assert_eq!(record(&mut timers, "a", 20, Some(30)), rung(&[("a", 10)]));
+        assert_eq!(record(&mut timers, "a", 29, Some(39)), []);
+    }
+
+    #[test]
+    fn the_last_time_that_was_set_holds() {
+        let mut timers = Counts::new(1);
+        record(&mut timers, "a", 0, Some(10));
+        record(&mut timers, "a", 1, Some(15));
+        record(&mut timers, "b", 2, Some(10));
+        record(&mut timers, "b", 3, None);
+        assert_eq!(record(&mut timers, "c", 12, None), []);
+        assert_eq!(record(&mut timers, "c", 20, None), rung(&[("a", 15)]));
+        assert_eq!(timers.agenda.order.len(), 0);
+    }
+
+    #[test]
+    fn a_timer_that_is_set_again_catches_up_among_the_others() {
+        let mut timers = Counts::new(1);
+        record(&mut timers, "a", 0, Some(10));
+        record(&mut timers, "b", 0, Some(15));
+        let each_ten = |time| Some(time + 10);
+        let all = handle(&mut timers, ("c", 30, None), each_ten);
+        assert_eq!(all, rung(&[("a", 10), ("b", 15), ("a", 20), ("b", 25), ("a", 30)]));
+    }
+
+    #[test]
+    fn a_time_that_has_passed_comes_with_the_next_record() {
+        let mut timers = Counts::new(1);
+        assert_eq!(record(&mut timers, "a", 50, Some(5)), []);
+        // It is late itself, and what rings asks for the same time again.
+        assert_eq!(handle(&mut timers, ("b", 20, None), Some), rung(&[("a", 5)]));
+        timers.keep();
+        assert_eq!(record(&mut timers, "b", 20, None), rung(&[("a", 5)]));
+        assert_eq!(record(&mut timers, "b", 20, None), []);
+    }
+
+    #[test]
+    fn a_record_that_failed_has_neither_rung_nor_set_a_timer() {
+        let mut timers = Counts::new(1);
+        record(&mut timers, "a", 0, Some(10));
+        assert_eq!(handle(&mut timers, ("b", 99, Some(100)), |time| Some(time + 50)), rung(&[("a", 10), ("a", 60)]));
+        timers.undo();
+        assert_eq!((timers.len(), timers.clock.now()), (1, 0));
+        assert_eq!(record(&mut timers, "c", 200, None), rung(&[("a", 10)]));
+        assert_eq!(timers.turn::<()>("a", 200).value, Some(2));
+    }
+
+    #[test]
+    fn values_timers_and_the_clock_come_back() {
+        let mut timers = Counts::new(1);
+        record(&mut timers, "", 0, Some(60));
+        record(&mut timers, "a", 1, None);
+        let mut timers = restarted(&mut timers);
+        assert_eq!((timers.len(), timers.turn::<()>("a", 1).value), (2, Some(1)));
+        // A record that leaves nothing moves the clock all the same.
+        timers.pass(50);
+        timers.forget("a");
+        timers.keep();
+        let later = restarted(&mut timers);
+        assert_eq!((later.len(), later.clock.now()), (0, 50));
+        assert_eq!(record(&mut timers, "b", 60, None), rung(&[("", 60)]));
+    }
+
+    #[test]
+    fn a_timer_without_an_end_fails_the_record() {
+        let mut timers = Counts::new(1);
+        record(&mut timers, "a", 0, Some(1));
+        timers.pass(i64::MAX);
+        timers.agenda.changed.insert(b"a".as_slice().into(), MOST_RINGS - 2);
+        let error = loop {
+            match timers.next_due() {
+                Ok(due) => call(&mut timers, "a", 0, || due.map(|due| due.time + 1)),
+                Err(error) => break error,
+            }
+        };
+        assert!(!error.is_retryable() && error.to_string().contains("1970-01-01T00:00:00.003Z"), "{error}");
+        timers.undo();
+        assert_eq!(record(&mut timers, "b", 1, None), rung(&[("a", 1)]));
+    }
+}

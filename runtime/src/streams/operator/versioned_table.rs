@@ -1,0 +1,211 @@
+//! The rows of a table as they were: one value for each key and time.
+//!
+//! A record that looks up a row gets the one that was valid at its own time, even if it comes late. Rows are kept for as long as
+//! somebody can ask for them by the clock of the table; the latest row of a key stays.
+//!
+//! Stages that keep the prices of a day, and take the one at the time of the order:
+//!
+//! ```
+//! use topology_runtime::format::{Long, Nullable, Utf8};
+//! use topology_runtime::stream::Versions;
+//! use topology_runtime::{HandlerError, Output, Topic};
+//!
+//! const PRICED: Topic<Utf8, Long> = Topic::new("priced");
+//!
+//! struct State {
+//!     prices: Versions<Utf8, i64>,
+//! }
+//!
+//! fn price(key: &str, event: &Option<i64>, state: &mut State, output: &mut Output) -> Result<(), HandlerError> {
+//!     state.prices.change(key, output.time(), event.clone());
+//!     Ok(())
+//! }
+//!
+//! fn order(key: &str, event: &i64, state: &mut State, output: &mut Output) -> Result<(), HandlerError> {
+//!     let Some(price) = state.prices.get(key, output.time()) else { return Ok(()) };
+//!     output.send(&PRICED, key, &(event * price))
+//! }
+//! # let _ = (price, order, Versions::<Utf8, i64>::new(1, 86_400_000));
+//! ```
+
+use std::fmt;
+use std::marker::PhantomData;
+
+use topology_codec::{Decode, Encode};
+
+use super::change::Change;
+use super::table::written;
+use crate::streams::state::key::Key;
+use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, Store};
+use crate::streams::state::time_indexed::TimeIndexedStore;
+
+/// Values by key and by when they became valid.
+pub struct VersionedTable<K, V> {
+    history: i64,
+    /// A row that is gone is a version too.
+    series: TimeIndexedStore<i64, Option<V>>,
+    key: Vec<u8>,
+    keys: PhantomData<fn() -> K>,
+}
+
+impl<K: Key, V: Encode + Decode + Clone + Send + Sync> VersionedTable<K, V> {
+    /// An empty table. `form` differs between values that mean different things; `history` is for how long a row can still be
+    /// asked for when another has taken its place, in milliseconds.
+    pub fn new(form: u32, history: i64) -> Self {
+        Self { history, series: TimeIndexedStore::new(form, |from, _| from), key: Vec::new(), keys: PhantomData }
+    }
+
+    /// The row that is valid at a time; none if that is so long ago that only the latest row is known.
+    pub fn get(&mut self, key: &K::Borrowed, time: i64) -> Option<&V> {
+        self.row_at(key, time).map(|(row, _)| row)
+    }
+
+    /// The row that is valid at a time, and since when it is.
+    pub fn row_at(&mut self, key: &K::Borrowed, time: i64) -> Option<(&V, i64)> {
+        let horizon = self.horizon();
+        let key = written::<K>(&mut self.key, key);
+        if time < horizon && self.series.range(key, time.saturating_add(1)..=i64::MAX).next().is_some() {
+            return None;
+        }
+        let (_, row, since) = self.series.range(key, i64::MIN..=time).next_back()?;
+        row.as_ref().map(|row| (row, since))
+    }
+
+    /// The latest row of a key, and since when it is valid.
+    pub fn row(&mut self, key: &K::Borrowed) -> Option<(&V, i64)> {
+        self.row_at(key, i64::MAX)
+    }
+
+    /// Puts the row that is valid from a time on, or says that there is none from then on. The times decide which row is the
+    /// latest; for another one there is no change to tell.
+    pub fn change(&mut self, key: &K::Borrowed, time: i64, row: Option<V>) -> Option<Change<V>> {
+        if time < self.horizon() {
+            return None;
+        }
+        self.series.pass(time);
+        let key = written::<K>(&mut self.key, key);
+        let is_latest = self.series.range(key, time.saturating_add(1)..=i64::MAX).next().is_none();
+        let before = self.series.range(key, i64::MIN..=time).next_back();
+        let old = before.and_then(|(_, row, _)| row.clone()).filter(|_| is_latest);
+        if let Some(from) = before.map(|(from, ..)| from).filter(|from| *from < time) {
+            self.series.remind(key, from, time);
+        }
+        self.series.replace(key, time, time, Some(row.clone()));
+        is_latest.then_some(Change { old, new: row, time })
+    }
+
+    /// The earliest time that can be asked for.
+    fn horizon(&self) -> i64 {
+        self.series.now().saturating_sub(self.history)
+    }
+}
+
+impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for VersionedTable<K, V> {
+    fn keep(&mut self) {
+        let horizon = self.horizon();
+        while self.series.forget_past(horizon, Option::is_some) {}
+        self.series.keep();
+    }
+
+    fn undo(&mut self) {
+        self.series.undo();
+    }
+
+    fn changes(&mut self, tell: ChangeSink<'_>) {
+        self.series.changes(tell);
+    }
+
+    fn uncommitted(&mut self, tell: ChangeSink<'_>) {
+        self.series.uncommitted(tell);
+    }
+
+    fn all(&mut self, tell: ChangeSink<'_>) {
+        self.series.tell_all(tell);
+    }
+
+    fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
+        self.series.restore(key, value, time)
+    }
+
+    fn len(&self) -> usize {
+        self.series.len()
+    }
+}
+
+impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Readable for VersionedTable<K, V> {
+    type Key = K;
+    type Kept = V;
+    type Span = ();
+
+    fn keys(&self, see: &mut dyn FnMut(&[u8], ())) {
+        self.series.all().for_each(|(key, ..)| see(key, ()));
+    }
+
+    fn values(&self, key: &[u8], see: See<'_, (), V>) {
+        let rows = self.series.range(key, i64::MIN..=i64::MAX);
+        rows.for_each(|(_, row, since)| see((), row.as_ref(), since));
+    }
+}
+
+impl<K, V> fmt::Debug for VersionedTable<K, V> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Versions").field("history", &self.history).field("rows", &self.series).finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::schema::format::Utf8;
+
+    fn put(rows: &mut VersionedTable<Utf8, i64>, time: i64, row: Option<i64>) -> Option<(Option<i64>, Option<i64>)> {
+        let change = rows.change("a", time, row);
+        rows.keep();
+        change.map(|change| (change.old, change.new))
+    }
+
+    #[test]
+    fn the_times_of_rows_decide_which_one_is_valid() {
+        let mut rows = VersionedTable::new(1, 100);
+        assert_eq!(put(&mut rows, 10, Some(1)), Some((None, Some(1))));
+        assert_eq!(put(&mut rows, 30, Some(3)), Some((Some(1), Some(3))));
+        assert_eq!(put(&mut rows, 20, Some(2)), None);
+        assert_eq!(put(&mut rows, 40, None), Some((Some(3), None)));
+        let valid = [9, 10, 19, 20, 29, 30, 39, 40].map(|time| rows.get("a", time).copied());
+        assert_eq!(valid, [None, Some(1), Some(1), Some(2), Some(2), Some(3), Some(3), None]);
+    }
+
+    #[test]
+    fn only_rows_that_can_be_asked_for_are_kept() {
+        let mut rows = VersionedTable::new(1, 10);
+        for time in 0..100 {
+            put(&mut rows, time, Some(time));
+            rows.changes(&mut |_, _, _| {});
+        }
+        assert_eq!((rows.len(), rows.get("a", 89).copied(), rows.get("a", 88)), (11, Some(89), None));
+        assert_eq!(put(&mut rows, 88, Some(0)), None);
+        rows.change("b", 200, Some(1));
+        rows.keep();
+        // The latest row stays, however old it is.
+        assert_eq!((rows.len(), rows.get("a", 99).copied(), rows.get("a", 98)), (2, Some(99), None));
+        rows.change("a", 200, None);
+        rows.change("b", 220, Some(2));
+        rows.keep();
+        // One that says that the row is gone does not.
+        assert_eq!((rows.len(), rows.row("a")), (2, None));
+        assert_eq!(rows.row("b"), Some((&2, 220)));
+    }
+
+    #[test]
+    fn what_a_failed_record_made_invalid_is_valid_again() {
+        let mut rows = VersionedTable::new(1, 10);
+        put(&mut rows, 0, Some(0));
+        rows.change("a", 5, Some(5));
+        rows.undo();
+        put(&mut rows, 50, Some(50));
+        assert_eq!((rows.len(), rows.get("a", 45).copied()), (2, Some(0)));
+        put(&mut rows, 60, Some(60));
+        put(&mut rows, 70, Some(70));
+        assert_eq!(rows.len(), 2);
+    }
+}

@@ -1,0 +1,276 @@
+//! One value for each key and window.
+//!
+//! A window is open until its grace has passed by the clock of the records: the latest time that this store has seen. Then it
+//! takes no more records, its values are final, and they are forgotten.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::marker::PhantomData;
+
+use topology_codec::{Decode, Encode};
+
+use super::table::written;
+use super::window::{TimeWindows, Window};
+use crate::streams::state::clock::Clock;
+use crate::streams::state::key::Key;
+use crate::streams::state::key_value::KeyValueStore;
+use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, StateFingerprint, Store};
+
+/// Where no window begins: the changelog says there what time it is, if nothing else does.
+const NOWHERE: i64 = i64::MIN;
+
+/// Values by key and window.
+pub struct Windows<K, V> {
+    pace: TimeWindows,
+    open: BTreeMap<i64, KeyValueStore<V>>,
+    /// Those that have closed and not been told to the changelog, each with when that was.
+    closed: Vec<Closed<V>>,
+    /// How many of these the record in work has not closed, and the next value of the others to give.
+    told: usize,
+    next: usize,
+    clock: Clock,
+    /// What time it is by the changelog.
+    logged: i64,
+    /// The windows that the record in work has changed.
+    touched: Vec<i64>,
+    form: StateFingerprint,
+    key: Vec<u8>,
+    value: Vec<u8>,
+    keys: PhantomData<fn() -> K>,
+}
+
+struct Closed<V> {
+    start: i64,
+    slots: KeyValueStore<V>,
+    time: i64,
+}
+
+/// What a window has come to for a key.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Final<K, V> {
+    /// The key.
+    pub key: K,
+    /// The window.
+    pub window: Window,
+    /// Its value.
+    pub value: V,
+    /// The latest time of what the value is made of.
+    pub time: i64,
+}
+
+impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
+    /// An empty store. `form` differs between values that mean different things.
+    pub fn new(form: u32, pace: TimeWindows) -> Self {
+        Self {
+            pace,
+            open: BTreeMap::new(),
+            closed: Vec::new(),
+            told: 0,
+            next: 0,
+            clock: Clock::default(),
+            logged: i64::MIN,
+            touched: Vec::new(),
+            form: StateFingerprint(form),
+            key: Vec::new(),
+            value: Vec::new(),
+            keys: PhantomData,
+        }
+    }
+
+    /// The windows that take a record of this time, the earliest first; none if it comes too late. The clock goes on to it.
+    pub fn of(&mut self, time: i64) -> impl Iterator<Item = Window> + use<K, V> {
+        let (pace, now) = (self.pace, self.clock.pass(time));
+        self.close();
+        pace.starts(time)
+            .filter(move |start| !pace.is_closed(*start, now))
+            .map(move |start| Window::new(start, pace.size))
+    }
+
+    /// Changes the value of a key in a window, which begins as the default one. Says the time of the latest change as well.
+    pub fn update(&mut self, key: &K::Borrowed, window: Window, time: i64, change: impl FnOnce(&mut V)) -> (&V, i64) {
+        let start = window.start.0;
+        if self.touched.last() != Some(&start) {
+            self.touched.push(start);
+        }
+        let slots = self.open.entry(start).or_default();
+        slots.update(written::<K>(&mut self.key, key), time, V::default, change)
+    }
+
+    /// The clock goes on without a record.
+    pub fn pass(&mut self, time: i64) {
+        self.clock.pass(time);
+        self.close();
+    }
+
+    /// The next final value of the windows that the record in work has closed.
+    pub fn next_final(&mut self) -> Option<Final<K::Value, V>> {
+        while let Some(closed) = self.closed.get(self.told) {
+            if self.next == closed.slots.places() {
+                (self.told, self.next) = (self.told + 1, 0);
+                continue;
+            }
+            self.next += 1;
+            if let Some((key, value, time)) = closed.slots.at(self.next - 1)
+                && let Some(key) = K::read(key)
+            {
+                let window = Window::new(closed.start, self.pace.size);
+                return Some(Final { key, window, value: value.clone(), time });
+            }
+        }
+        None
+    }
+
+    fn close(&mut self) {
+        let (pace, now) = (self.pace, self.clock.now());
+        while let Some(first) = self.open.first_entry().filter(|first| pace.is_closed(*first.key(), now)) {
+            let (start, slots) = first.remove_entry();
+            self.closed.push(Closed { start, slots, time: now });
+        }
+    }
+}
+
+impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windows<K, V> {
+    fn keep(&mut self) {
+        for start in self.touched.drain(..) {
+            if let Some(slots) = self.open.get_mut(&start) {
+                slots.keep();
+            }
+        }
+        self.clock.keep();
+        (self.told, self.next) = (self.closed.len(), 0);
+    }
+
+    fn undo(&mut self) {
+        // What this record has closed is open again.
+        let (mut still, before) = (std::mem::take(&mut self.closed), self.clock.before());
+        still.retain_mut(|closed| {
+            let is_old = closed.time <= before;
+            if !is_old {
+                self.open.insert(closed.start, std::mem::take(&mut closed.slots));
+            }
+            is_old
+        });
+        self.closed = still;
+        for start in self.touched.drain(..) {
+            if let Some(slots) = self.open.get_mut(&start) {
+                slots.undo();
+            }
+        }
+        self.clock.undo();
+        (self.told, self.next) = (self.closed.len(), 0);
+    }
+
+    fn changes(&mut self, tell: ChangeSink<'_>) {
+        let (form, buffer, whole) = (self.form, &mut self.value, &mut self.key);
+        let mut logged = self.logged;
+        for (start, slots) in &mut self.open {
+            slots.changes(form.told(buffer, &mut |key, value, time| {
+                logged = logged.max(time);
+                tell(in_window(whole, key, *start), value, time);
+            }));
+        }
+        for closed in self.closed.drain(..) {
+            closed.slots.logged().for_each(|key| tell(in_window(whole, key, closed.start), None, closed.time));
+        }
+        self.told = 0;
+        // A record between two windows moves the clock, and leaves nothing else.
+        if self.clock.now() > logged {
+            tell(in_window(whole, &[], NOWHERE), None, self.clock.now());
+        }
+        self.logged = self.clock.now();
+    }
+
+    fn uncommitted(&mut self, tell: ChangeSink<'_>) {
+        let (form, buffer, whole) = (self.form, &mut self.value, &mut self.key);
+        for (start, slots) in self.touched.iter().filter_map(|start| self.open.get_key_value(start)) {
+            slots.uncommitted(
+                form.told(buffer, &mut |key, value, time| tell(in_window(whole, key, *start), value, time)),
+            );
+        }
+    }
+
+    fn all(&mut self, tell: ChangeSink<'_>) {
+        let (form, buffer, whole) = (self.form, &mut self.value, &mut self.key);
+        for (start, slots) in &self.open {
+            slots.tell_all(form.told(buffer, &mut |key, value, time| tell(in_window(whole, key, *start), value, time)));
+        }
+        tell(in_window(whole, &[], NOWHERE), None, self.clock.now());
+    }
+
+    fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
+        let (key, start) = key.split_last_chunk().ok_or(IncompatibleState)?;
+        let start = i64::from_be_bytes(*start);
+        self.clock.restore(time);
+        self.logged = self.logged.max(time);
+        let value = value.map(|value| self.form.read(value)).transpose()?;
+        match value {
+            Some(_) => self.open.entry(start).or_default().restore(key, value, time),
+            None => {
+                if let Some(slots) = self.open.get_mut(&start) {
+                    slots.restore(key, None, time);
+                    if slots.len() == 0 {
+                        self.open.remove(&start);
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn advance(&mut self, watermark: i64) {
+        self.clock.advance(watermark);
+        self.close();
+    }
+
+    fn reset_clock(&mut self, watermark: i64) {
+        self.clock.reset(watermark);
+        self.logged = watermark;
+    }
+
+    fn due(&self) -> Option<i64> {
+        let (start, _) = self.open.iter().find(|(_, slots)| slots.len() > 0)?;
+        Some(start.saturating_add(self.pace.size).saturating_add(self.pace.grace))
+    }
+
+    fn now(&self) -> Option<i64> {
+        Some(self.clock.now())
+    }
+
+    fn len(&self) -> usize {
+        self.open.values().map(KeyValueStore::len).sum()
+    }
+}
+
+impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Readable for Windows<K, V> {
+    type Key = K;
+    type Kept = V;
+    type Span = Window;
+
+    fn keys(&self, see: &mut dyn FnMut(&[u8], Window)) {
+        for (start, slots) in &self.open {
+            slots.all().for_each(|(key, ..)| see(key, Window::new(*start, self.pace.size)));
+        }
+    }
+
+    fn values(&self, key: &[u8], see: See<'_, Window, V>) {
+        for (start, slots) in &self.open {
+            if let Some((value, time)) = slots.get(key) {
+                see(Window::new(*start, self.pace.size), Some(value), time);
+            }
+        }
+    }
+}
+
+/// The key of the changelog: the key, and where the window begins.
+fn in_window<'b>(buffer: &'b mut Vec<u8>, key: &[u8], start: i64) -> &'b [u8] {
+    buffer.clear();
+    buffer.extend_from_slice(key);
+    buffer.extend_from_slice(&start.to_be_bytes());
+    buffer
+}
+
+impl<K, V> fmt::Debug for Windows<K, V> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Windows").field("open", &self.open.len()).field("clock", &self.clock).finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,98 @@
+//! The methods of [`Output`] that stateful stages use: updates, partial aggregates, windows, late records and global tables.
+
+use std::sync::Arc;
+
+use super::operator::global_table::Globals;
+use super::operator::partial_aggregate::{self, Subtotal, Total};
+use super::operator::window::Window;
+use super::state::key::Key;
+use super::sub_topology::State;
+use crate::engine::output::Output;
+use crate::librdkafka::Compaction;
+use crate::record::error::HandlerError;
+use crate::schema::format::Format;
+use crate::schema::topic::Topic;
+
+impl Output {
+    /// Writes the new value of a key to `topic`: of those that are committed together, only the last one is written.
+    ///
+    /// # Errors
+    ///
+    /// As [`send`](Self::send).
+    pub fn update<K: Format, V: Format>(
+        &mut self,
+        topic: &Topic<K, V>,
+        key: &K::Borrowed,
+        value: &V::Borrowed,
+    ) -> Result<(), HandlerError> {
+        self.stage(topic, key, value)?.earlier = Compaction::IsReplaced;
+        Ok(())
+    }
+
+    /// Writes what records of a key come to: of those that are committed together, one is written that stands for all.
+    ///
+    /// # Errors
+    ///
+    /// As [`send`](Self::send).
+    pub fn subtotal<K: Format, V: Format, T: Total>(
+        &mut self,
+        topic: &Topic<K, V>,
+        key: &K::Borrowed,
+        total: T,
+    ) -> Result<(), HandlerError> {
+        self.stage(&topic.with_subtotals::<T>(), key, &Subtotal::Of(total))?.earlier =
+            Compaction::IsJoined(partial_aggregate::join::<T>);
+        Ok(())
+    }
+
+    /// Says of which window values are passed on from here on.
+    pub fn set_window(&mut self, window: Window) {
+        self.stage_context.window = window.start.0;
+    }
+
+    /// Where that window begins.
+    pub fn window(&self) -> i64 {
+        self.stage_context.window
+    }
+
+    /// What a [global table](crate::Processor::global) has for a key at this moment.
+    pub fn look_up<K: Key, V: Format>(&self, topic: &Topic<K, V>, key: &K::Borrowed) -> Option<Arc<V::Value>> {
+        self.stage_context.global_tables.as_ref()?.downcast_ref::<Globals>()?.look_up(topic, key)
+    }
+
+    /// Takes note that a stage leaves the record in work out, because it comes too late.
+    pub fn late(&mut self, stage: &'static str) {
+        self.stage_context.late.push(stage);
+    }
+
+    /// The stages that left the record out.
+    pub(crate) fn left_out(&self) -> &[&'static str] {
+        &self.stage_context.late
+    }
+
+    /// Marks all that the step has emitted and changed so far as due. `stage` fired last.
+    #[inline]
+    pub(crate) fn end_due<S: State>(&mut self, stage: &'static str, state: &mut S) {
+        self.end_record(state);
+        self.mark_due(stage);
+    }
+
+    /// Collects the values that the step has changed in changelogs that may refuse them.
+    #[inline]
+    pub(crate) fn end_record<S: State>(&mut self, state: &mut S) {
+        if self.watches_any() {
+            self.check_changes(state);
+        }
+    }
+
+    #[cold]
+    fn check_changes<S: State>(&mut self, state: &mut S) {
+        state.each(&mut |changelog, store| {
+            let Some(topic) = self.watched(changelog) else { return };
+            store.uncommitted(&mut |key, value, time| self.check_entry(topic, key, value, time.max(0)));
+        });
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,92 @@
+//! Where an instance is for the others of its processor: what it notes beside the positions that it commits.
+
+use std::fmt;
+use std::net::{SocketAddr, ToSocketAddrs as _, UdpSocket};
+use std::str::FromStr;
+
+use crate::client::config;
+use crate::service::settings::{Settings, StateAccess};
+
+/// The machine that an instance runs on, and its HTTP port.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct InstanceAddress {
+    pub(crate) host: String,
+    /// None if nobody may ask it what it keeps.
+    pub(crate) address: Option<String>,
+}
+
+impl InstanceAddress {
+    /// That of this process, whose HTTP port is bound to `bound`.
+    pub(crate) fn of(settings: &Settings, bound: SocketAddr) -> Self {
+        let sharing = settings.http_state();
+        let address = || match sharing {
+            StateAccess::On(Some(address)) => address.clone(),
+            _ => reachable(settings, bound).to_string(),
+        };
+        Self { host: config::host_name(), address: sharing.is_open(bound).then(address) }
+    }
+
+    /// Where somebody on the machine `host` reaches it; or, as a phrase, why nobody there does.
+    pub(crate) fn from(&self, host: &str) -> Result<&str, String> {
+        let address = self.address.as_deref().ok_or_else(|| {
+            format!("it is at an instance on `{}` that tells nobody what it keeps (TOPOLOGY_HTTP_STATE)", self.host)
+        })?;
+        let is_local = address.parse().is_ok_and(|address: SocketAddr| address.ip().is_loopback());
+        if is_local && self.host != host {
+            return Err(format!(
+                "it is at an instance that answers only on its machine, `{}` (TOPOLOGY_HTTP_LISTEN)",
+                self.host
+            ));
+        }
+        Ok(address)
+    }
+}
+
+/// A port of all addresses is told with the one by which this machine reaches the brokers.
+fn reachable(settings: &Settings, bound: SocketAddr) -> SocketAddr {
+    if !bound.ip().is_unspecified() {
+        return bound;
+    }
+    let own = || {
+        let server = settings.bootstrap_servers().split(',').next()?.trim();
+        let server = server.split_once("://").map_or(server, |(_, server)| server);
+        let server = server.to_socket_addrs().ok()?.next()?;
+        // A datagram socket is connected by choosing its own address; nothing is sent.
+        let any = if server.is_ipv4() { "0.0.0.0:0" } else { "[::]:0" };
+        let socket = UdpSocket::bind(any).ok()?;
+        socket.connect(server).ok()?;
+        socket.local_addr().ok()
+    };
+    own().map_or(bound, |own| SocketAddr::new(own.ip(), bound.port()))
+}
+
+impl fmt::Display for InstanceAddress {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {}", self.host, self.address.as_deref().unwrap_or("-"))
+    }
+}
+
+impl FromStr for InstanceAddress {
+    type Err = ();
+
+    fn from_str(text: &str) -> Result<Self, ()> {
+        let (host, address) = text.split_once(' ').ok_or(())?;
+        Ok(Self { host: host.to_owned(), address: (address != "-").then(|| address.to_owned()) })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_instance_is_asked_only_from_where_it_answers() {
+        let asked = |note: &str| note.parse::<InstanceAddress>().map(|place| place.from("here").map(str::to_owned));
+        assert_eq!(asked("here 127.0.0.1:80"), Ok(Ok("127.0.0.1:80".to_owned())));
+        assert_eq!(asked("there 10.0.0.2:80"), Ok(Ok("10.0.0.2:80".to_owned())));
+        // Who listens there on this machine is another.
+        assert!(asked("there 127.0.0.1:80").unwrap().unwrap_err().contains("`there`"));
+        assert!(asked("here -").unwrap().unwrap_err().contains("TOPOLOGY_HTTP_STATE"));
+        assert_eq!(asked(""), Err(()));
+    }
+}

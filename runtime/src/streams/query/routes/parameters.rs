@@ -1,0 +1,125 @@
+//! The question behind a path: what is wanted of a stage.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::SystemTime;
+
+use axum::http::Uri;
+use topology_codec::TimestampMillis;
+
+use super::{HERE, HttpError};
+use crate::service::settings::duration;
+use crate::streams::query::dispatch::StoreCatalog;
+use crate::streams::query::{Keys, QueryFilter, Rows};
+
+/// How many keys are shown, unless somebody says it, and how many at most.
+const LIMIT: usize = 20;
+const MOST: usize = 10_000;
+
+/// Parameters by their names.
+pub(crate) struct Parameters(BTreeMap<String, String>);
+
+impl Parameters {
+    pub(crate) fn of(uri: &Uri, known: &[&str]) -> Result<Self, HttpError> {
+        let mut parameters = BTreeMap::new();
+        for pair in uri.query().unwrap_or_default().split('&').filter(|pair| !pair.is_empty()) {
+            let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
+            let [name, value] = [name, value].map(decoded);
+            if !known.contains(&name.as_str()) {
+                let error = format!("there is no parameter `{name}`");
+                let known = known.iter().filter(|name| **name != HERE).copied().collect::<Vec<_>>().join(", ");
+                return Err(HttpError::wrong(error, if known.is_empty() { "it takes none".to_owned() } else { known }));
+            }
+            parameters.insert(name, value);
+        }
+        Ok(Self(parameters))
+    }
+
+    pub(crate) fn get(&self, name: &str) -> Option<&str> {
+        self.0.get(name).map(String::as_str)
+    }
+
+    /// What is wanted of a stage. One key more than are shown: so it is known whether there are more.
+    pub(super) fn wanted(
+        &self,
+        stage: &'static str,
+        rows: Rows,
+        kept: &StoreCatalog,
+    ) -> Result<QueryFilter, HttpError> {
+        let keys = match (self.get("key"), self.get("prefix"), self.get("limit")) {
+            (Some(key), None, None) => {
+                let wrong = |why| HttpError::wrong(format!("`{key}` is no key of stage `{stage}`"), why);
+                if rows.key.has_place() {
+                    Keys::One(rows.key.parse(key).map_err(wrong)?)
+                } else {
+                    let like = "its keys have a schema: write one as JSON, as it is among the first ones";
+                    let like = serde_json::from_str(key).map_err(|_| wrong(like))?;
+                    Keys::Like(like, Arc::new(rows.key.printer(&kept.described)))
+                }
+            }
+            (Some(_), ..) => {
+                return Err(HttpError::wrong(
+                    "a single key has neither `prefix` nor `limit`",
+                    "leave out `key`, or the others",
+                ));
+            }
+            (None, prefix, limit) => {
+                let wrong = |why| HttpError::wrong(format!("no key of stage `{stage}` begins with a text"), why);
+                let prefix = prefix.map(|prefix| rows.key.prefix(prefix)).transpose().map_err(wrong)?;
+                let limit = limit.map_or(Some(LIMIT), |limit| limit.parse().ok());
+                let limit = limit.filter(|limit| (1..=MOST).contains(limit)).ok_or_else(|| {
+                    HttpError::wrong("the limit is not understood", format!("`limit` is a number from 1 to {MOST}"))
+                })?;
+                Keys::First { prefix: prefix.unwrap_or_default(), limit: limit + 1 }
+            }
+        };
+        let time = (self.moment("since")?, self.moment("until")?);
+        if !rows.has_windows && time != (None, None) {
+            let error = format!("stage `{stage}` has no windows");
+            return Err(HttpError::wrong(error, "`since` and `until` choose among windows"));
+        }
+        Ok(QueryFilter { stage, keys, time: (time.0.unwrap_or(i64::MIN), time.1.unwrap_or(i64::MAX)) })
+    }
+
+    /// A time, or how long ago it is.
+    fn moment(&self, name: &str) -> Result<Option<i64>, HttpError> {
+        let Some(text) = self.get(name) else { return Ok(None) };
+        let ago = || {
+            let then = SystemTime::now().checked_sub(duration(text)?)?;
+            Some(TimestampMillis::from(then))
+        };
+        let moment = ago().or_else(|| text.parse().ok()).or_else(|| format!("{text}T00:00:00Z").parse().ok());
+        moment.map(|moment| Some(moment.0)).ok_or_else(|| {
+            let help = "write a time such as `2026-03-01T09:30:00Z`, or how long ago it is, such as `2h`";
+            HttpError::wrong(format!("`{name}` is no time: `{text}`"), help)
+        })
+    }
+}
+
+/// A text without the escapes of a URL.
+fn decoded(text: &str) -> String {
+    let mut bytes = Vec::new();
+    let mut rest = text.as_bytes();
+    while let Some((first, behind)) = rest.split_first() {
+        let escaped = behind.get(..2).filter(|_| *first == b'%').and_then(|digits| str::from_utf8(digits).ok());
+        let escaped = escaped.and_then(|digits| u8::from_str_radix(digits, 16).ok());
+        bytes.push(match (escaped, first) {
+            (Some(byte), _) => byte,
+            (None, b'+') => b' ',
+            (None, first) => *first,
+        });
+        rest = if escaped.is_some() { &behind[2..] } else { behind };
+    }
+    String::from_utf8_lossy(&bytes).into_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn escapes_are_taken_out_and_what_is_none_stays() {
+        let texts = ["caf%C3%A9+%2B1", "100%", "%zz", "a%2"];
+        assert_eq!(texts.map(decoded), ["café +1", "100%", "%zz", "a%2"]);
+    }
+}

@@ -1,0 +1,131 @@
+//! Answers on their way together, from tasks of this process and from other instances.
+
+use std::collections::BTreeSet;
+use std::fmt::Write as _;
+
+use serde_json::{Value, json};
+use topology_codec::TimestampMillis;
+
+use crate::streams::query::address::InstanceAddress;
+use crate::streams::query::dispatch::StoreCatalog;
+use crate::streams::query::{QueryableStage, Row, Rows};
+
+/// What was found so far.
+#[derive(Debug, Default)]
+pub(super) struct QueryResults {
+    pub(super) lines: Vec<ResultLine>,
+    /// Where it was looked.
+    pub(super) partitions: BTreeSet<i32>,
+}
+
+/// Something that a partition has. It stays the text that it is: parsed and written again, its members would stand in another
+/// order.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct ResultLine {
+    /// What it is sorted by: the bytes of a key, or the place of a stage, as digits.
+    order: String,
+    partition: i32,
+    json: String,
+}
+
+impl QueryResults {
+    /// What another instance is told, with what is still waited for.
+    pub(super) fn told(&self, service: &str, waiting: &[String]) -> String {
+        let mut told = json!({ "service": service, "partitions": self.partitions, "waiting": waiting }).to_string();
+        for ResultLine { order, partition, json } in &self.lines {
+            // Writing to a String cannot fail.
+            write!(told, "\n{partition} {order} {json}").ok();
+        }
+        told
+    }
+
+    /// What another instance of the service has told, and what it waits for; none if it is another program.
+    pub(super) fn read(told: &str, service: &str) -> Option<(Self, Vec<String>)> {
+        let mut lines = told.trim_end().lines();
+        let head: Value = serde_json::from_str(lines.next()?).ok().filter(|head: &Value| head["service"] == service)?;
+        let items = |member: &str| head[member].as_array().cloned().unwrap_or_default().into_iter();
+        let partitions = items("partitions").filter_map(|partition| i32::try_from(partition.as_i64()?).ok()).collect();
+        let waiting = items("waiting").filter_map(|reason| Some(reason.as_str()?.to_owned())).collect();
+        let line = |line: &str| {
+            let (partition, rest) = line.split_once(' ')?;
+            let (order, json) = rest.split_once(' ')?;
+            Some(ResultLine { order: order.to_owned(), partition: partition.parse().ok()?, json: json.to_owned() })
+        };
+        Some((Self { lines: lines.filter_map(line).collect(), partitions }, waiting))
+    }
+
+    /// Adds what another instance has in these partitions, unless they were found before.
+    pub(super) fn take(&mut self, told: Self, partitions: &BTreeSet<i32>) {
+        let is_new = |partition: &i32| partitions.contains(partition) && !self.partitions.contains(partition);
+        let new: BTreeSet<i32> = told.partitions.into_iter().filter(is_new).collect();
+        self.lines.extend(told.lines.into_iter().filter(|line| new.contains(&line.partition)));
+        self.partitions.extend(new);
+    }
+
+    /// Everything as the items of a list, in order; of rows, those of the first keys. Says whether there are more.
+    pub(super) fn items(mut self, limit: usize) -> (String, bool) {
+        // The rows of a key are in order already.
+        self.lines.sort_by(|one, other| one.order.cmp(&other.order));
+        let mut keys: Vec<&str> = self.lines.iter().map(|line| line.order.as_str()).collect();
+        keys.dedup();
+        let end = keys.get(limit).copied();
+        let shown = self.lines.iter().take_while(|line| Some(line.order.as_str()) != end);
+        let shown: Vec<&str> = shown.map(|line| line.json.as_str()).collect();
+        (shown.join(","), end.is_some())
+    }
+}
+
+/// How much a partition has of a stage, which stands at a place in the flow.
+pub(super) fn sized(stage: &QueryableStage, place: usize, partition: i32, instance: &InstanceAddress) -> ResultLine {
+    let (name, keys, instance) = (json!(stage.name), stage.keys, json!(instance.address));
+    let (readable, windows) = (stage.rows.is_some(), stage.rows.is_some_and(|rows| rows.has_windows));
+    let json = format!(
+        r#"{{"stage":{name},"partition":{partition},"keys":{keys},"instance":{instance},"readable":{readable},"windows":{windows}}}"#
+    );
+    ResultLine { order: format!("{place:05}-{partition:010}"), partition, json }
+}
+
+/// Rows of a partition.
+pub(super) fn shown(
+    rows: &[Row],
+    shapes: Rows,
+    kept: &StoreCatalog,
+    partition: i32,
+) -> impl Iterator<Item = ResultLine> {
+    let [keys, values] = [shapes.key, shapes.value].map(|shape| shape.printer(&kept.described));
+    rows.iter().map(move |row| {
+        let window = row.window.map_or_else(String::new, |window| {
+            format!(r#""window":{{"start":"{}","end":"{}"}},"#, window.start, window.end)
+        });
+        let value = row.value.as_ref().map_or_else(|| "null".to_owned(), |value| values.json(value));
+        let (key, time) = (keys.json(&row.key), TimestampMillis(row.time));
+        let order = row.key.iter().map(|byte| format!("{byte:02x}")).collect();
+        let json = format!(r#"{{"key":{key},{window}"value":{value},"time":"{time}","partition":{partition}}}"#);
+        ResultLine { order, partition, json }
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn found(lines: &[(i32, &str)]) -> QueryResults {
+        let line = |(partition, key): &(i32, &str)| ResultLine {
+            order: key.bytes().map(|byte| format!("{byte:02x}")).collect(),
+            partition: *partition,
+            json: format!(r#"{{"key": "{key}"}}"#),
+        };
+        QueryResults { lines: lines.iter().map(line).collect(), partitions: [0, 1, 2].into() }
+    }
+
+    #[test]
+    fn what_another_instance_tells_is_taken_once_and_in_order() {
+        let told = found(&[(1, "d"), (1, "b"), (2, "c"), (0, "x")]).told("report", &["reading".to_owned()]);
+        let (told, waiting) = QueryResults::read(&told, "report").expect("it is an instance of the same service");
+        let mut own = QueryResults { partitions: [0].into(), ..found(&[(0, "a")]) };
+        own.take(told, &[0, 1].into());
+        assert_eq!((waiting, &own.partitions), (vec!["reading".to_owned()], &[0, 1].into()));
+        assert_eq!(own.items(2), (r#"{"key": "a"},{"key": "b"}"#.to_owned(), true));
+        assert!(QueryResults::read(&found(&[]).told("billing", &[]), "report").is_none());
+    }
+}

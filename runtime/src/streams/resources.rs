@@ -1,0 +1,25 @@
+//! What the tasks of a stream processor share.
+
+use std::sync::Arc;
+
+use super::query::dispatch::Queries;
+use super::state::changelog::Changelogs;
+use super::watermark::ends::Ends;
+use crate::engine::application::TaskResources;
+use crate::engine::reply::PendingReplies;
+use crate::record::time::MaxClockSkew;
+
+/// What a stream task is built with.
+#[derive(Clone)]
+pub(crate) struct StreamResources {
+    pub(crate) engine: TaskResources,
+    /// Where state is restored from.
+    pub(crate) changelogs: Changelogs,
+    /// The end offsets that decide whether an input is idle.
+    pub(crate) ends: Arc<Ends>,
+    /// Limits event time on a cluster. A test may use any time.
+    pub(crate) horizon: MaxClockSkew,
+    pub(crate) queries: Arc<Queries>,
+    /// The senders that wait for commands, if the processor is an aggregate.
+    pub(crate) calls: Option<Arc<PendingReplies>>,
+}

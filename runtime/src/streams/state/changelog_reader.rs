@@ -1,0 +1,128 @@
+//! Where changelogs are read: on a cluster, or in the model of one that tests run against.
+
+use std::pin::Pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use rdkafka::config::{ClientConfig, FromClientConfigAndContext as _};
+use rdkafka::consumer::Consumer as _;
+use rdkafka::error::{KafkaError, RDKafkaErrorCode};
+use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
+use tokio::task::spawn_blocking;
+
+use super::restore::{PATIENCE, QuietContext, StandaloneConsumer, ids};
+use super::store::ChangeSink;
+use crate::librdkafka::{PartitionQueue, TopicId};
+use crate::streams::operator::global_table::follow::ended;
+
+/// How many changes are taken at once.
+const TAKEN: usize = 1000;
+
+/// What somebody else has to answer first.
+pub(crate) type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
+
+/// Has changelogs.
+pub(crate) trait ChangelogSource: Send + Sync {
+    /// How far the changelogs of a partition reach.
+    fn extents(&self, topics: &[&'static str], partition: i32) -> BoxFuture<'_, Result<Vec<LogExtent>, KafkaError>>;
+
+    /// Begins to read some of them, each from an offset on.
+    fn open(
+        &self,
+        from: Vec<(&'static str, i64)>,
+        partition: i32,
+    ) -> BoxFuture<'_, Result<Vec<Box<dyn ChangelogStream>>, KafkaError>>;
+}
+
+/// How far one partition of a changelog reaches.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct LogExtent {
+    pub(crate) topic: &'static str,
+    /// What the cluster knows the topic by, if it has topic ids.
+    pub(crate) id: Option<TopicId>,
+    pub(crate) first: i64,
+    /// Behind the last record, those of open transactions included.
+    pub(crate) end: i64,
+}
+
+/// The changes of one partition of a changelog, as they come.
+pub(crate) trait ChangelogStream: Send + Sync {
+    /// Hands on the committed changes that are there: key, value and time of each. Says up to where it has come, if anything
+    /// was there.
+    fn take(&mut self, see: ChangeSink<'_>) -> Option<i64>;
+
+    /// Resolves when there may be more.
+    fn filled(&self) -> BoxFuture<'_, ()>;
+}
+
+/// A cluster.
+pub(crate) struct KafkaChangelogs {
+    pub(crate) config: ClientConfig,
+}
+
+impl ChangelogSource for KafkaChangelogs {
+    fn extents(&self, topics: &[&'static str], partition: i32) -> BoxFuture<'_, Result<Vec<LogExtent>, KafkaError>> {
+        let (mut config, topics) = (self.config.clone(), topics.to_vec());
+        // Only a client that sees open transactions is told where they end.
+        config.set("isolation.level", "read_uncommitted");
+        Box::pin(ended(spawn_blocking(move || {
+            let client = StandaloneConsumer::from_config_and_context(&config, QuietContext)?;
+            let ids = ids(&client, &topics)?;
+            let extent = |topic: &'static str| {
+                let (first, end) = client.fetch_watermarks(topic, partition, PATIENCE)?;
+                Ok(LogExtent { topic, id: ids.get(topic).copied(), first, end })
+            };
+            topics.into_iter().map(extent).collect()
+        })))
+    }
+
+    fn open(
+        &self,
+        from: Vec<(&'static str, i64)>,
+        partition: i32,
+    ) -> BoxFuture<'_, Result<Vec<Box<dyn ChangelogStream>>, KafkaError>> {
+        let config = self.config.clone();
+        Box::pin(ended(spawn_blocking(move || {
+            let client = Arc::new(StandaloneConsumer::from_config_and_context(&config, QuietContext)?);
+            let (mut all, mut opened) = (TopicPartitionList::new(), Vec::<Box<dyn ChangelogStream>>::new());
+            for (topic, next) in from {
+                all.add_partition_offset(topic, partition, Offset::Offset(next))?;
+                let queue = PartitionQueue::open(&client, topic, partition)
+                    .ok_or(KafkaError::MetadataFetch(RDKafkaErrorCode::UnknownPartition))?;
+                opened.push(Box::new(FetchedChangelog { client: Arc::clone(&client), topic, queue }));
+            }
+            client.assign(&all)?;
+            Ok(opened)
+        })))
+    }
+}
+
+/// What a client has fetched of a changelog.
+struct FetchedChangelog {
+    client: Arc<StandaloneConsumer>,
+    topic: &'static str,
+    queue: PartitionQueue,
+}
+
+impl ChangelogStream for FetchedChangelog {
+    fn take(&mut self, see: ChangeSink<'_>) -> Option<i64> {
+        self.client.poll(Duration::ZERO);
+        let (batch, mut next) = (self.queue.take(TAKEN), None);
+        for record in (0..batch.len()).filter_map(|index| batch.get(index)) {
+            match record.error() {
+                None => {
+                    see(record.key().unwrap_or_default(), record.value(), record.timestamp().unwrap_or_default());
+                    next = Some(record.offset() + 1);
+                }
+                // Where the partition ends, less the transactions that are open.
+                Some(RDKafkaErrorCode::PartitionEOF) => next = next.max(Some(record.offset())),
+                Some(code) => tracing::warn!(topic = self.topic, "{code}"),
+            }
+        }
+        next
+    }
+
+    fn filled(&self) -> BoxFuture<'_, ()> {
+        Box::pin(self.queue.filled())
+    }
+}

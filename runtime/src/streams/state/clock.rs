@@ -1,0 +1,63 @@
+//! The clock of a store: its watermark, or the latest time of its records if the flow declares no watermark for it.
+
+/// A time that only goes on, unless the record that moved it fails.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Clock {
+    now: i64,
+    /// What it was before the record in work.
+    before: i64,
+    /// Whether only a watermark moves it.
+    follows_watermark: bool,
+}
+
+impl Default for Clock {
+    fn default() -> Self {
+        Self { now: i64::MIN, before: i64::MIN, follows_watermark: false }
+    }
+}
+
+impl Clock {
+    /// Sees a record of this time. Returns the current time.
+    pub(crate) fn pass(&mut self, time: i64) -> i64 {
+        if !self.follows_watermark {
+            self.now = self.now.max(time);
+        }
+        self.now
+    }
+
+    /// Advances to a watermark. From now on records do not move the clock.
+    pub(crate) fn advance(&mut self, watermark: i64) {
+        (self.now, self.follows_watermark) = (self.now.max(watermark), true);
+    }
+
+    /// Returns to the watermark of a checkpoint.
+    pub(crate) fn reset(&mut self, watermark: i64) {
+        *self = Self { now: watermark, before: watermark, follows_watermark: true };
+    }
+
+    pub(crate) fn follows_watermark(self) -> bool {
+        self.follows_watermark
+    }
+
+    pub(crate) fn now(self) -> i64 {
+        self.now
+    }
+
+    pub(crate) fn before(self) -> i64 {
+        self.before
+    }
+
+    pub(crate) fn keep(&mut self) {
+        self.before = self.now;
+    }
+
+    pub(crate) fn undo(&mut self) {
+        self.now = self.before;
+    }
+
+    /// Goes on to the time of a change that was committed.
+    pub(crate) fn restore(&mut self, time: i64) {
+        self.pass(time);
+        self.keep();
+    }
+}

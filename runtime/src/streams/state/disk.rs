@@ -1,0 +1,323 @@
+//! Values that a store does not have in memory, in files of their own.
+//!
+//! Files are only ever added to. An index in memory says where the last record of each key is, in 12 bytes for each. What is
+//! outdated is freed a file at a time: what still counts in it is written once more. The files belong to one process and are gone
+//! with it: changelogs and snapshots say what comes back.
+//!
+//! A call that fails changes nothing and is remembered: whoever commits asks for the [fault](Disk::take_fault) first.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::fs;
+use std::fs::File;
+use std::io;
+use std::io::{Read, Seek, SeekFrom, Write};
+use std::path::{Path, PathBuf};
+
+use hashbrown::HashTable;
+
+use super::entry::{self, StateEntry, beside};
+use super::tag::{Tags, hash};
+
+/// How much is gathered before it is written.
+const GATHERED: usize = 1 << 20;
+/// How much is read at first: most records are shorter.
+const READ: usize = 256;
+
+/// Records by their keys.
+pub(crate) struct Disk {
+    path: PathBuf,
+    files: BTreeMap<u32, Segment>,
+    /// What is behind the last file, and not written yet.
+    gathered: Vec<u8>,
+    index: HashTable<DiskLocation>,
+    tags: Tags,
+    record: Vec<u8>,
+    fault: Option<io::Error>,
+    /// How large a file gets.
+    most: usize,
+}
+
+/// One file.
+struct Segment {
+    file: File,
+    /// How long it is, with what is gathered for it.
+    len: usize,
+    /// How much of that is outdated.
+    outdated: usize,
+}
+
+/// Where the last record of a key is.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct DiskLocation {
+    tag: u32,
+    file: u32,
+    offset: u32,
+}
+
+impl Disk {
+    /// Without records. Its files begin with `path`.
+    pub(crate) fn new(path: PathBuf) -> Self {
+        Self {
+            path,
+            files: BTreeMap::new(),
+            gathered: Vec::new(),
+            index: HashTable::new(),
+            tags: Tags::default(),
+            record: Vec::new(),
+            fault: None,
+            most: 64 << 20,
+        }
+    }
+
+    /// How many keys have a record.
+    pub(crate) fn len(&self) -> usize {
+        self.index.len()
+    }
+
+    /// What has gone wrong since this was last called.
+    pub(crate) fn take_fault(&mut self) -> Option<io::Error> {
+        self.fault.take()
+    }
+
+    /// The record of a key.
+    pub(crate) fn get(&mut self, key: &[u8]) -> Option<StateEntry<'_>> {
+        self.find(key)?;
+        StateEntry::of(&self.record)
+    }
+
+    /// Puts a record in the place of the one that its key has.
+    pub(crate) fn put(&mut self, record: StateEntry<'_>) {
+        let before = self.find(record.key);
+        if let Some(spot) = self.append(record) {
+            self.replace(before, Some(spot));
+        }
+    }
+
+    /// Puts what a changelog says. A copy follows that for weeks without a commit, so each full file is an occasion to settle.
+    pub(crate) fn restore(&mut self, record: StateEntry<'_>) {
+        let files = self.files.len();
+        self.put(record);
+        if self.files.len() > files {
+            self.settle();
+        }
+    }
+
+    /// Removes the record of a key.
+    pub(crate) fn remove(&mut self, key: &[u8]) {
+        let before = self.find(key);
+        self.replace(before, None);
+    }
+
+    /// Shows the record of a key to whoever only looks.
+    pub(crate) fn show(&self, key: &[u8], see: impl FnMut(StateEntry<'_>)) -> io::Result<()> {
+        let mut record = Vec::new();
+        if self.look(key, &mut record)?.is_some() {
+            StateEntry::of(&record).into_iter().for_each(see);
+        }
+        Ok(())
+    }
+
+    /// Hands on every record.
+    pub(crate) fn each(&self, mut see: impl FnMut(StateEntry<'_>)) -> io::Result<()> {
+        self.files.keys().try_for_each(|number| self.each_of(*number, |_, record| see(record)))
+    }
+
+    /// Writes what is gathered, and frees a file if more than half of it is outdated.
+    pub(crate) fn settle(&mut self) {
+        if let Err(error) = self.flush() {
+            return self.fail(error);
+        }
+        let last = self.files.last_key_value().map(|(number, _)| *number);
+        let is_outdated =
+            |(number, segment): &(&u32, &Segment)| Some(**number) != last && segment.outdated * 2 > segment.len;
+        if let Some(number) = self.files.iter().find(is_outdated).map(|(number, _)| *number) {
+            self.free(number);
+        }
+    }
+
+    /// Writes the records of a file that still count once more, and lets go of it.
+    fn free(&mut self, number: u32) {
+        let mut kept = Vec::new();
+        let read = self.each_of(number, |spot, record| {
+            kept.push((spot, record.key.to_vec(), record.value.to_vec(), record.time));
+        });
+        if let Err(error) = read {
+            return self.fail(error);
+        }
+        for (before, key, value, time) in kept {
+            match self.append(StateEntry { key: &key, value: &value, time }) {
+                Some(spot) => self.replace(Some(before), Some(spot)),
+                None => return,
+            }
+        }
+        match self.flush() {
+            Ok(()) => drop(self.files.remove(&number)),
+            Err(error) => self.fail(error),
+        }
+    }
+
+    /// Hands on the records of a file that count.
+    fn each_of(&self, number: u32, mut see: impl FnMut(DiskLocation, StateEntry<'_>)) -> io::Result<()> {
+        let Some(segment) = self.files.get(&number) else { return Ok(()) };
+        let mut bytes = Vec::with_capacity(segment.len);
+        let mut file = &segment.file;
+        file.seek(SeekFrom::Start(0))?;
+        file.read_to_end(&mut bytes)?;
+        if self.is_last(number) {
+            bytes.extend_from_slice(&self.gathered);
+        }
+        let mut offset = 0;
+        while let Some(record) = StateEntry::of(&bytes[offset..]) {
+            let spot = DiskLocation { tag: self.tags.of(record.key), file: number, offset: place(offset) };
+            if self.index.find(hash(spot.tag), |other| *other == spot).is_some() {
+                see(spot, record);
+            }
+            offset += record.len();
+        }
+        Ok(())
+    }
+
+    fn is_last(&self, number: u32) -> bool {
+        self.files.last_key_value().is_some_and(|(last, _)| *last == number)
+    }
+
+    /// Where the record of a key is. It is in `record` then.
+    fn find(&mut self, key: &[u8]) -> Option<DiskLocation> {
+        let mut record = std::mem::take(&mut self.record);
+        let found = self.look(key, &mut record);
+        self.record = record;
+        found.unwrap_or_else(|error| {
+            self.fail(error);
+            None
+        })
+    }
+
+    fn look(&self, key: &[u8], record: &mut Vec<u8>) -> io::Result<Option<DiskLocation>> {
+        let (tag, mut fault) = (self.tags.of(key), None);
+        let found = self.index.find(hash(tag), |spot| {
+            spot.tag == tag
+                && match self.read(*spot, record) {
+                    Ok(()) => StateEntry::of(record).is_some_and(|record| record.key == key),
+                    Err(error) => {
+                        fault = Some(error);
+                        false
+                    }
+                }
+        });
+        fault.map_or(Ok(found.copied()), Err)
+    }
+
+    /// Reads the record at a place.
+    fn read(&self, spot: DiskLocation, record: &mut Vec<u8>) -> io::Result<()> {
+        let segment = self.files.get(&spot.file).ok_or(io::ErrorKind::NotFound)?;
+        let (offset, gathered) = (spot.offset as usize, if self.is_last(spot.file) { self.gathered.len() } else { 0 });
+        let written = segment.len - gathered;
+        record.clear();
+        if offset >= written {
+            let bytes = &self.gathered[offset - written..];
+            record.extend_from_slice(&bytes[..entry::length(bytes)]);
+            return Ok(());
+        }
+        let mut file = &segment.file;
+        file.seek(SeekFrom::Start(u64::from(spot.offset)))?;
+        record.resize(READ.min(written - offset), 0);
+        file.read_exact(record)?;
+        let (whole, read) = (entry::length(record), record.len());
+        record.resize(whole, 0);
+        if whole > read { file.read_exact(&mut record[read..]) } else { Ok(()) }
+    }
+
+    /// Adds a record behind the last one.
+    fn append(&mut self, record: StateEntry<'_>) -> Option<DiskLocation> {
+        if let Err(error) = self.make_room() {
+            self.fail(error);
+            return None;
+        }
+        let tag = self.tags.of(record.key);
+        let before = self.gathered.len();
+        if let Err(error) = record.write(&mut self.gathered) {
+            self.gathered.truncate(before);
+            self.fail(error);
+            return None;
+        }
+        let mut last = self.files.last_entry()?;
+        let (file, segment) = (*last.key(), last.get_mut());
+        let offset = place(segment.len);
+        segment.len += self.gathered.len() - before;
+        if self.gathered.len() > GATHERED
+            && let Err(error) = self.flush()
+        {
+            self.fail(error);
+        }
+        Some(DiskLocation { tag, file, offset })
+    }
+
+    /// Begins a file if there is none or the last one is full.
+    fn make_room(&mut self) -> io::Result<()> {
+        let last = self.files.last_key_value();
+        if last.is_some_and(|(_, segment)| segment.len < self.most) {
+            return Ok(());
+        }
+        let number = last.map_or(0, |(number, _)| number + 1);
+        self.flush()?;
+        let file = anonymous(&beside(&self.path, &format!("{}-{number}", std::process::id())))?;
+        self.files.insert(number, Segment { file, len: 0, outdated: 0 });
+        Ok(())
+    }
+
+    /// Writes what is gathered for the last file. It stays where it is if that fails.
+    fn flush(&mut self) -> io::Result<()> {
+        let Some((_, segment)) = self.files.last_key_value() else { return Ok(()) };
+        let mut file = &segment.file;
+        file.seek(SeekFrom::Start((segment.len - self.gathered.len()) as u64))?;
+        file.write_all(&self.gathered)?;
+        self.gathered.clear();
+        Ok(())
+    }
+
+    /// The record of a key is at another place from now on, or nowhere.
+    fn replace(&mut self, before: Option<DiskLocation>, now: Option<DiskLocation>) {
+        if let Some(before) = before {
+            if let Some(segment) = self.files.get_mut(&before.file) {
+                segment.outdated += self.record.len();
+            }
+            if let Ok(entry) = self.index.find_entry(hash(before.tag), |spot| *spot == before) {
+                entry.remove();
+            }
+        }
+        if let Some(now) = now {
+            self.index.insert_unique(hash(now.tag), now, |spot| hash(spot.tag));
+        }
+    }
+
+    pub(crate) fn fail(&mut self, error: io::Error) {
+        self.fault.get_or_insert(error);
+    }
+}
+
+/// A file that only this process can find, and that is gone with it.
+pub(crate) fn anonymous(path: &Path) -> io::Result<File> {
+    if let Some(folder) = path.parent() {
+        fs::create_dir_all(folder)?;
+    }
+    // A process that was killed in between has left an empty one, and two must never have the same.
+    fs::remove_file(path).ok();
+    let file = File::options().read(true).write(true).create_new(true).open(path)?;
+    fs::remove_file(path).ok();
+    Ok(file)
+}
+
+/// Files are not much longer than 64 MiB.
+fn place(offset: usize) -> u32 {
+    u32::try_from(offset).unwrap_or(u32::MAX)
+}
+
+impl fmt::Debug for Disk {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Disk").field("path", &self.path).field("len", &self.len()).finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests;

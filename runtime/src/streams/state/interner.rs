@@ -1,0 +1,82 @@
+//! Numbers for keys, so that what a key has several of need not repeat it.
+
+use std::hash::BuildHasher as _;
+
+use hashbrown::{DefaultHashBuilder, HashTable};
+
+/// The number of a key for as long as something has it.
+pub(crate) type KeyId = u32;
+
+/// The keys that have numbers.
+#[derive(Default)]
+pub(crate) struct KeyInterner {
+    names: Vec<InternedKey>,
+    free: Vec<KeyId>,
+    numbers: HashTable<KeyId>,
+    hasher: DefaultHashBuilder,
+}
+
+#[derive(Default)]
+struct InternedKey {
+    key: Box<[u8]>,
+    uses: u32,
+}
+
+impl KeyInterner {
+    pub(crate) fn find(&self, key: &[u8]) -> Option<KeyId> {
+        let hash = self.hasher.hash_one(key);
+        self.numbers.find(hash, |number| *self.names[*number as usize].key == *key).copied()
+    }
+
+    pub(crate) fn key(&self, number: KeyId) -> &[u8] {
+        &self.names[number as usize].key
+    }
+
+    /// The number of a key, which has one use more from now on.
+    pub(crate) fn take(&mut self, key: &[u8]) -> KeyId {
+        let number = self.find(key).unwrap_or_else(|| self.add(key));
+        self.names[number as usize].uses += 1;
+        number
+    }
+
+    /// A use less. The last one gives the number back.
+    pub(crate) fn give_back(&mut self, number: KeyId) {
+        let name = &mut self.names[number as usize];
+        name.uses -= 1;
+        if name.uses == 0 {
+            let hash = self.hasher.hash_one(&*std::mem::take(&mut name.key));
+            if let Ok(entry) = self.numbers.find_entry(hash, |found| *found == number) {
+                entry.remove();
+            }
+            self.free.push(number);
+        }
+    }
+
+    fn add(&mut self, key: &[u8]) -> KeyId {
+        let number = self.free.pop().unwrap_or_else(|| {
+            self.names.push(InternedKey::default());
+            KeyId::try_from(self.names.len() - 1).expect("a partition has fewer than 4 billion keys")
+        });
+        self.names[number as usize].key = key.into();
+        let (names, hasher) = (&self.names, &self.hasher);
+        let hash = hasher.hash_one(key);
+        self.numbers.insert_unique(hash, number, |number| hasher.hash_one(&*names[*number as usize].key));
+        number
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_number_is_free_when_its_last_use_ends() {
+        let mut names = KeyInterner::default();
+        let (a, b) = (names.take(b"a"), names.take(b"b"));
+        assert_eq!((names.take(b"a"), names.find(b"b"), names.key(b)), (a, Some(b), &b"b"[..]));
+        names.give_back(a);
+        assert_eq!(names.find(b"a"), Some(a));
+        names.give_back(a);
+        assert_eq!((names.find(b"a"), names.take(b"c")), (None, a));
+    }
+}

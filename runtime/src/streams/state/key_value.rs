@@ -1,0 +1,466 @@
+//! Values by key in memory, with what changed since the last record and since the last commit.
+//!
+//! A record whose handling fails leaves no trace: [`KeyValueStore::undo`] takes back what it has changed. What changed is told to the
+//! changelog once for each key, however often it changed in between.
+
+use std::fmt;
+
+use hashbrown::HashTable;
+
+use super::small_key::SmallKey;
+use super::tag::{Tags, hash};
+
+/// Where a key and its value are.
+type SlotIndex = u32;
+
+/// How many parts the index is filled in, one after the other.
+const REGIONS: usize = 256;
+
+/// Values by the bytes of their keys.
+pub(crate) struct KeyValueStore<V> {
+    slots: Vec<Slot<V>>,
+    free: Vec<SlotIndex>,
+    /// Where the keys are, by their tags.
+    places: HashTable<(u32, SlotIndex)>,
+    tags: Tags,
+    /// Those that changed since the changelog was told, each once.
+    changed: Vec<SlotIndex>,
+    /// How many of them had changed before the record in flight.
+    changed_before: usize,
+    /// What was there before the record in work, the last change last.
+    before: Vec<(SlotIndex, Option<V>, i64)>,
+    /// How many keys have a value.
+    len: usize,
+    /// Where `cool` goes on.
+    next: usize,
+}
+
+struct Slot<V> {
+    key: SmallKey,
+    value: Option<V>,
+    time: i64,
+    is_changed: bool,
+    /// Whether the changelog has a value for the key.
+    is_logged: bool,
+    /// Whether somebody has looked for it since `cool` came by.
+    is_used: bool,
+}
+
+impl<V> Default for KeyValueStore<V> {
+    fn default() -> Self {
+        Self {
+            slots: Vec::new(),
+            free: Vec::new(),
+            places: HashTable::new(),
+            tags: Tags::default(),
+            changed: Vec::new(),
+            changed_before: 0,
+            before: Vec::new(),
+            len: 0,
+            next: 0,
+        }
+    }
+}
+
+impl<V: Clone> KeyValueStore<V> {
+    pub(crate) fn len(&self) -> usize {
+        self.len
+    }
+
+    pub(crate) fn get(&self, key: &[u8]) -> Option<(&V, i64)> {
+        let slot = &self.slots[self.find(key)? as usize];
+        slot.value.as_ref().map(|value| (value, slot.time))
+    }
+
+    /// How many places there are, used or not.
+    pub(crate) fn places(&self) -> usize {
+        self.slots.len()
+    }
+
+    /// The key and its value at a place, if it is used.
+    pub(crate) fn at(&self, place: usize) -> Option<(&[u8], &V, i64)> {
+        let slot = self.slots.get(place)?;
+        Some((&slot.key, slot.value.as_ref()?, slot.time))
+    }
+
+    /// Every key with its value.
+    pub(crate) fn all(&self) -> impl Iterator<Item = (&[u8], &V, i64)> {
+        (0..self.places()).filter_map(|place| self.at(place))
+    }
+
+    /// The keys that the changelog has a value for.
+    pub(crate) fn logged(&self) -> impl Iterator<Item = &[u8]> {
+        self.slots.iter().filter(|slot| slot.is_logged).map(|slot| &*slot.key)
+    }
+
+    /// Changes the value of a key, which begins with `first`. Its time becomes the later of the two.
+    pub(crate) fn update(
+        &mut self,
+        key: &[u8],
+        time: i64,
+        first: impl FnOnce() -> V,
+        change: impl FnOnce(&mut V),
+    ) -> (&V, i64) {
+        let place = self.place(key);
+        self.touch(place);
+        let slot = &mut self.slots[place as usize];
+        let old = slot.value.clone();
+        self.len += usize::from(old.is_none());
+        // When something was removed says nothing of what comes in its place.
+        let last = if old.is_some() { slot.time } else { i64::MIN };
+        self.before.push((place, old, slot.time));
+        slot.time = last.max(time);
+        let value = slot.value.get_or_insert_with(first);
+        change(value);
+        (value, slot.time)
+    }
+
+    /// Puts a value in the place of another, or removes it. Gives the one that was there.
+    pub(crate) fn replace(&mut self, key: &[u8], time: i64, value: Option<V>) -> Option<&V> {
+        let place = match self.find(key) {
+            Some(place) => place,
+            None if value.is_none() => return None,
+            None => self.place(key),
+        };
+        self.touch(place);
+        let slot = &mut self.slots[place as usize];
+        self.len += usize::from(value.is_some());
+        let old = std::mem::replace(&mut slot.value, value);
+        self.len -= usize::from(old.is_some());
+        let before = (place, old, slot.time);
+        slot.time = time;
+        self.before.push_mut(before).1.as_ref()
+    }
+
+    /// The value that the latest change of the current record replaced.
+    pub(crate) fn previous(&self) -> Option<&V> {
+        self.before.last()?.1.as_ref()
+    }
+
+    /// The record in work has succeeded.
+    pub(crate) fn keep(&mut self) {
+        self.before.clear();
+        self.changed_before = self.changed.len();
+    }
+
+    /// Takes back what has changed since the last record succeeded.
+    pub(crate) fn undo(&mut self) {
+        while let Some((place, value, time)) = self.before.pop() {
+            let slot = &mut self.slots[place as usize];
+            self.len += usize::from(value.is_some());
+            self.len -= usize::from(slot.value.is_some());
+            (slot.value, slot.time) = (value, time);
+        }
+        // The changelog has these values already, and may no longer accept them. An empty slot stays listed until it is freed.
+        for place in self.changed.split_off(self.changed_before) {
+            let slot = &mut self.slots[place as usize];
+            slot.is_changed = slot.value.is_none();
+            self.changed.extend(slot.is_changed.then_some(place));
+        }
+        self.changed_before = self.changed.len();
+    }
+
+    /// Hands on the values that the record in flight has set.
+    pub(crate) fn uncommitted(&self, mut tell: impl FnMut(&[u8], Option<&V>, i64)) {
+        let values = self.before.iter().filter_map(|(place, ..)| self.at(*place as usize));
+        values.for_each(|(key, value, time)| tell(key, Some(value), time));
+    }
+
+    /// Hands on every key that has changed since this was last called, with what it has now. Keys without a value are
+    /// forgotten.
+    pub(crate) fn changes(&mut self, mut tell: impl FnMut(&[u8], Option<&V>, i64)) {
+        debug_assert!(self.before.is_empty(), "no record is in work");
+        self.changed_before = 0;
+        for place in std::mem::take(&mut self.changed) {
+            let slot = &mut self.slots[place as usize];
+            slot.is_changed = false;
+            if slot.value.is_some() || slot.is_logged {
+                tell(&slot.key, slot.value.as_ref(), slot.time);
+            }
+            slot.is_logged = slot.value.is_some();
+            if slot.value.is_none() {
+                self.forget(place);
+            }
+        }
+    }
+
+    /// Hands on every key that has a value.
+    pub(crate) fn tell_all(&self, mut tell: impl FnMut(&[u8], Option<&V>, i64)) {
+        self.all().for_each(|(key, value, time)| tell(key, Some(value), time));
+    }
+
+    /// Whether a key has a place, with a value or without.
+    pub(crate) fn has(&self, key: &[u8]) -> bool {
+        self.find(key).is_some()
+    }
+
+    /// The same of a key that is about to be used: it is not let go of next.
+    pub(crate) fn knows(&mut self, key: &[u8]) -> bool {
+        let place = self.find(key);
+        if let Some(place) = place {
+            self.slots[place as usize].is_used = true;
+        }
+        place.is_some()
+    }
+
+    /// Lets go of values that nobody has looked for in a while, until only so many are left. The changelog has all of them.
+    pub(crate) fn cool(&mut self, most: usize) {
+        while self.len > most {
+            self.next = (self.next + 1) % self.slots.len();
+            let slot = &mut self.slots[self.next];
+            if slot.value.is_some() && !std::mem::take(&mut slot.is_used) {
+                slot.value = None;
+                self.len -= 1;
+                self.forget(numbered(self.next));
+            }
+        }
+    }
+
+    /// Makes room for so many keys.
+    pub(crate) fn expect(&mut self, keys: usize) {
+        self.slots.reserve(keys);
+        self.places.reserve(keys, |(tag, _)| hash(*tag));
+    }
+
+    /// Puts what the changelog says.
+    pub(crate) fn restore(&mut self, key: &[u8], value: Option<V>, time: i64) {
+        let Some(value) = value else {
+            if let Some(place) = self.find(key) {
+                self.len -= usize::from(self.slots[place as usize].value.take().is_some());
+                self.forget(place);
+            }
+            return;
+        };
+        let place = self.place(key);
+        let slot = &mut self.slots[place as usize];
+        self.len += usize::from(slot.value.is_none());
+        (slot.value, slot.time, slot.is_logged) = (Some(value), time, true);
+    }
+
+    /// Adds a key that has no place, as the changelog says. It is found once [`Self::index`] was called.
+    pub(crate) fn append(&mut self, key: &[u8], value: V, time: i64) {
+        let slot =
+            Slot { key: key.into(), value: Some(value), time, is_changed: false, is_logged: true, is_used: true };
+        self.slots.push(slot);
+        self.len += 1;
+    }
+
+    /// Lets all keys be found that were appended.
+    ///
+    /// Those that are near each other in the index enter it together: one after the other as they come, each would wait for
+    /// memory that no cache has.
+    pub(crate) fn index(&mut self) {
+        let first = self.places.len() + self.free.len();
+        let count = self.slots.len() - first;
+        self.places.reserve(count, |(tag, _)| hash(*tag));
+        // It begins to look for a key where the lowest bits say.
+        let shift = self.places.capacity().next_power_of_two().ilog2().saturating_sub(REGIONS.ilog2());
+        let room = count / REGIONS + count / REGIONS / 8;
+        let mut regions: Vec<_> = std::iter::repeat_with(|| Vec::with_capacity(room)).take(REGIONS).collect();
+        for (place, slot) in self.slots.iter().enumerate().skip(first) {
+            let tag = self.tags.of(&slot.key);
+            regions[(tag >> shift) as usize % REGIONS].push((tag, numbered(place)));
+        }
+        for (tag, place) in regions.into_iter().flatten() {
+            self.places.insert_unique(hash(tag), (tag, place), |(tag, _)| hash(*tag));
+        }
+    }
+
+    fn find(&self, key: &[u8]) -> Option<SlotIndex> {
+        self.find_tagged(self.tags.of(key), key)
+    }
+
+    fn find_tagged(&self, tag: u32, key: &[u8]) -> Option<SlotIndex> {
+        let is_it = |(other, place): &(u32, SlotIndex)| *other == tag && *self.slots[*place as usize].key == *key;
+        self.places.find(hash(tag), is_it).map(|(_, place)| *place)
+    }
+
+    /// The place of a key, which is made if it has none.
+    fn place(&mut self, key: &[u8]) -> SlotIndex {
+        let tag = self.tags.of(key);
+        if let Some(place) = self.find_tagged(tag, key) {
+            return place;
+        }
+        let slot =
+            Slot { key: key.into(), value: None, time: i64::MIN, is_changed: false, is_logged: false, is_used: true };
+        let place = match self.free.pop() {
+            Some(place) => {
+                self.slots[place as usize] = slot;
+                place
+            }
+            None => {
+                self.slots.push(slot);
+                numbered(self.slots.len() - 1)
+            }
+        };
+        self.places.insert_unique(hash(tag), (tag, place), |(tag, _)| hash(*tag));
+        place
+    }
+
+    fn touch(&mut self, place: SlotIndex) {
+        let slot = &mut self.slots[place as usize];
+        if !slot.is_changed {
+            slot.is_changed = true;
+            self.changed.push(place);
+        }
+    }
+
+    fn forget(&mut self, place: SlotIndex) {
+        let slot = &mut self.slots[place as usize];
+        slot.is_logged = false;
+        let key = std::mem::take(&mut slot.key);
+        let tag = self.tags.of(&key);
+        if let Ok(entry) = self.places.find_entry(hash(tag), |found| *found == (tag, place)) {
+            entry.remove();
+        }
+        self.free.push(place);
+    }
+}
+
+fn numbered(place: usize) -> SlotIndex {
+    SlotIndex::try_from(place).expect("a partition has fewer than 4 billion keys")
+}
+
+impl<V> fmt::Debug for KeyValueStore<V> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Slots").field("len", &self.len).finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use super::*;
+
+    fn told(slots: &mut KeyValueStore<i64>) -> Vec<(String, Option<i64>, i64)> {
+        let mut told = Vec::new();
+        slots.changes(|key, value, time| {
+            told.push((String::from_utf8_lossy(key).into_owned(), value.copied(), time));
+        });
+        told
+    }
+
+    fn add(slots: &mut KeyValueStore<i64>, key: &str, time: i64, amount: i64) -> i64 {
+        *slots.update(key.as_bytes(), time, || 0, |value| *value += amount).0
+    }
+
+    #[test]
+    fn tells_the_last_value_of_each_key_once() {
+        let mut slots = KeyValueStore::default();
+        assert_eq!([1, 2, 3].map(|amount| add(&mut slots, "a", 10 - amount, amount)), [1, 3, 6]);
+        add(&mut slots, "b", 5, 1);
+        slots.keep();
+        assert_eq!(told(&mut slots), [("a".to_owned(), Some(6), 9), ("b".to_owned(), Some(1), 5)]);
+        assert_eq!(told(&mut slots), []);
+    }
+
+    #[test]
+    fn a_record_that_failed_leaves_no_trace() {
+        let mut slots = KeyValueStore::default();
+        add(&mut slots, "a", 1, 1);
+        slots.keep();
+        add(&mut slots, "a", 7, 10);
+        add(&mut slots, "a", 8, 10);
+        slots.replace(b"a", 9, None);
+        add(&mut slots, "b", 9, 1);
+        slots.undo();
+        assert_eq!((slots.len(), slots.get(b"a"), slots.get(b"b")), (1, Some((&1, 1)), None));
+        assert_eq!(told(&mut slots), [("a".to_owned(), Some(1), 1)]);
+        add(&mut slots, "a", 9, 10);
+        slots.undo();
+        assert_eq!(told(&mut slots), [], "the value that the changelog has is not written again");
+    }
+
+    #[test]
+    fn tells_of_a_removal_only_where_the_changelog_has_the_key() {
+        let mut slots = KeyValueStore::default();
+        add(&mut slots, "a", 1, 1);
+        slots.replace(b"a", 2, None);
+        slots.keep();
+        assert_eq!(told(&mut slots), []);
+        slots.restore(b"a", Some(4), 3);
+        assert_eq!(slots.replace(b"a", 5, None), Some(&4));
+        slots.keep();
+        assert_eq!(told(&mut slots), [("a".to_owned(), None, 5)]);
+        assert_eq!(slots.len(), 0);
+    }
+
+    #[test]
+    fn places_are_used_again() {
+        let mut slots = KeyValueStore::default();
+        for round in 0..100 {
+            add(&mut slots, &round.to_string(), round, 1);
+            slots.keep();
+            told(&mut slots);
+            slots.replace(round.to_string().as_bytes(), round, None);
+            slots.keep();
+            told(&mut slots);
+        }
+        assert_eq!((slots.len(), slots.slots.len()), (0, 1));
+    }
+
+    /// Numbers that look random and are the same each time.
+    fn dice(seed: u64) -> impl FnMut(u64) -> u64 {
+        let mut state = seed;
+        move |sides| {
+            state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+            (state >> 33) % sides
+        }
+    }
+
+    #[test]
+    fn what_a_file_had_is_found_changed_and_forgotten_like_anything_else() {
+        for seed in 0..40 {
+            let (mut slots, mut map, mut dice) = (KeyValueStore::default(), BTreeMap::new(), dice(seed));
+            let count = [0, 1, 7, 300, 5000][usize::try_from(dice(5)).unwrap()];
+            // What a file says of their number can be wrong.
+            slots.expect(usize::try_from(dice(2 * count + 1)).unwrap());
+            // Some keys are too long for a word.
+            let key = |number: u64| format!("{number:0width$}", width = if number.is_multiple_of(3) { 30 } else { 1 });
+            for number in 0..count {
+                let time = i64::try_from(dice(100)).unwrap();
+                slots.append(key(number).as_bytes(), number, time);
+                map.insert(key(number).into_bytes(), (number, time));
+            }
+            slots.index();
+            for step in 0..2000 {
+                let (key, time) = (key(dice(count + 20)).into_bytes(), i64::try_from(dice(100)).unwrap());
+                let found = slots.get(&key).map(|(value, time)| (*value, time));
+                assert_eq!((found, slots.len()), (map.get(&key).copied(), map.len()), "seed {seed}, step {step}");
+                // First comes what the changelog has had since, and then the records.
+                match dice(3) + if step < 500 { 0 } else { 2 } {
+                    0 => {
+                        slots.restore(&key, None, time);
+                        map.remove(&key);
+                    }
+                    1 | 2 if step < 500 => {
+                        slots.restore(&key, Some(step), time);
+                        map.insert(key, (step, time));
+                    }
+                    2 => {
+                        slots.replace(&key, time, None);
+                        map.remove(&key);
+                    }
+                    3 => {
+                        slots.update(&key, time, || 0, |value| *value += step);
+                        slots.undo();
+                    }
+                    _ => {
+                        slots.update(&key, time, || 0, |value| *value += step);
+                        let (value, last) = map.entry(key).or_insert((0, time));
+                        (*value, *last) = (*value + step, time.max(*last));
+                    }
+                }
+                slots.keep();
+                if dice(9) == 0 {
+                    slots.changes(|key, value, time| {
+                        assert_eq!(map.get(key), value.map(|value| (*value, time)).as_ref(), "seed {seed}");
+                    });
+                }
+            }
+            let all: BTreeMap<_, _> = slots.all().map(|(key, value, time)| (key.to_vec(), (*value, time))).collect();
+            assert_eq!(all, map, "seed {seed}");
+        }
+    }
+}

@@ -1,0 +1,447 @@
+//! How state comes back when a partition does: from a copy of this instance or a file of this machine if there is one, and from the
+//! changelogs.
+//!
+//! A changelog is read up to its end as it was when the partition came, transactions that are still open included: they are
+//! waited for. The offsets of the partition's sources are those of the last commit, and so is then the state.
+
+use std::collections::{HashMap, HashSet};
+use std::io;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::{Duration, Instant};
+
+use rdkafka::Statistics;
+use rdkafka::client::ClientContext;
+use rdkafka::config::{ClientConfig, RDKafkaLogLevel};
+use rdkafka::consumer::{BaseConsumer, Consumer as _, ConsumerContext};
+use rdkafka::error::{KafkaError, RDKafkaErrorCode};
+use tokio::sync::Semaphore;
+use tokio::task::yield_now;
+use tokio::time::timeout;
+
+use super::changelog::Changelogs;
+use super::changelog_reader::{ChangelogSource, ChangelogStream, KafkaChangelogs, LogExtent};
+use super::snapshot::{ChangelogPosition, Snapshot, Snapshots};
+use super::standby::Replica;
+use super::store::{IncompatibleState, Store};
+use crate::client::config;
+use crate::engine::partition_state::PartitionState;
+use crate::engine::worker::TaskContext;
+use crate::librdkafka::{TopicId, TopicIds};
+use crate::service::backoff::Backoff;
+use crate::service::readiness::{Need, Readiness};
+use crate::service::{ServiceError, Shutdown};
+use crate::streams::checkpoint::{CheckpointGuard, LogIdentity, TaskCheckpoint};
+use crate::streams::sub_topology::State;
+use crate::streams::watermark::checkpoint::Checkpointed;
+
+/// How many partitions read their changelogs at a time: each has a client of its own.
+const AT_A_TIME: usize = 4;
+/// How many records of a file are taken at once.
+const TAKEN: usize = 1000;
+/// How long one question to the cluster may take.
+pub(crate) const PATIENCE: Duration = Duration::from_secs(10);
+/// How often it is told how far the reading is.
+const REPORTS: Duration = Duration::from_secs(1);
+
+/// Up to where a state contains its changelogs; nothing is said of one without an end.
+pub(crate) type RestorePositions = Vec<(&'static str, ChangelogPosition)>;
+
+/// What a restore has found. It is empty if the lane was halted, or if the changelogs are in memory.
+#[derive(Debug, Default)]
+pub(crate) struct Restored {
+    pub(crate) marks: RestorePositions,
+    /// One for each store.
+    pub(crate) logs: Vec<LogIdentity>,
+}
+
+/// How the changelogs of a cluster are read.
+pub(crate) struct ClusterChangelogs {
+    /// None where the cluster is a model.
+    config: Option<ClientConfig>,
+    origin: Box<dyn ChangelogSource>,
+    pub(crate) snapshots: Option<Arc<Snapshots>>,
+    /// The end of a service that follows what other instances keep.
+    pub(crate) stands_by: Option<Shutdown>,
+    pub(crate) guard: Option<Arc<CheckpointGuard>>,
+    permits: Semaphore,
+    readiness: Arc<Readiness>,
+    /// How many partitions wait for their state.
+    waiting: AtomicUsize,
+}
+
+impl ClusterChangelogs {
+    pub(crate) fn new(config: ClientConfig, snapshots: Option<Arc<Snapshots>>, readiness: Arc<Readiness>) -> Self {
+        let origin = KafkaChangelogs { config: config.clone() };
+        Self { config: Some(config), ..Self::of(Box::new(origin), snapshots, readiness) }
+    }
+
+    /// One whose changelogs are there.
+    pub(crate) fn of(
+        origin: Box<dyn ChangelogSource>,
+        snapshots: Option<Arc<Snapshots>>,
+        readiness: Arc<Readiness>,
+    ) -> Self {
+        let (config, permits, waiting) = (None, Semaphore::new(AT_A_TIME), AtomicUsize::new(0));
+        Self { config, origin, snapshots, stands_by: None, guard: None, permits, readiness, waiting }
+    }
+
+    /// Follows what other instances keep until the service ends.
+    pub(crate) fn standing_by(self, ending: Shutdown) -> Self {
+        Self { stands_by: Some(ending), ..self }
+    }
+
+    /// Lets its tasks write and verify checkpoints with `guard`.
+    pub(crate) fn with(self, guard: Option<Arc<CheckpointGuard>>) -> Self {
+        Self { guard, ..self }
+    }
+
+    pub(crate) fn config(&self) -> Option<&ClientConfig> {
+        self.config.as_ref()
+    }
+
+    fn is_waited_for(&self) {
+        self.readiness.waits(Need::State, "reading what the flow keeps");
+    }
+}
+
+/// The settings of a consumer for one that reads what is there as fast as it can.
+pub(crate) fn reading_whole(mut config: ClientConfig) -> ClientConfig {
+    config
+        .set("enable.auto.commit", "false")
+        .set("enable.partition.eof", "true")
+        .set("statistics.interval.ms", "0")
+        // The end of a partition is told by an answer without records, which should not take half a second.
+        .set("fetch.wait.max.ms", "10")
+        // Nobody handles anything meanwhile, so memory is for this.
+        .set("queued.min.messages", "100000")
+        .set("queued.max.messages.kbytes", "16384")
+        .set("fetch.message.max.bytes", "1048576");
+    config
+}
+
+/// A partition that waits for its state. The service is ready when there is none.
+pub(crate) struct RestoreInProgress(Arc<ClusterChangelogs>);
+
+impl RestoreInProgress {
+    /// To be called before anybody can take the partition for one that is in work.
+    pub(crate) fn begin(changelogs: &Changelogs) -> Option<Self> {
+        let Changelogs::Cluster(cluster) = changelogs else { return None };
+        cluster.waiting.fetch_add(1, Ordering::AcqRel);
+        cluster.is_waited_for();
+        Some(Self(Arc::clone(cluster)))
+    }
+}
+
+impl Drop for RestoreInProgress {
+    fn drop(&mut self) {
+        if self.0.waiting.fetch_sub(1, Ordering::AcqRel) == 1 {
+            self.0.readiness.met(Need::State);
+            // Another may have begun in between.
+            if self.0.waiting.load(Ordering::Acquire) > 0 {
+                self.0.is_waited_for();
+            }
+        }
+    }
+}
+
+/// Brings a new state to where the last commit left the partition of `lane`, unless the lane is halted before; a copy is a
+/// beginning. Says what is contained in it then.
+pub(crate) async fn restore<S: State>(
+    changelogs: &Changelogs,
+    copy: Option<Replica<Checkpointed<S>>>,
+    state: &mut Checkpointed<S>,
+    partition_state: &PartitionState,
+    task_context: &TaskContext,
+) -> Result<Restored, ServiceError> {
+    let cluster = match changelogs {
+        Changelogs::Memory(memory) => {
+            let put = |topic: &str, key: &[u8], value: Option<&[u8]>, time| {
+                of_store(state, topic, |store| store.restore(key, value, time))
+            };
+            return memory.each(partition_state.partition(), put).map(|()| Restored::default());
+        }
+        Changelogs::Cluster(cluster) => cluster,
+    };
+    let mut topics = Vec::new();
+    state.each(&mut |topic, _| topics.push(topic));
+    let _permit = tokio::select! {
+        // It is never closed.
+        permit = cluster.permits.acquire() => permit.ok(),
+        () = partition_state.halted() => return Ok(Restored::default()),
+    };
+    let (mut backoff, mut snapshots, mut contained) =
+        (Backoff::startup(), cluster.snapshots.clone(), RestorePositions::new());
+    match copy {
+        Some(copy) => (*state, contained) = (copy.state, copy.marks),
+        None => settle(state, cluster, partition_state.partition())?,
+    }
+    while !partition_state.is_halted() {
+        match Reading::begin(cluster, &topics, partition_state.partition(), (snapshots.clone(), contained.clone()))
+            .await
+        {
+            Ok(reading) => match reading.finish(state, partition_state, task_context).await? {
+                Ok(restored) => return Ok(restored),
+                Err(error) => {
+                    tracing::info!(
+                        "the changelogs are read whole, because what was there of them is of no use: {error}"
+                    );
+                    (*state, snapshots, contained) = (Checkpointed::new(), None, RestorePositions::new());
+                    settle(state, cluster, partition_state.partition())?;
+                    continue;
+                }
+            },
+            Err(error) => {
+                let reason = format!("waiting for the state of partition {}: {error}", partition_state.partition());
+                if task_context.readiness.waits(Need::State, &reason) {
+                    tracing::warn!("{reason}");
+                }
+            }
+        }
+        timeout(backoff.pause(), partition_state.halted()).await.ok();
+    }
+    Ok(Restored::default())
+}
+
+/// Gives stores that are on disk their places there.
+pub(crate) fn settle<S: State>(state: &mut S, cluster: &ClusterChangelogs, partition: i32) -> Result<(), ServiceError> {
+    let mut is_settled = true;
+    state.each(&mut |changelog, store| {
+        let path = || Some(cluster.snapshots.as_ref()?.path(changelog, partition));
+        is_settled &= store.settle(&mut { path });
+    });
+    if is_settled { Ok(()) } else { Err(ServiceError::NoStateFolder) }
+}
+
+/// Lets `put` change the store of a changelog.
+pub(crate) fn of_store<S: State>(
+    state: &mut S,
+    changelog: &str,
+    mut put: impl FnMut(&mut dyn Store) -> Result<(), IncompatibleState>,
+) -> Result<(), ServiceError> {
+    let mut outcome = Ok(());
+    state.each(&mut |own, store| {
+        if own == changelog {
+            outcome = put(store);
+        }
+    });
+    outcome.map_err(|_| ServiceError::Foreign { topic: changelog.to_owned() })
+}
+
+/// Passes the client's log on.
+pub(crate) struct QuietContext;
+
+impl ClientContext for QuietContext {
+    fn log(&self, level: RDKafkaLogLevel, facility: &str, line: &str) {
+        config::log_line(level, facility, line);
+    }
+
+    fn error(&self, _: KafkaError, reason: &str) {
+        tracing::debug!(target: "kafka", "{reason}");
+    }
+
+    /// The library would write them to the log.
+    fn stats(&self, _: Statistics) {}
+}
+
+impl ConsumerContext for QuietContext {}
+
+pub(crate) type StandaloneConsumer = BaseConsumer<QuietContext>;
+
+/// The changelogs of one partition on their way into its state.
+struct Reading {
+    logs: Vec<ChangelogRead>,
+    /// What is contained in the state when all are read.
+    restored: Restored,
+    /// Whether the state has something before, and whether that is of other topics.
+    has_copy: bool,
+    is_outdated: bool,
+}
+
+struct ChangelogRead {
+    topic: &'static str,
+    /// What a file has of it.
+    snapshot: Option<Snapshot>,
+    /// What has come since, if anything has.
+    changes: Option<Box<dyn ChangelogStream>>,
+    /// The offset up to which it is read, and where it is.
+    end: i64,
+    next: i64,
+    /// The keys whose last values are not what the store keeps. Others may follow.
+    foreign: HashSet<Vec<u8>>,
+}
+
+impl Reading {
+    async fn begin(
+        cluster: &ClusterChangelogs,
+        topics: &[&'static str],
+        partition: i32,
+        (snapshots, contained): (Option<Arc<Snapshots>>, RestorePositions),
+    ) -> Result<Self, KafkaError> {
+        let (mut logs, mut restored, mut is_outdated) = (Vec::new(), Restored::default(), false);
+        for LogExtent { topic, id, first, end } in cluster.origin.extents(topics, partition).await? {
+            restored.logs.push(LogIdentity { topic: id, start: first });
+            restored.marks.extend(id.map(|id| (topic, ChangelogPosition { topic: id, next: end })));
+            let copied = contained.iter().find(|(of, _)| *of == topic).map(|(_, mark)| mark);
+            is_outdated |= copied
+                .is_some_and(|copied| copied.topic != id.unwrap_or_default() || !(first..=end).contains(&copied.next));
+            if first == end {
+                continue;
+            }
+            let files = snapshots.as_ref().filter(|_| contained.is_empty());
+            let snapshot = id.zip(files).and_then(|(id, all)| all.open(topic, partition, id));
+            let snapshot = snapshot.filter(|snapshot| (first..=end).contains(&snapshot.next));
+            let next = snapshot.as_ref().map(|snapshot| snapshot.next).or(copied.map(|copied| copied.next));
+            let next = next.unwrap_or(first);
+            logs.push(ChangelogRead { topic, snapshot, changes: None, end, next, foreign: HashSet::new() });
+        }
+        let mut unread: Vec<&mut ChangelogRead> = logs.iter_mut().filter(|log| log.next < log.end).collect();
+        if !unread.is_empty() {
+            let from = unread.iter().map(|log| (log.topic, log.next)).collect();
+            let opened = cluster.origin.open(from, partition).await?;
+            unread.iter_mut().zip(opened).for_each(|(log, changes)| log.changes = Some(changes));
+        }
+        Ok(Self { logs, restored, has_copy: !contained.is_empty(), is_outdated })
+    }
+
+    /// The inner error is that of a file or a copy: the state is torn then.
+    async fn finish<S: State>(
+        mut self,
+        state: &mut Checkpointed<S>,
+        partition_state: &PartitionState,
+        task_context: &TaskContext,
+    ) -> Result<io::Result<Restored>, ServiceError> {
+        if self.is_outdated {
+            return Ok(Err(io::Error::other("their topics were made anew")));
+        }
+        let (began, mut found, mut read) = (Instant::now(), 0, 0);
+        for log in &mut self.logs {
+            if let Some(snapshot) = log.snapshot.take() {
+                match load(snapshot, log.topic, state, partition_state).await? {
+                    Ok(records) => found += records,
+                    Err(error) => return Ok(Err(error)),
+                }
+            }
+            read += log.read(state, partition_state, task_context).await?;
+        }
+        if partition_state.is_halted() {
+            return Ok(Ok(Restored::default()));
+        }
+        // A file or a copy would hide what a changelog has lost, until an instance without one gets the partition.
+        if (found > 0 || self.has_copy) && !TaskCheckpoint::is_current(state, &self.restored.logs) {
+            return Ok(Err(io::Error::other("records of the changelogs were deleted since")));
+        }
+        if found + read > 0 || self.has_copy {
+            let (partition, took) = (partition_state.partition(), began.elapsed());
+            let before = match found {
+                0 if self.has_copy => "a copy and ".to_owned(),
+                0 => String::new(),
+                found => format!("{found} keys from files and "),
+            };
+            tracing::info!(partition, "the state is back: {before}{read} changes in {took:?}");
+        }
+        Ok(Ok(self.restored))
+    }
+}
+
+/// Puts what a file has. Says how many records that were.
+async fn load<S: State>(
+    mut snapshot: Snapshot,
+    topic: &str,
+    state: &mut S,
+    partition_state: &PartitionState,
+) -> Result<io::Result<u64>, ServiceError> {
+    let (mut records, mut outcome) = (0, Ok(true));
+    of_store(state, topic, |store| {
+        store.expect(snapshot.keys);
+        Ok(())
+    })?;
+    while matches!(outcome, Ok(true)) && !partition_state.is_halted() {
+        of_store(state, topic, |store| {
+            for _ in 0..TAKEN {
+                match snapshot.next() {
+                    Ok(Some(entry)) => {
+                        if store.load(entry.key, entry.value, entry.time).is_err() {
+                            outcome = Err(io::Error::other("another version of the flow has written it"));
+                            break;
+                        }
+                    }
+                    end => {
+                        outcome = end.map(|_| false);
+                        break;
+                    }
+                }
+                records += 1;
+            }
+            Ok(())
+        })?;
+        yield_now().await;
+    }
+    of_store(state, topic, |store| {
+        store.loaded();
+        Ok(())
+    })?;
+    Ok(outcome.map(|_| records))
+}
+
+impl ChangelogRead {
+    /// Puts what is there until the end. Says how many records that were.
+    async fn read<S: State>(
+        &mut self,
+        state: &mut S,
+        partition_state: &PartitionState,
+        task_context: &TaskContext,
+    ) -> Result<u64, ServiceError> {
+        let (mut reported, mut records) = (Instant::now(), 0);
+        while self.next < self.end && !partition_state.is_halted() {
+            let before = self.next;
+            records += self.take(state)?;
+            if reported.elapsed() > REPORTS {
+                reported = Instant::now();
+                let Self { topic, next, end, .. } = self;
+                task_context.readiness.waits(Need::State, format!("reading `{topic}`: at {next} of {end}"));
+            }
+            if self.next > before {
+                // Other partitions have this thread as well.
+                yield_now().await;
+            } else if let Some(changes) = &self.changes {
+                tokio::select! {
+                    () = partition_state.halted() => {}
+                    _ = timeout(REPORTS, changes.filled()) => {}
+                }
+            }
+        }
+        if self.foreign.is_empty() || partition_state.is_halted() {
+            return Ok(records);
+        }
+        Err(ServiceError::Foreign { topic: self.topic.to_owned() })
+    }
+
+    /// Puts what is there.
+    fn take<S: State>(&mut self, state: &mut S) -> Result<u64, ServiceError> {
+        let Self { topic, changes: Some(changes), next, foreign, .. } = self else { return Ok(0) };
+        let mut records = 0;
+        of_store(state, topic, |store| {
+            let come = changes.take(&mut |key, value, time| {
+                records += 1;
+                if store.restore(key, value, time).is_err() {
+                    foreign.insert(key.to_vec());
+                } else if !foreign.is_empty() {
+                    foreign.remove(key);
+                }
+            });
+            *next = come.map_or(*next, |come| come.max(*next));
+            Ok(())
+        })?;
+        Ok(records)
+    }
+}
+
+/// What the cluster knows topics by. Older ones know nothing but their names.
+pub(crate) fn ids(client: &StandaloneConsumer, topics: &[&str]) -> Result<HashMap<String, TopicId>, KafkaError> {
+    let described = TopicIds::fetch(client.client(), topics, PATIENCE);
+    if described.len() < topics.len() {
+        return Err(KafkaError::MetadataFetch(RDKafkaErrorCode::OperationTimedOut));
+    }
+    Ok(described.into_iter().filter_map(|(topic, id)| Some((topic, id.filter(|id| *id != (0, 0))?))).collect())
+}

@@ -1,0 +1,70 @@
+//! A topic from its first record to its end, for whoever reads it once.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use rdkafka::config::{ClientConfig, FromClientConfigAndContext as _};
+use rdkafka::consumer::Consumer as _;
+use rdkafka::error::{KafkaError, RDKafkaErrorCode};
+use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
+use tokio::time::timeout;
+
+use super::restore::{QuietContext, StandaloneConsumer};
+use crate::librdkafka::{Batch, PartitionQueue};
+use crate::service::Service;
+use crate::streams::operator::global_table::follow::{count, ended};
+
+/// How many records are taken at once.
+const TAKEN: usize = 1000;
+/// How long nobody looks after a partition where nothing comes.
+const IDLE: Duration = Duration::from_secs(1);
+
+/// Partitions that are read one after the other, while the next ones are fetched.
+pub(crate) struct TopicScanner {
+    client: Arc<StandaloneConsumer>,
+    /// The last one first.
+    queues: Vec<PartitionQueue>,
+}
+
+impl TopicScanner {
+    /// Begins with the partitions that `of` chooses of so many.
+    pub(crate) async fn open(
+        config: ClientConfig,
+        topic: &'static str,
+        of: impl FnOnce(i32) -> Vec<i32> + Send + 'static,
+    ) -> Result<Self, KafkaError> {
+        let opened = tokio::task::spawn_blocking(move || {
+            let client = Arc::new(StandaloneConsumer::from_config_and_context(&config, QuietContext)?);
+            let partitions = of(count(&client, topic)?);
+            let mut all = TopicPartitionList::new();
+            for partition in &partitions {
+                all.add_partition_offset(topic, *partition, Offset::Beginning)?;
+            }
+            let queues =
+                partitions.iter().rev().filter_map(|partition| PartitionQueue::open(&client, topic, *partition));
+            let queues = queues.collect();
+            client.assign(&all)?;
+            Ok(Self { client, queues })
+        });
+        ended(opened).await
+    }
+
+    /// The next records; none at the end, and when the service ends.
+    pub(crate) async fn next(&mut self, service: &Service) -> Option<Batch> {
+        while !service.ending().is_set() {
+            self.client.poll(Duration::ZERO);
+            let queue = self.queues.last()?;
+            let batch = queue.take(TAKEN);
+            if batch.len() == 0 {
+                timeout(IDLE, queue.filled()).await.ok();
+                continue;
+            }
+            let ends = |error| error == Some(RDKafkaErrorCode::PartitionEOF);
+            if (0..batch.len()).filter_map(|index| batch.get(index)).any(|record| ends(record.error())) {
+                self.queues.pop();
+            }
+            return Some(batch);
+        }
+        None
+    }
+}

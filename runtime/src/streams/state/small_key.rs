@@ -1,0 +1,57 @@
+//! The bytes of a key. Most keys are short, and have no memory of their own then: one is found without a look elsewhere.
+
+use std::ops::Deref;
+
+/// How long a key can be without memory of its own: what makes a [`SmallKey`] 24 bytes.
+const SHORT: usize = 22;
+
+/// Some bytes that do not change.
+#[derive(Clone)]
+pub(crate) enum SmallKey {
+    Short { length: u8, bytes: [u8; SHORT] },
+    Long(Box<[u8]>),
+}
+
+impl Default for SmallKey {
+    fn default() -> Self {
+        Self::Short { length: 0, bytes: [0; SHORT] }
+    }
+}
+
+impl From<&[u8]> for SmallKey {
+    fn from(word: &[u8]) -> Self {
+        let mut bytes = [0; SHORT];
+        match (bytes.get_mut(..word.len()), u8::try_from(word.len())) {
+            (Some(place), Ok(length)) => {
+                place.copy_from_slice(word);
+                Self::Short { length, bytes }
+            }
+            _ => Self::Long(word.into()),
+        }
+    }
+}
+
+impl Deref for SmallKey {
+    type Target = [u8];
+
+    fn deref(&self) -> &[u8] {
+        match self {
+            Self::Short { length, bytes } => &bytes[..usize::from(*length)],
+            Self::Long(word) => word,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn is_what_it_was_made_of() {
+        assert_eq!(size_of::<SmallKey>(), 24);
+        for length in [0, 1, SHORT, SHORT + 1, 300] {
+            let word: Vec<u8> = (0..=255).cycle().take(length).collect();
+            assert_eq!(*SmallKey::from(word.as_slice()), *word);
+        }
+    }
+}

@@ -1,0 +1,197 @@
+//! Claims about files of state: what comes back from them, and which are passed over.
+
+use std::collections::BTreeMap;
+
+use super::*;
+use crate::schema::format::Utf8;
+use crate::streams::operator::dedupe::Deduplicate;
+use crate::streams::operator::sessions::{SessionWindows, Sessions};
+use crate::streams::operator::sliding::{Sliding, SlidingWindows};
+use crate::streams::operator::stream_join::{Join, JoinWindow, StreamJoin};
+use crate::streams::operator::suppress::{SuppressBuffer, SuppressConfig};
+use crate::streams::operator::table::Table;
+use crate::streams::operator::timers::Timers;
+use crate::streams::operator::versioned_table::VersionedTable;
+use crate::streams::operator::window::TimeWindows;
+use crate::streams::operator::windowed::Windows;
+
+const TOPIC: TopicId = (3, 4);
+const TIMES: [(i64, &str); 5] = [(1, "a"), (12, "b"), (14, "a"), (13, ""), (20, "b")];
+
+/// A path that no other test has, without a file.
+fn path(test: &str) -> PathBuf {
+    let path = std::env::temp_dir().join(format!("snapshot-{test}-{}", std::process::id()));
+    fs::remove_file(&path).ok();
+    path
+}
+
+fn mark(next: i64) -> ChangelogPosition {
+    ChangelogPosition { topic: TOPIC, next }
+}
+
+/// Everything that a store would tell its changelog.
+fn all(store: &mut dyn Store) -> BTreeMap<Vec<u8>, (Option<Vec<u8>>, i64)> {
+    let mut all = BTreeMap::new();
+    store.all(&mut |key, value, time| {
+        all.insert(key.to_vec(), (value.map(<[u8]>::to_vec), time));
+    });
+    all
+}
+
+/// Puts what a file has. Says where the changelog goes on.
+fn read(path: &Path, store: &mut dyn Store) -> io::Result<i64> {
+    let mut snapshot = Snapshot::open(path, TOPIC)?;
+    while let Some(entry) = snapshot.next()? {
+        store.load(entry.key, entry.value, entry.time).expect("it is of the same form");
+    }
+    store.loaded();
+    Ok(snapshot.next)
+}
+
+/// Claims that a store comes back that has seen all `TIMES`.
+fn comes_back<S: Store>(name: &str, new: impl Fn() -> S, see: impl Fn(&mut S, i64, &'static str)) {
+    let (path, mut store, mut again) = (path(name), new(), new());
+    for (time, key) in TIMES {
+        see(&mut store, time, key);
+        store.keep();
+    }
+    write(&path, mark(7), &mut store).expect("the file can be written");
+    assert_eq!(read(&path, &mut again).expect("it is whole"), 7, "{name}");
+    assert!(!store.is_empty(), "{name}");
+    assert_eq!((again.len(), all(&mut again)), (store.len(), all(&mut store)), "{name}");
+    fs::remove_file(path).expect("it is there");
+}
+
+#[test]
+fn every_kind_of_store_comes_back() {
+    comes_back(
+        "table",
+        || Table::<Utf8, i64>::new(1),
+        |table, time, key| {
+            table.replace(key, time, Some(time));
+        },
+    );
+    let pace = TimeWindows { size: 10, every: 5, grace: 5 };
+    comes_back(
+        "windows",
+        || Windows::<Utf8, i64>::new(1, pace),
+        |windows, time, key| {
+            for window in windows.of(time) {
+                windows.update(key, window, time, |sum| *sum += time);
+            }
+        },
+    );
+    comes_back(
+        "sessions",
+        || Sessions::<Utf8, i64>::new(1, SessionWindows { gap: 9, grace: 5 }),
+        |sessions, time, key| {
+            for window in sessions.of(key, time, |all, one| *all += one) {
+                sessions.update(key, window, time, |sum| *sum += time);
+            }
+        },
+    );
+    comes_back(
+        "sliding",
+        || Sliding::<Utf8, i64>::new(1, SlidingWindows { reach: 9, grace: 5 }),
+        |sliding, time, key| {
+            for window in sliding.of(key, time) {
+                sliding.update(key, window, time, |sum| *sum += time);
+            }
+        },
+    );
+    comes_back(
+        "once",
+        || Deduplicate::<Utf8>::new(1, 20),
+        |once, time, key| {
+            once.is_first(key, time);
+        },
+    );
+    comes_back(
+        "timers",
+        || Timers::<Utf8, i64>::new(1),
+        |timers, time, key| {
+            timers.pass(time);
+            let mut turn = timers.turn::<()>(key, time);
+            turn.value = Some(time);
+            turn.stage.wake_at(100);
+            timers.put(key, turn).for_each(drop);
+        },
+    );
+    comes_back(
+        "versions",
+        || VersionedTable::<Utf8, i64>::new(1, 100),
+        |rows, time, key| {
+            rows.change(key, time, Some(1));
+        },
+    );
+    let within = JoinWindow { before: 5, after: 5, grace: 5 };
+    comes_back(
+        "pairs",
+        || StreamJoin::<Utf8, i64, i64>::new(1, within, Join::Left),
+        |pairs, time, key| {
+            if time % 2 == 0 { pairs.left(key, time, time) } else { pairs.right(key, time, time) }.for_each(drop);
+        },
+    );
+}
+
+#[test]
+fn a_file_says_what_time_it_is_though_it_has_nothing_else() {
+    let (path, hold) = (path("time"), SuppressConfig { wait: 10, most: 100 });
+    let (mut held, mut again) = (SuppressBuffer::<Utf8, i64>::new(1, hold), SuppressBuffer::<Utf8, i64>::new(1, hold));
+    held.put("a", 0, Some(1));
+    held.put("a", 100, Some(2));
+    assert!(held.next_due().is_some());
+    held.keep();
+    write(&path, mark(7), &mut held).expect("the file can be written");
+    read(&path, &mut again).expect("it is whole");
+    again.put("b", 50, Some(1));
+    assert_eq!(again.next_due().map(|told| told.time), Some(50));
+    fs::remove_file(path).expect("it is there");
+}
+
+#[test]
+fn names_with_dots_do_not_get_into_each_others_way() {
+    let names = ["shop.v1-counts-0", "shop.v1-counts-1"].map(|name| beside(Path::new(name), "new"));
+    assert_eq!(
+        names.each_ref().map(|name| name.to_str()),
+        [Some("shop.v1-counts-0.new"), Some("shop.v1-counts-1.new")]
+    );
+}
+
+#[test]
+fn a_file_that_is_damaged_says_so() {
+    let (path, mut table) = (path("damaged"), Table::<Utf8, i64>::new(1));
+    for (time, key) in TIMES {
+        table.replace(key, time, Some(time));
+    }
+    table.keep();
+    write(&path, mark(7), &mut table).expect("the file can be written");
+    let whole = fs::read(&path).expect("it is there");
+    // Behind the head, so that the sum has to tell it.
+    for place in 52..whole.len() {
+        let mut bytes = whole.clone();
+        bytes[place] ^= 1;
+        fs::write(&path, &bytes).expect("it can be written");
+        let mut snapshot = Snapshot::open(&path, TOPIC).expect("its head is whole");
+        let read = std::iter::from_fn(|| snapshot.next().map(|entry| entry.map(drop)).transpose());
+        assert!(read.take(100).any(|entry| entry.is_err()), "byte {place}");
+    }
+    for length in 0..whole.len() {
+        fs::write(&path, &whole[..length]).expect("it can be written");
+        assert!(read(&path, &mut Table::<Utf8, i64>::new(1)).is_err(), "{length} bytes");
+    }
+    fs::remove_file(path).expect("it is there");
+}
+
+#[test]
+fn a_file_of_another_topic_or_version_is_of_no_use() {
+    let (path, mut table) = (path("foreign"), Table::<Utf8, i64>::new(1));
+    write(&path, mark(7), &mut table).expect("the file can be written");
+    let refusal = |topic| Snapshot::open(&path, topic).err().map(|error| error.to_string());
+    assert_eq!(refusal(TOPIC), None);
+    assert_eq!(refusal((3, 5)).as_deref(), Some("its topic was deleted since, or is on another cluster"));
+    fs::write(&path, b"topology\0\0\0\x02 and something else, as long as a head, or longer")
+        .expect("it can be written");
+    assert_eq!(refusal(TOPIC).as_deref(), Some("another version has written it"));
+    fs::remove_file(path).expect("it is there");
+}

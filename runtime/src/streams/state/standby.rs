@@ -1,0 +1,296 @@
+//! Copies of what other instances keep, so that a partition that comes from one of them is ready at once.
+//!
+//! An instance that stands by follows the changelogs of all partitions that it does not work for itself. A copy is a beginning, as a
+//! file is: whoever gets the partition reads what the changelogs have had since.
+
+use std::collections::HashMap;
+use std::mem::replace;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use rdkafka::config::{ClientConfig, FromClientConfigAndContext as _};
+use rdkafka::consumer::Consumer as _;
+use rdkafka::error::{KafkaError, RDKafkaErrorCode};
+use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
+
+use super::restore::{ClusterChangelogs, QuietContext, RestorePositions, StandaloneConsumer, ids, of_store, settle};
+use super::snapshot::{ChangelogPosition, LASTS};
+use crate::librdkafka::{Batch, PartitionQueue, TopicId};
+use crate::service::backoff::Backoff;
+use crate::service::{ServiceError, Shutdown};
+use crate::streams::operator::global_table::follow::count;
+use crate::streams::sub_topology::State;
+
+/// How many records are taken at once.
+const TAKEN: usize = 1000;
+/// How long nobody looks for changes where none come.
+const TICK: Duration = Duration::from_millis(100);
+/// How often it is asked how many partitions there are.
+const WIDENED: Duration = Duration::from_secs(30);
+
+/// The partitions of a part.
+pub(crate) struct StandbyReplicas<S> {
+    cluster: Arc<ClusterChangelogs>,
+    ending: Shutdown,
+    places: Mutex<ReplicaSlots<S>>,
+}
+
+/// Who works for which partition.
+struct ReplicaSlots<S> {
+    of: HashMap<i32, ReplicaSlot<S>>,
+    /// How often that has changed.
+    turns: u64,
+    /// When the cluster has last answered.
+    heard: Instant,
+}
+
+enum ReplicaSlot<S> {
+    /// This instance, since the turn with this number.
+    Here(u64),
+    /// Another, if any.
+    Elsewhere(Replica<S>),
+}
+
+/// What a partition keeps, and up to where its changelogs are contained in that.
+pub(crate) struct Replica<S> {
+    pub(crate) state: S,
+    pub(crate) marks: RestorePositions,
+}
+
+/// Says that this instance works for a partition, for as long as it is there.
+pub(crate) struct ActivePartition<S> {
+    copies: Arc<StandbyReplicas<S>>,
+    partition: i32,
+    turn: u64,
+}
+
+impl<S> StandbyReplicas<S> {
+    fn places(&self) -> MutexGuard<'_, ReplicaSlots<S>> {
+        self.places.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The copy of a partition that this instance works for from now on.
+    pub(crate) fn take(self: &Arc<Self>, partition: i32) -> (ActivePartition<S>, Option<Replica<S>>) {
+        let mut places = self.places();
+        places.turns += 1;
+        let turn = places.turns;
+        let copy = match places.of.insert(partition, ReplicaSlot::Here(turn)) {
+            Some(ReplicaSlot::Elsewhere(copy)) => Some(copy),
+            _ => None,
+        };
+        (ActivePartition { copies: Arc::clone(self), partition, turn }, copy)
+    }
+}
+
+impl<S> ActivePartition<S> {
+    /// Goes on with what this instance has had, now that another works for the partition. Gives it back when the service ends.
+    pub(crate) fn leave(self, copy: Replica<S>) -> Option<Replica<S>> {
+        if self.copies.ending.is_set() {
+            return Some(copy);
+        }
+        // State whose way back was cut short does not say what it contains. It would pass for empty, and get a file on top of it.
+        if !copy.marks.is_empty() {
+            self.copies.places().of.insert(self.partition, ReplicaSlot::Elsewhere(copy));
+        }
+        None
+    }
+}
+
+impl<S> Drop for ActivePartition<S> {
+    fn drop(&mut self) {
+        let mut places = self.copies.places();
+        places.turns += 1;
+        if matches!(places.of.get(&self.partition), Some(ReplicaSlot::Here(turn)) if *turn == self.turn) {
+            places.of.remove(&self.partition);
+        }
+    }
+}
+
+impl<S: State> StandbyReplicas<S> {
+    /// Follows what other instances keep until the service ends.
+    pub(crate) fn begin(cluster: &Arc<ClusterChangelogs>, ending: &Shutdown) -> Arc<Self> {
+        let places = Mutex::new(ReplicaSlots { of: HashMap::new(), turns: 0, heard: Instant::now() });
+        let copies = Arc::new(Self { cluster: Arc::clone(cluster), ending: ending.clone(), places });
+        let Some(config) = cluster.config().cloned() else { return copies };
+        let follower = Arc::clone(&copies);
+        // The client has moments in which it lets nobody go on, and no partition in work should wait for that.
+        if let Err(error) = thread::Builder::new().name("copies".to_owned()).spawn(move || follower.follow(&config)) {
+            tracing::warn!("what other instances keep is read only when it is needed: {error}");
+        }
+        copies
+    }
+
+    fn follow(&self, config: &ClientConfig) {
+        let mut topics = Vec::new();
+        S::new().each(&mut |topic, _| topics.push(topic));
+        let mut backoff = Backoff::startup();
+        while !topics.is_empty() && !self.ending.is_set() {
+            match StandbyFollower::begin(self, config, &topics) {
+                Ok(follower) => match follower.run(self) {
+                    Ok(()) => backoff = Backoff::startup(),
+                    Err(error) => {
+                        self.places().forget();
+                        return tracing::warn!("what other instances keep is read only when it is needed: {error}");
+                    }
+                },
+                Err(error) => {
+                    tracing::debug!("what other instances keep is not followed yet: {error}");
+                    thread::sleep(backoff.pause());
+                }
+            }
+        }
+    }
+}
+
+impl<S> ReplicaSlots<S> {
+    /// To be called when the cluster has answered.
+    fn hear(&mut self) {
+        if replace(&mut self.heard, Instant::now()).elapsed() > LASTS {
+            // Keys that were removed meanwhile may be gone from the changelogs without a trace.
+            self.forget();
+        }
+    }
+
+    /// Lets go of all copies.
+    fn forget(&mut self) {
+        self.of.retain(|_, place| matches!(place, ReplicaSlot::Here(_)));
+        self.turns += 1;
+    }
+}
+
+/// Reads the changelogs of the partitions that are elsewhere. When others are, another begins: nothing that this one has fetched for
+/// an earlier copy can come into a later one.
+struct StandbyFollower {
+    client: Arc<StandaloneConsumer>,
+    logs: Vec<FollowedLog>,
+    /// How many partitions there are.
+    count: i32,
+    /// The last change of places that it knows.
+    turn: u64,
+}
+
+struct FollowedLog {
+    topic: &'static str,
+    id: TopicId,
+    partition: i32,
+    queue: PartitionQueue,
+}
+
+impl StandbyFollower {
+    fn begin<S: State>(
+        copies: &StandbyReplicas<S>,
+        config: &ClientConfig,
+        topics: &[&'static str],
+    ) -> Result<Self, KafkaError> {
+        let client = Arc::new(StandaloneConsumer::from_config_and_context(config, QuietContext)?);
+        let count = count(&client, topics[0])?;
+        let ids = ids(&client, topics)?;
+        let (mut logs, mut all) = (Vec::new(), TopicPartitionList::new());
+        let mut places = copies.places();
+        places.hear();
+        let turn = places.turns;
+        for partition in 0..count {
+            let elsewhere = || {
+                let mut state = S::new();
+                // Without a folder for it, the service ends as soon as it has a partition itself.
+                settle(&mut state, &copies.cluster, partition).ok();
+                ReplicaSlot::Elsewhere(Replica { state, marks: RestorePositions::new() })
+            };
+            let ReplicaSlot::Elsewhere(copy) = places.of.entry(partition).or_insert_with(elsewhere) else { continue };
+            for topic in topics {
+                let mark = copy.marks.iter().find(|(of, _)| of == topic);
+                let next = mark.map_or(Offset::Beginning, |(_, mark)| Offset::Offset(mark.next));
+                all.add_partition_offset(topic, partition, next)?;
+                let Some(queue) = PartitionQueue::open(&client, topic, partition) else { continue };
+                logs.push(FollowedLog { topic, id: ids.get(*topic).copied().unwrap_or_default(), partition, queue });
+            }
+        }
+        drop(places);
+        client.assign(&all)?;
+        Ok(Self { client, logs, count, turn })
+    }
+
+    /// Returns when there are other partitions to follow.
+    fn run<S: State>(self, copies: &StandbyReplicas<S>) -> Result<(), ServiceError> {
+        let mut asked = Instant::now();
+        while !copies.ending.is_set() && copies.places().turns == self.turn {
+            self.client.poll(Duration::ZERO);
+            let mut has_come = false;
+            for log in &self.logs {
+                let batch = log.queue.take(TAKEN);
+                if batch.len() == 0 {
+                    continue;
+                }
+                has_come = true;
+                let mut places = copies.places();
+                if places.turns != self.turn {
+                    return Ok(());
+                }
+                if let Some(ReplicaSlot::Elsewhere(copy)) = places.of.get_mut(&log.partition) {
+                    copy.put(log, &batch)?;
+                }
+            }
+            if has_come {
+                continue;
+            }
+            thread::sleep(TICK);
+            if asked.elapsed() > WIDENED && !self.logs.is_empty() {
+                asked = Instant::now();
+                if let Ok(count) = count(&self.client, self.logs[0].topic) {
+                    copies.places().hear();
+                    if count != self.count {
+                        return Ok(());
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+impl<S: State> Replica<S> {
+    fn put(&mut self, log: &FollowedLog, batch: &Batch) -> Result<(), ServiceError> {
+        let FollowedLog { topic, id, .. } = *log;
+        let place = self.marks.iter().position(|(of, _)| *of == topic).unwrap_or_else(|| {
+            self.marks.push((topic, ChangelogPosition { topic: id, next: 0 }));
+            self.marks.len() - 1
+        });
+        let next = &mut self.marks[place].1.next;
+        of_store(&mut self.state, topic, |store| {
+            for record in (0..batch.len()).filter_map(|index| batch.get(index)) {
+                match record.error() {
+                    None => {
+                        let (key, time) = (record.key().unwrap_or_default(), record.timestamp().unwrap_or_default());
+                        store.restore(key, record.value(), time)?;
+                        *next = record.offset() + 1;
+                    }
+                    Some(RDKafkaErrorCode::PartitionEOF) => *next = record.offset().max(*next),
+                    Some(code) => tracing::warn!(topic, "{code}"),
+                }
+            }
+            Ok(())
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::service::readiness::Readiness;
+
+    /// What an instance has of a partition that comes back, after it has left it with these marks.
+    fn left_with(marks: RestorePositions) -> Option<&'static str> {
+        let cluster = Arc::new(ClusterChangelogs::new(ClientConfig::new(), None, Arc::new(Readiness::new())));
+        let places = Mutex::new(ReplicaSlots { of: HashMap::new(), turns: 0, heard: Instant::now() });
+        let copies = Arc::new(StandbyReplicas { cluster, ending: Shutdown::new(), places });
+        assert!(copies.take(0).0.leave(Replica { state: "counts", marks }).is_none());
+        copies.take(0).1.map(|copy| copy.state)
+    }
+
+    #[test]
+    fn state_is_a_copy_only_if_it_says_what_it_contains() {
+        assert_eq!(left_with(vec![("counts-changelog", ChangelogPosition { topic: (1, 1), next: 7 })]), Some("counts"));
+        assert_eq!(left_with(RestorePositions::new()), None);
+    }
+}

@@ -1,0 +1,537 @@
+//! Several values for each key in memory: sessions, versions, what waits for a join.
+//!
+//! A value has a place among those of its key, and a time at which it is due: what is over is found without a look at what is
+//! not. It has a clock, which is the latest time of the records that it has seen. Like [`Slots`](super::key_value::KeyValueStore), it follows the fate of the record in work, and tells the changelog of a change
+//! once for each commit.
+
+mod uncommitted;
+
+use std::collections::BTreeSet;
+use std::fmt;
+use std::ops::RangeInclusive;
+
+use topology_codec::{Decode, Encode};
+
+use super::clock::Clock;
+use super::interner::KeyInterner;
+use super::ordered::OrderedEntries;
+use super::store::{ChangeSink, IncompatibleState, StateFingerprint};
+
+pub(crate) use super::interner::KeyId;
+
+/// Where a value stands among those of its key.
+pub trait SortKey: Copy + Ord + Send + Sync {
+    /// One that has no value while its key has no other.
+    const NOWHERE: Self;
+
+    /// Appends it to a key of the changelog.
+    fn write(self, key: &mut Vec<u8>);
+
+    /// Takes it off again.
+    fn split(key: &[u8]) -> Option<(&[u8], Self)>;
+}
+
+/// Of a key that has one value.
+impl SortKey for () {
+    const NOWHERE: Self = ();
+
+    fn write(self, _: &mut Vec<u8>) {}
+
+    fn split(key: &[u8]) -> Option<(&[u8], ())> {
+        Some((key, ()))
+    }
+}
+
+/// A time.
+impl SortKey for i64 {
+    const NOWHERE: Self = i64::MIN;
+
+    fn write(self, key: &mut Vec<u8>) {
+        key.extend_from_slice(&self.to_be_bytes());
+    }
+
+    fn split(key: &[u8]) -> Option<(&[u8], Self)> {
+        key.split_last_chunk().map(|(key, time)| (key, Self::from_be_bytes(*time)))
+    }
+}
+
+/// A time, and a number among those of the same time.
+impl SortKey for (i64, u32) {
+    const NOWHERE: Self = (i64::MIN, 0);
+
+    fn write(self, key: &mut Vec<u8>) {
+        self.0.write(key);
+        key.extend_from_slice(&self.1.to_be_bytes());
+    }
+
+    fn split(key: &[u8]) -> Option<(&[u8], Self)> {
+        let (key, number) = key.split_last_chunk()?;
+        let (key, time) = i64::split(key)?;
+        Some((key, (time, u32::from_be_bytes(*number))))
+    }
+}
+
+/// Values by key and place.
+pub(crate) struct TimeIndexedStore<P, V> {
+    names: KeyInterner,
+    entries: OrderedEntries<P, Entry<V>>,
+    /// When a value at this place with this time is due. It must not come to be due earlier while it stays.
+    due: fn(P, i64) -> i64,
+    /// Every value is here with a time at which it is due or not yet. What has gone can still be here.
+    order: BTreeSet<(i64, KeyId, P)>,
+    /// Those that changed since the changelog was told, each once.
+    changed: Vec<(KeyId, P)>,
+    /// How many of them had changed before the record in flight.
+    changed_before: usize,
+    /// What was there before the record in work, the last change last.
+    before: Vec<Before<P, V>>,
+    /// How many values there are.
+    len: usize,
+    clock: Clock,
+    /// What time it is by the changelog.
+    logged: i64,
+    form: StateFingerprint,
+    /// The bytes of a key and a value on their way to the changelog.
+    key: Vec<u8>,
+    value: Vec<u8>,
+}
+
+struct Entry<V> {
+    value: Option<V>,
+    time: i64,
+    is_changed: bool,
+    /// Whether the changelog has a value for the place.
+    is_logged: bool,
+}
+
+struct Before<P, V> {
+    place: (KeyId, P),
+    value: Option<V>,
+    time: i64,
+}
+
+impl<V> Entry<V> {
+    /// The changelog is to be told of it.
+    fn note<P>(&mut self, place: (KeyId, P), changed: &mut Vec<(KeyId, P)>) {
+        if !std::mem::replace(&mut self.is_changed, true) {
+            changed.push(place);
+        }
+    }
+}
+
+/// What is at a place of a key, which is made if there is nothing.
+fn entry<'e, P: SortKey, V>(
+    entries: &'e mut OrderedEntries<P, Entry<V>>,
+    names: &mut KeyInterner,
+    key: &[u8],
+    place: P,
+) -> ((KeyId, P), &'e mut Entry<V>) {
+    let place = (names.take(key), place);
+    let new = || Entry { value: None, time: i64::MIN, is_changed: false, is_logged: false };
+    let (entry, is_new) = entries.entry(place, new);
+    if !is_new {
+        names.give_back(place.0);
+    }
+    (place, entry)
+}
+
+/// A value on its way to the changelog, whose records have the time of the clock: behind how much older the value is.
+struct Dated<'a, V>(i64, &'a V);
+
+impl<V: Encode> Encode for Dated<'_, V> {
+    fn encode(&self, out: &mut Vec<u8>) {
+        self.0.encode(out);
+        self.1.encode(out);
+    }
+}
+
+/// A value that is due.
+#[derive(Debug)]
+pub(crate) struct Due<'a, P, V> {
+    pub(crate) number: KeyId,
+    pub(crate) key: &'a [u8],
+    pub(crate) place: P,
+    pub(crate) value: &'a V,
+    pub(crate) time: i64,
+}
+
+impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
+    pub(crate) fn new(form: u32, due: fn(P, i64) -> i64) -> Self {
+        Self {
+            names: KeyInterner::default(),
+            entries: OrderedEntries::default(),
+            due,
+            order: BTreeSet::new(),
+            changed: Vec::new(),
+            changed_before: 0,
+            before: Vec::new(),
+            len: 0,
+            clock: Clock::default(),
+            logged: i64::MIN,
+            form: StateFingerprint(form),
+            key: Vec::new(),
+            value: Vec::new(),
+        }
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.len
+    }
+
+    /// Sees a record of this time. Says what time it is now.
+    pub(crate) fn pass(&mut self, time: i64) -> i64 {
+        self.clock.pass(time)
+    }
+
+    pub(crate) fn advance(&mut self, watermark: i64) {
+        self.clock.advance(watermark);
+    }
+
+    pub(crate) fn reset_clock(&mut self, watermark: i64) {
+        self.clock.reset(watermark);
+        self.logged = watermark;
+    }
+
+    /// A time, from `from` on, before which no value is due.
+    pub(crate) fn first_due(&self, from: i64) -> Option<i64> {
+        let first =
+            if from == i64::MIN { self.order.first() } else { self.order.range((from, 0, P::NOWHERE)..).next() };
+        first.filter(|_| self.len > 0).map(|(due, ..)| *due)
+    }
+
+    /// The same for the values that `is_wanted` holds for.
+    pub(crate) fn first_due_of(&self, is_wanted: fn(&V) -> bool) -> Option<i64> {
+        const MAX_SEARCH: usize = 1000;
+        let value = |number: KeyId, place: P| self.entries.get((number, place))?.value.as_ref();
+        let mut all = self.order.iter().enumerate();
+        let first =
+            all.find(|(seen, (_, number, place))| *seen == MAX_SEARCH || value(*number, *place).is_some_and(is_wanted));
+        first.map(|(_, (due, ..))| *due)
+    }
+
+    /// The latest time of the records that were seen.
+    pub(crate) fn now(&self) -> i64 {
+        self.clock.now()
+    }
+
+    /// What [`now`](Self::now) was before the record in work.
+    pub(crate) fn before(&self) -> i64 {
+        self.clock.before()
+    }
+
+    pub(crate) fn get(&self, key: &[u8], place: P) -> Option<(&V, i64)> {
+        let entry = self.entries.get((self.names.find(key)?, place))?;
+        entry.value.as_ref().map(|value| (value, entry.time))
+    }
+
+    /// The values of a key at these places in order, each with its time.
+    pub(crate) fn range(&self, key: &[u8], places: RangeInclusive<P>) -> impl DoubleEndedIterator<Item = (P, &V, i64)> {
+        let range = self.names.find(key).map(|number| {
+            let entries = self.entries.range(number, places);
+            entries.filter_map(|(place, entry)| Some((place, entry.value.as_ref()?, entry.time)))
+        });
+        range.into_iter().flatten()
+    }
+
+    /// Every value with its key, place and time.
+    pub(crate) fn all(&self) -> impl Iterator<Item = (&[u8], P, &V, i64)> {
+        let entries = self.entries.all();
+        entries.filter_map(|(key, place, entry)| Some((self.names.key(key), place, entry.value.as_ref()?, entry.time)))
+    }
+
+    /// Changes a value, which begins with `first`. Its time becomes the later of the two.
+    pub(crate) fn update(
+        &mut self,
+        key: &[u8],
+        place: P,
+        time: i64,
+        first: impl FnOnce() -> V,
+        change: impl FnOnce(&mut V),
+    ) -> (&V, i64) {
+        let (place, entry) = entry(&mut self.entries, &mut self.names, key, place);
+        entry.note(place, &mut self.changed);
+        self.before.push(Before { place, value: entry.value.clone(), time: entry.time });
+        if entry.value.is_none() {
+            entry.time = time;
+            self.order.insert(((self.due)(place.1, time), place.0, place.1));
+            self.len += 1;
+        }
+        entry.time = entry.time.max(time);
+        let value = entry.value.get_or_insert_with(first);
+        change(value);
+        (value, entry.time)
+    }
+
+    /// Puts a value in the place of another, or removes it.
+    pub(crate) fn replace(&mut self, key: &[u8], place: P, time: i64, value: Option<V>) {
+        if value.is_none() && self.get(key, place).is_none() {
+            return;
+        }
+        let (place, entry) = entry(&mut self.entries, &mut self.names, key, place);
+        entry.note(place, &mut self.changed);
+        self.len += usize::from(value.is_some());
+        self.len -= usize::from(entry.value.is_some());
+        if value.is_some() {
+            self.order.insert(((self.due)(place.1, time), place.0, place.1));
+        }
+        let before = Before { place, value: std::mem::replace(&mut entry.value, value), time: entry.time };
+        self.before.push(before);
+        entry.time = time;
+    }
+
+    /// Takes the next value that is due before `horizon` away.
+    pub(crate) fn next_due(&mut self, horizon: i64) -> Option<Due<'_, P, V>> {
+        while let Some((due, number, place)) = self.order.first().copied().filter(|(due, ..)| *due < horizon) {
+            self.order.pop_first();
+            let Some(entry) = self.entries.get_mut((number, place)).filter(|entry| entry.value.is_some()) else {
+                continue;
+            };
+            let (time, later) = (entry.time, (self.due)(place, entry.time));
+            // Others may be due before that.
+            if later > due {
+                self.order.insert((later, number, place));
+                continue;
+            }
+            entry.note((number, place), &mut self.changed);
+            self.before.push(Before { place: (number, place), value: entry.value.take(), time });
+            entry.time = self.clock.now();
+            self.len -= 1;
+            let value = self.before.last().and_then(|before| before.value.as_ref()).expect("it was there before");
+            return Some(Due { number, key: self.names.key(number), place, value, time });
+        }
+        None
+    }
+
+    /// The record in work has succeeded.
+    pub(crate) fn keep(&mut self) {
+        self.before.clear();
+        self.changed_before = self.changed.len();
+        self.clock.keep();
+    }
+
+    /// Takes back what has changed since the last record succeeded.
+    pub(crate) fn undo(&mut self) {
+        while let Some(Before { place, value, time }) = self.before.pop() {
+            self.put(place, time, value);
+        }
+        // The changelog has these values already, and may no longer accept them. An empty entry stays listed until it is freed.
+        for place in self.changed.split_off(self.changed_before) {
+            let entry = self.entries.get_mut(place).expect("what changed is here until the changelog is told");
+            entry.is_changed = entry.value.is_none();
+            self.changed.extend(entry.is_changed.then_some(place));
+        }
+        self.changed_before = self.changed.len();
+        self.clock.undo();
+    }
+
+    /// Hands on every place that has changed since this was last called, with what it has now.
+    pub(crate) fn changes(&mut self, tell: ChangeSink<'_>) {
+        debug_assert!(self.before.is_empty(), "no record is in work");
+        self.changed_before = 0;
+        for place in std::mem::take(&mut self.changed) {
+            let entry = self.entries.get_mut(place).expect("what changed is here until now");
+            entry.is_changed = false;
+            // What came and went since then is told as gone if nothing else says what time it is.
+            if entry.value.is_some() || entry.is_logged || self.clock.now() > self.logged {
+                self.key.clear();
+                self.key.extend_from_slice(self.names.key(place.0));
+                place.1.write(&mut self.key);
+                let now = self.clock.now().max(entry.time);
+                let value = entry.value.as_ref().map(|value| {
+                    self.form.write(&Dated(now - entry.time, value), &mut self.value);
+                    self.value.as_slice()
+                });
+                tell(&self.key, value, now);
+                self.logged = self.logged.max(now);
+            }
+            entry.is_logged = entry.value.is_some();
+            if entry.value.is_none() {
+                self.entries.remove(place);
+                self.names.give_back(place.0);
+            }
+        }
+    }
+
+    /// Hands on every place that has a value, and what time it is if there is none.
+    pub(crate) fn tell_all(&mut self, tell: ChangeSink<'_>) {
+        if self.len == 0 && self.clock.now() > i64::MIN {
+            self.key.clear();
+            P::NOWHERE.write(&mut self.key);
+            return tell(&self.key, None, self.clock.now());
+        }
+        for (number, place, entry) in self.entries.all() {
+            let Some(value) = &entry.value else { continue };
+            self.key.clear();
+            self.key.extend_from_slice(self.names.key(number));
+            place.write(&mut self.key);
+            let now = self.clock.now().max(entry.time);
+            self.form.write(&Dated(now - entry.time, value), &mut self.value);
+            tell(&self.key, Some(&self.value), now);
+        }
+    }
+
+    /// Puts what the changelog says.
+    pub(crate) fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
+        let (key, place) = P::split(key).ok_or(IncompatibleState)?;
+        self.restore_clock(time);
+        let value: Option<(i64, V)> = value.map(|value| self.form.read(value)).transpose()?;
+        if let Some((older, value)) = value {
+            let (place, entry) = entry(&mut self.entries, &mut self.names, key, place);
+            entry.is_logged = true;
+            self.put(place, time.saturating_sub(older), Some(value));
+        } else if self.get(key, place).is_some() {
+            let (place, _) = entry(&mut self.entries, &mut self.names, key, place);
+            self.put(place, time, None);
+            self.entries.remove(place);
+            self.names.give_back(place.0);
+        }
+        Ok(())
+    }
+
+    /// Goes on to the time of a change that was committed elsewhere.
+    pub(crate) fn restore_clock(&mut self, time: i64) {
+        self.clock.restore(time);
+        self.logged = self.logged.max(time);
+    }
+
+    fn put(&mut self, place: (KeyId, P), time: i64, value: Option<V>) {
+        let entry = self.entries.get_mut(place).expect("only what is here is changed");
+        self.len += usize::from(value.is_some());
+        self.len -= usize::from(entry.value.is_some());
+        if value.is_some() {
+            self.order.insert(((self.due)(place.1, time), place.0, place.1));
+        }
+        (entry.value, entry.time) = (value, time);
+    }
+}
+
+impl<V: Encode + Decode + Clone> TimeIndexedStore<i64, V> {
+    /// Tells what time it is, if the last changes did not: a record can move the clock and leave nothing else.
+    pub(crate) fn tell_clock(&mut self, tell: ChangeSink<'_>) {
+        let now = self.clock.now();
+        if now > self.logged {
+            self.logged = now;
+            tell(&i64::NOWHERE.to_be_bytes(), None, now);
+        }
+    }
+
+    /// The values that are due from a time and number on and before `horizon`, of those whose place says when that is.
+    pub(crate) fn due(&self, (time, number): (i64, KeyId), horizon: i64) -> impl Iterator<Item = Due<'_, i64, V>> {
+        let range = self.order.range((time, number, i64::MIN)..(horizon.max(time), 0, i64::MIN));
+        range.filter_map(|(_, number, place)| {
+            let entry = self.entries.get((*number, *place))?;
+            let (key, value) = (self.names.key(*number), entry.value.as_ref()?);
+            Some(Due { number: *number, key, place: *place, value, time: entry.time })
+        })
+    }
+}
+
+/// Values whose place says from when on they are valid.
+impl<V: Encode + Decode + Clone> TimeIndexedStore<i64, V> {
+    /// The value at this place is no longer valid from `due` on.
+    pub(crate) fn remind(&mut self, key: &[u8], place: i64, due: i64) {
+        if let Some(number) = self.names.find(key) {
+            self.order.insert((due, number, place));
+        }
+    }
+
+    /// Lets go of the next value that was no longer valid at `horizon`, or is the latest and not needed. Says whether there was
+    /// one.
+    pub(crate) fn forget_past(&mut self, horizon: i64, is_needed: fn(&V) -> bool) -> bool {
+        while let Some((_, number, place)) = self.order.first().copied().filter(|(due, ..)| *due <= horizon) {
+            self.order.pop_first();
+            let Some(value) = self.entries.get((number, place)).and_then(|entry| entry.value.as_ref()) else {
+                continue;
+            };
+            let is_needed = is_needed(value);
+            let later = self.entries.range(number, place.saturating_add(1)..=i64::MAX);
+            let next = later.filter(|(_, entry)| entry.value.is_some()).map(|(place, _)| place).next();
+            match next {
+                Some(next) if next > horizon => drop(self.order.insert((next, number, place))),
+                None if is_needed => {}
+                _ => {
+                    let now = self.clock.now();
+                    let entry = self.entries.get_mut((number, place)).expect("it was found");
+                    entry.note((number, place), &mut self.changed);
+                    self.before.push(Before { place: (number, place), value: entry.value.take(), time: entry.time });
+                    entry.time = now;
+                    self.len -= 1;
+                    return true;
+                }
+            }
+        }
+        false
+    }
+}
+
+impl<P, V> fmt::Debug for TimeIndexedStore<P, V> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Series").field("len", &self.len).finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn series() -> TimeIndexedStore<i64, i64> {
+        TimeIndexedStore::new(1, |_, time| time)
+    }
+
+    fn values(series: &TimeIndexedStore<i64, i64>, key: &str) -> Vec<(i64, i64, i64)> {
+        series.range(key.as_bytes(), i64::MIN..=i64::MAX).map(|(place, value, time)| (place, *value, time)).collect()
+    }
+
+    /// How many changes there are to tell.
+    fn told(series: &mut TimeIndexedStore<i64, i64>) -> usize {
+        let mut told = 0;
+        series.changes(&mut |_, _, _| told += 1);
+        told
+    }
+
+    fn due(series: &mut TimeIndexedStore<i64, i64>, horizon: i64) -> Vec<i64> {
+        std::iter::from_fn(|| series.next_due(horizon).map(|due| due.place)).collect()
+    }
+
+    #[test]
+    fn values_stand_in_order_whatever_the_keys_are() {
+        let mut series = series();
+        for (key, place) in [("ab", 1), ("a", 5), ("a", -2), ("a\0", 3)] {
+            series.update(key.as_bytes(), place, place, || 0, |value| *value += place);
+        }
+        assert_eq!(values(&series, "a"), [(-2, -2, -2), (5, 5, 5)]);
+    }
+
+    #[test]
+    fn what_is_due_goes_once_and_comes_back_if_the_record_fails() {
+        let mut series = series();
+        for place in [1, 2, 3] {
+            series.update(b"a", place, place, || 0, |value| *value += 1);
+        }
+        // The first is due later than it was when it came.
+        series.update(b"a", 1, 7, || 0, |value| *value += 1);
+        series.keep();
+        assert_eq!(due(&mut series, 3), [2]);
+        series.undo();
+        assert_eq!(values(&series, "a"), [(1, 2, 7), (2, 1, 2), (3, 1, 3)]);
+        assert_eq!(due(&mut series, 8), [2, 3, 1]);
+        series.keep();
+        assert_eq!((due(&mut series, 100), series.len(), told(&mut series)), (vec![], 0, 0));
+        assert_eq!((series.names.find(b"a"), series.order.len()), (None, 0));
+    }
+
+    #[test]
+    fn what_the_changelog_says_comes_back_with_the_time() {
+        let (mut series, mut other) = (series(), series());
+        series.pass(9);
+        series.update(b"a", 1, 4, || 0, |value| *value += 1);
+        series.update(b"a", 2, 5, || 0, |value| *value += 1);
+        series.keep();
+        series.changes(&mut |key, value, time| other.restore(key, value, time).expect("it is of the same form"));
+        assert_eq!(values(&other, "a"), [(1, 1, 4), (2, 1, 5)]);
+        series.replace(b"a", 1, 9, None);
+        series.keep();
+        series.changes(&mut |key, value, time| other.restore(key, value, time).expect("it is of the same form"));
+        assert_eq!((values(&other, "a"), other.now()), (vec![(2, 1, 5)], 9));
+    }
+}

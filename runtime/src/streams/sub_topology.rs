@@ -1,0 +1,145 @@
+//! A sub-topology: the stages that a record passes without a topic in between, as generated code declares them.
+//!
+//! `task` runs it for one partition.
+
+use std::any::Any;
+use std::fmt;
+use std::marker::PhantomData;
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::query::Query;
+use super::state::store::Store;
+use super::watermark::Watermark;
+use crate::engine::output::Output;
+use crate::engine::{Failure, RawRecord};
+use crate::record::error::HandlerError;
+use crate::schema::format::{Bytes, Format, Nullable};
+use crate::schema::topic::Topic;
+use crate::schema::topic_schemas::TopicSchemas;
+
+/// What a part of a flow keeps for one partition. Generated code implements it.
+pub trait State: Send + Sync + 'static {
+    /// What there is before the first record.
+    fn new() -> Self;
+
+    /// Shows every store, with the topic that holds its changes.
+    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store));
+
+    /// Shows every stage that can be asked for what it keeps.
+    fn show(&self, _query: &mut Query) {}
+}
+
+/// What is done with each record of a topic.
+pub type Step<K, V, S> =
+    fn(&<K as Format>::Borrowed, &<V as Format>::Borrowed, &mut S, &mut Output) -> Result<(), HandlerError>;
+
+/// Emits what is due at a watermark. Returns whether anything was.
+pub type Tick<S> = fn(i64, &mut S, &mut Output) -> Result<bool, HandlerError>;
+
+/// A part of a flow with state.
+pub struct SubTopology<S> {
+    pub(crate) inputs: Vec<Arc<dyn Input<S>>>,
+    pub(crate) watermarks: Vec<Watermark<S>>,
+    /// The idle timeout, and the function that it calls in a part without watermarks.
+    pub(crate) idle: Option<(Duration, Option<Tick<S>>)>,
+    /// The topic of its events, if it decides about commands.
+    pub(crate) events: Option<&'static str>,
+    /// What replays those events. The event sourcing layer knows its type.
+    pub(crate) past: Option<Box<dyn Any + Send + Sync>>,
+}
+
+impl<S: State> SubTopology<S> {
+    /// One that reads nothing yet.
+    #[expect(clippy::new_without_default, reason = "a part that reads nothing is no default")]
+    pub fn new() -> Self {
+        Self { inputs: Vec::new(), watermarks: Vec::new(), idle: None, events: None, past: None }
+    }
+
+    /// Lets time pass without records: `tick` is called every second with the time of the latest record, plus how long ago the last
+    /// one came, less `idle`. Default: time passes with records only.
+    #[must_use]
+    pub fn idle(mut self, idle: Duration, tick: Tick<S>) -> Self {
+        self.idle = Some((idle, Some(tick)));
+        self
+    }
+
+    /// Lets a stage follow the watermark of its inputs. Stages are added in the order of the flow.
+    #[must_use]
+    pub fn watermark(mut self, watermark: Watermark<S>) -> Self {
+        self.watermarks.push(watermark);
+        self
+    }
+
+    /// Advances the watermarks with the wall clock once all inputs have been drained for this long. Default: only records advance
+    /// them.
+    #[must_use]
+    pub fn idle_timeout(mut self, timeout: Duration) -> Self {
+        self.idle = Some((timeout, None));
+        self
+    }
+
+    /// Applies `step` to the records of `topic`.
+    #[must_use]
+    pub fn input<K: Format, V: Format>(mut self, topic: Topic<K, V>, step: Step<K, V, S>) -> Self {
+        self.inputs.push(typed_input(topic, step));
+        self
+    }
+
+    /// The topics that hold the changes of its stores.
+    pub(crate) fn changelogs() -> Vec<Topic<Bytes, Nullable<Bytes>>> {
+        let mut topics = Vec::new();
+        S::new().each(&mut |topic, _| topics.push(Topic::new(topic)));
+        topics
+    }
+}
+
+impl<S> fmt::Debug for SubTopology<S> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Part").field("inputs", &self.inputs.len()).finish()
+    }
+}
+
+/// One of the topics that a part reads.
+pub(crate) trait Input<S>: Send + Sync {
+    fn schemas(&self) -> &TopicSchemas;
+
+    /// Passes a record through the stages.
+    fn apply(&self, raw: &RawRecord<'_>, state: &mut S, output: &mut Output) -> Result<(), Failure>;
+}
+
+/// The input that decodes the records of `topic` for `step`.
+pub(crate) fn typed_input<K: Format, V: Format, S: State>(
+    topic: Topic<K, V>,
+    step: Step<K, V, S>,
+) -> Arc<dyn Input<S>> {
+    Arc::new(TypedInput { topic, schemas: TopicSchemas::of(topic), step, state: PhantomData })
+}
+
+struct TypedInput<K: Format, V: Format, S> {
+    topic: Topic<K, V>,
+    schemas: TopicSchemas,
+    step: Step<K, V, S>,
+    state: PhantomData<fn() -> S>,
+}
+
+impl<K: Format, V: Format, S: State> Input<S> for TypedInput<K, V, S> {
+    fn schemas(&self) -> &TopicSchemas {
+        &self.schemas
+    }
+
+    fn apply(&self, raw: &RawRecord<'_>, state: &mut S, output: &mut Output) -> Result<(), Failure> {
+        let passed = raw.lend(&self.topic, &self.schemas, |key, value| (self.step)(key, value, state, output));
+        if matches!(passed, Err(Failure::Undecodable { .. }))
+            && crate::record::partial_aggregate::is_subtotal(self.topic.name(), raw.value)
+        {
+            tracing::warn!(
+                topic = self.topic.name(),
+                offset = raw.offset,
+                "a subtotal is passed over: the flow has no stage any more that adds it up"
+            );
+            return Ok(());
+        }
+        passed?.map_err(Failure::Handler)
+    }
+}

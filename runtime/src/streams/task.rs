@@ -1,0 +1,331 @@
+//! The task of a sub-topology for one partition.
+//!
+//! Each task owns its state: nothing is shared, and nothing is locked. State changes are committed in one transaction with the
+//! offsets of the records that caused them, and with all their output.
+
+mod lifecycle;
+mod misrouted;
+mod missing_state;
+mod punctuation;
+mod requests;
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::mpsc::UnboundedReceiver;
+
+use super::checkpoint::TaskCheckpoint;
+use super::query::dispatch::PendingQuery;
+use super::resources::StreamResources;
+use super::state::changelog::Changelogs;
+use super::state::restore::{RestoreInProgress, RestorePositions};
+use super::state::standby::{ActivePartition, StandbyReplicas};
+use super::sub_topology::{Input, State, Tick};
+use super::watermark::checkpoint::Checkpointed;
+use super::watermark::plan::Plan;
+use super::watermark::tracker::Tracker;
+use crate::client::producer::AckTracker;
+use crate::engine::output::Output;
+use crate::engine::queue::Records;
+use crate::engine::{Failure, RawRecord, Task};
+use crate::record::error::{HandlerError, SendError};
+use crate::schema::topic_schemas::TopicSchemas;
+use crate::service::context::Context;
+use crate::service::metrics::Metrics;
+use crate::service::panics;
+use misrouted::CommandRouter;
+
+/// Runs a part.
+pub(super) struct StreamTask<S> {
+    /// Its number among those of the processor.
+    pub(super) part: usize,
+    pub(super) inputs: Vec<Arc<dyn Input<S>>>,
+    pub(super) plan: Arc<Plan>,
+    /// For each stage of the plan, what emits its delayed records.
+    pub(super) fires: Vec<Option<Tick<S>>>,
+    pub(super) idle: Option<(Duration, Option<Tick<S>>)>,
+    pub(super) events: Option<&'static str>,
+    pub(super) resources: StreamResources,
+    /// What other instances keep, if this one stands by.
+    pub(super) copies: Option<Arc<StandbyReplicas<Checkpointed<S>>>>,
+}
+
+/// What the task of a partition has.
+pub(crate) struct StreamTaskState<S> {
+    stores: Checkpointed<S>,
+    tracker: Tracker,
+    checkpoint: TaskCheckpoint,
+    /// Set for an aggregate on a cluster.
+    router: Option<CommandRouter>,
+    output: Output,
+    /// The time of the latest record, for the idle timeout of a part without watermarks.
+    latest: i64,
+    sizes: StoreSizes,
+    /// What the state contained when it had come back.
+    marks: RestorePositions,
+    /// Marks this partition as local, so that no standby replica of it is maintained here.
+    here: Option<ActivePartition<Checkpointed<S>>>,
+    /// There until then.
+    waiting: Option<RestoreInProgress>,
+    /// What is asked from outside, once the state is there, and the first query that was taken from there.
+    queries: Option<UnboundedReceiver<PendingQuery>>,
+    asked: Option<PendingQuery>,
+}
+
+/// What `/metrics` says of the stores of a partition, for as long as the partition is here.
+struct StoreSizes {
+    metrics: Arc<Metrics>,
+    told: Vec<(&'static str, i32)>,
+}
+
+impl StoreSizes {
+    fn tell(&mut self, changelog: &'static str, partition: i32, keys: usize) {
+        if !self.told.contains(&(changelog, partition)) {
+            self.told.push((changelog, partition));
+        }
+        self.metrics.set_keys(changelog, partition, Some(keys));
+    }
+}
+
+impl Drop for StoreSizes {
+    fn drop(&mut self) {
+        self.told.iter().for_each(|(changelog, partition)| self.metrics.set_keys(changelog, *partition, None));
+    }
+}
+
+impl<S: State> StreamTask<S> {
+    fn input(&self, raw: &RawRecord<'_>) -> &Arc<dyn Input<S>> {
+        &self.inputs[raw.input]
+    }
+
+    /// The time of the latest record, as far as state that has come back tells it. A test has a task for each record, and remembers.
+    fn latest(&self, state: &mut S, partition: i32) -> i64 {
+        let mut latest = i64::MIN;
+        state.each(&mut |_, store| latest = latest.max(store.now().unwrap_or(i64::MIN)));
+        match &self.resources.changelogs {
+            Changelogs::Memory(memory) => memory.latest(self.part, partition, |known| known.unwrap_or(latest)),
+            Changelogs::Cluster(_) => latest,
+        }
+    }
+
+    /// Up to where a changelog was written since this was last called.
+    fn written(&self, changelog: &'static str, partition: i32) -> i64 {
+        self.resources
+            .engine
+            .producer
+            .as_ref()
+            .and_then(|producer| producer.take_end(changelog, partition))
+            .unwrap_or_default()
+    }
+}
+
+impl<S: State> Task for StreamTask<S> {
+    type State = StreamTaskState<S>;
+
+    fn new_state(&self) -> StreamTaskState<S> {
+        let sizes = StoreSizes { metrics: Arc::clone(&self.resources.engine.metrics), told: Vec::new() };
+        let waiting = RestoreInProgress::begin(&self.resources.changelogs);
+        let (mut output, marks) = (self.resources.engine.output(), RestorePositions::new());
+        let mut stores = Checkpointed::<S>::new();
+        let mut has_clock = false;
+        stores.state.each(&mut |_, store| has_clock |= store.has_clock());
+        if has_clock {
+            output.horizon = self.resources.horizon;
+        }
+        let tracker = Tracker::new(&self.plan, &self.resources.ends, 0, self.resources.horizon);
+        StreamTaskState {
+            stores,
+            tracker,
+            checkpoint: TaskCheckpoint::default(),
+            router: None,
+            output,
+            latest: i64::MIN,
+            sizes,
+            marks,
+            here: None,
+            waiting,
+            queries: None,
+            asked: None,
+        }
+    }
+
+    fn schemas(&self) -> &TopicSchemas {
+        self.inputs[0].schemas()
+    }
+
+    fn topic(&self, input: usize) -> &'static str {
+        self.inputs[input].schemas().topic
+    }
+
+    fn may_wait(&self) -> bool {
+        false
+    }
+
+    fn publish(&self, task_state: &mut StreamTaskState<S>) {
+        task_state.output.tell_counts();
+        task_state.tracker.publish();
+    }
+
+    fn look_ahead(&self, records: &Records, task_state: &mut StreamTaskState<S>) {
+        task_state.output.enrichment.look_ahead(records, |input| self.inputs[input].schemas());
+    }
+
+    async fn process(
+        &self,
+        raw: &RawRecord<'_>,
+        _: &Context,
+        task_state: &mut StreamTaskState<S>,
+        acks: &mut AckTracker,
+    ) -> Result<(), Failure> {
+        if !raw.is_record() || task_state.tracker.is_left_over(raw) {
+            return Box::pin(self.control(raw, task_state, acks)).await;
+        }
+        task_state.output.enrichment.take(raw, self.input(raw).schemas()).await?;
+        task_state.output.begin(raw);
+        let timestamp = task_state.output.time();
+        task_state.output.horizon.check(timestamp).map_err(Failure::Handler)?;
+        if self.resources.calls.is_some() {
+            task_state.output.command(raw);
+        }
+        let processed = guarded(|| self.apply(raw, timestamp, task_state));
+        if let Some(router) =
+            task_state.router.as_mut().filter(|_| processed.is_ok() && task_state.output.was_for_new_aggregate())
+            && let Some(partition) = Box::pin(router.other_partition(raw)).await
+        {
+            task_state.tracker.roll_back(&mut task_state.stores.state);
+            return Ok(Box::pin(router.forward(raw, partition, acks)).await?);
+        }
+        let outcome = match processed.inspect(|()| task_state.output.end_record(&mut task_state.stores.state)) {
+            Ok(()) => match task_state.output.write(Some(raw), acks).await {
+                Err(Failure::Undelivered(error @ SendError::Refused { .. })) if self.resources.calls.is_some() => {
+                    task_state.tracker.roll_back(&mut task_state.stores.state);
+                    task_state.output.refuse(&error);
+                    Ok(())
+                }
+                written => written,
+            },
+            failed => failed,
+        };
+        self.settle(task_state, outcome)?;
+        let output = &mut task_state.output;
+        task_state.latest = output.time_of_record().max(task_state.latest);
+        if let (Some(calls), Some(answer)) = (&self.resources.calls, output.take_answer()) {
+            if let Some(reason) = answer.reason() {
+                self.resources.engine.metrics.refused();
+                tracing::debug!(topic = self.topic(raw.input), offset = raw.offset, "a command is refused: {reason}");
+            }
+            calls.note(raw, &answer);
+            calls.promise(output.terms(), answer).into_iter().for_each(|promise| acks.on_commit(promise));
+        }
+        Ok(())
+    }
+}
+
+impl<S: State> StreamTask<S> {
+    /// Emits what is due before a record, then passes the record through the stages.
+    #[inline]
+    fn apply(&self, raw: &RawRecord<'_>, timestamp: i64, task_state: &mut StreamTaskState<S>) -> Result<(), Failure> {
+        if !self.plan.is_tracked() {
+            return self.input(raw).apply(raw, &mut task_state.stores.state, &mut task_state.output);
+        }
+        task_state.tracker.aim(raw, timestamp);
+        task_state.tracker.advance(&self.fires, &mut task_state.stores.state, &mut task_state.output)?;
+        task_state.output.end_due(task_state.tracker.fired(), &mut task_state.stores.state);
+        let first = task_state.output.staged();
+        self.input(raw).apply(raw, &mut task_state.stores.state, &mut task_state.output)?;
+        task_state.tracker.stamp(first, &mut task_state.output).map_err(Failure::Handler)
+    }
+
+    /// Advances the watermarks to their targets, without a record.
+    fn advance(&self, task_state: &mut StreamTaskState<S>) -> Result<bool, Failure> {
+        let has_emitted =
+            task_state.tracker.advance(&self.fires, &mut task_state.stores.state, &mut task_state.output)?;
+        task_state.tracker.stamp(task_state.output.staged(), &mut task_state.output).map_err(Failure::Handler)?;
+        Ok(has_emitted)
+    }
+
+    /// Processes an item that is no data.
+    async fn control(
+        &self,
+        raw: &RawRecord<'_>,
+        task_state: &mut StreamTaskState<S>,
+        acks: &mut AckTracker,
+    ) -> Result<(), Failure> {
+        task_state.tracker.probe(raw)?;
+        if raw.is_record() || !self.plan.is_tracked() {
+            return Ok(());
+        }
+        task_state.tracker.aim(raw, i64::MIN);
+        let emitted = self.emit_due(task_state, acks, |task_state| self.advance(task_state).map(|_| true)).await;
+        // There is no record to skip or to dead-letter in its place.
+        emitted.map(drop).map_err(|failure| match failure {
+            Failure::Due { .. } | Failure::Timer { .. } => failure,
+            cause => Failure::Due { stage: task_state.tracker.fired(), cause: Box::new(cause) },
+        })
+    }
+
+    /// Runs `emit` and writes its output. Clocks advance only if it returns true: a quiet topic then causes no transactions, and no
+    /// record is late for nothing.
+    async fn emit_due(
+        &self,
+        task_state: &mut StreamTaskState<S>,
+        acks: &mut AckTracker,
+        emit: impl FnOnce(&mut StreamTaskState<S>) -> Result<bool, Failure>,
+    ) -> Result<bool, Failure> {
+        task_state.output.clear();
+        let outcome = match guarded(|| emit(task_state)) {
+            Ok(false) => {
+                task_state.tracker.roll_back(&mut task_state.stores.state);
+                return Ok(false);
+            }
+            Ok(true) => {
+                task_state.output.end_due(task_state.tracker.fired(), &mut task_state.stores.state);
+                task_state.output.write(None, acks).await
+            }
+            Err(failure) => Err(failure),
+        };
+        self.settle(task_state, outcome).map(|()| true)
+    }
+
+    /// Commits the changes of a step that succeeded, or rolls them back.
+    #[inline]
+    fn settle(&self, task_state: &mut StreamTaskState<S>, outcome: Result<(), Failure>) -> Result<(), Failure> {
+        if let Err(failure) = outcome {
+            let failure = of_timer(&mut task_state.stores.state, failure);
+            task_state.tracker.roll_back(&mut task_state.stores.state);
+            return Err(failure);
+        }
+        for stage in task_state.output.left_out() {
+            if self.resources.engine.metrics.late(stage) {
+                tracing::warn!(
+                    stage,
+                    time = task_state.output.time(),
+                    "dropped a late record: its event time is behind the watermark by more than the stage waits. \
+                     `topology_records_late_total` counts all of them; raise `grace` if the source is out of order"
+                );
+            }
+        }
+        task_state.tracker.commit(&mut task_state.stores.state);
+        Ok(())
+    }
+}
+
+/// Turns a panic of an expression into the failure of its record.
+#[inline]
+fn guarded<T>(step: impl FnOnce() -> Result<T, Failure>) -> Result<T, Failure> {
+    let panicked =
+        |payload: Box<dyn std::any::Any + Send>| Failure::Handler(HandlerError::reject(panics::message(&*payload)));
+    catch_unwind(AssertUnwindSafe(step)).map_err(panicked)?
+}
+
+/// The failure of a record, or that of the timer that fired before it.
+fn of_timer<S: State>(state: &mut S, failure: Failure) -> Failure {
+    let mut rings = None;
+    state.each(&mut |changelog, store| rings = rings.or(store.rings().map(|time| (changelog, time))));
+    match (rings, failure) {
+        (Some((changelog, time)), Failure::Due { cause, .. }) => Failure::Timer { changelog, time, cause },
+        (Some((changelog, time)), failure) => Failure::Timer { changelog, time, cause: Box::new(failure) },
+        (None, failure) => failure,
+    }
+}

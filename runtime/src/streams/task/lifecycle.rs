@@ -1,0 +1,176 @@
+//! Restores the state of a task, writes its changelogs before each commit, and hands it over when the partition is revoked.
+
+use std::sync::Arc;
+
+use super::misrouted::CommandRouter;
+use super::{StreamTask, StreamTaskState, missing_state};
+use crate::client::producer::AckTracker;
+use crate::engine::offline::SpillConfig;
+use crate::engine::partition_state::PartitionState;
+use crate::engine::queue::RecordQueue;
+use crate::engine::task::Lifecycle;
+use crate::engine::transactions::ProcessedOffset;
+use crate::engine::worker::TaskContext;
+use crate::engine::{RawRecord, Task};
+use crate::librdkafka::{Compaction, Outgoing};
+use crate::record::error::SendError;
+use crate::record::time;
+use crate::service::ServiceError;
+use crate::streams::checkpoint::{Repair, TaskCheckpoint};
+use crate::streams::state::changelog::{ChangelogBuffer, Changelogs};
+use crate::streams::state::restore;
+use crate::streams::state::standby::Replica;
+use crate::streams::sub_topology::{Input, State};
+use crate::streams::watermark::checkpoint;
+use crate::streams::watermark::sequencer::Sequencer;
+use crate::streams::watermark::tracker::Tracker;
+
+impl<S: State> Lifecycle for StreamTask<S> {
+    fn is_stateful(&self) -> bool {
+        true
+    }
+
+    async fn restore(
+        &self,
+        task_state: &mut StreamTaskState<S>,
+        partition_state: &PartitionState,
+        task_context: &TaskContext,
+    ) -> Result<(), ServiceError> {
+        let (partition, sizes) = (partition_state.partition(), &mut task_state.sizes);
+        let (here, copy) = self.copies.as_ref().map(|copies| copies.take(partition)).unzip();
+        task_state.here = here;
+        task_state.output.attach(task_context, partition);
+        let restored = restore::restore(
+            &self.resources.changelogs,
+            copy.flatten(),
+            &mut task_state.stores,
+            partition_state,
+            task_context,
+        )
+        .await?;
+        task_state.marks = restored.marks;
+        if let Changelogs::Cluster(cluster) = &self.resources.changelogs {
+            let repair = Repair { service: task_context.context.service().name, is_aggregate: self.events.is_some() };
+            let (logs, guard) = ((partition, restored.logs), cluster.guard.clone());
+            task_state.checkpoint = TaskCheckpoint::verify(&mut task_state.stores, logs, guard, repair)?;
+            let clients = cluster.guard.clone().zip(self.resources.engine.producer.clone());
+            task_state.router = clients
+                .filter(|_| self.resources.calls.is_some())
+                .map(|(guard, producer)| CommandRouter::new(self.inputs[0].schemas().topic, guard, producer));
+            if let Some(events) = self.events {
+                missing_state::check(cluster, events, &mut task_state.stores.state, partition_state).await?;
+            }
+        }
+        task_state.latest = self.latest(&mut task_state.stores.state, partition);
+        task_state.waiting = None;
+        for (topic, _) in &task_state.marks {
+            self.written(topic, partition);
+        }
+        task_state.stores.state.each(&mut |topic, store| sizes.tell(topic, partition, store.len()));
+        if !partition_state.is_halted() {
+            task_state.queries = Some(self.resources.queries.open(self.part, partition));
+        }
+        Ok(())
+    }
+
+    fn open(&self, task_state: &mut StreamTaskState<S>, partition: i32, mut inputs: Vec<RecordQueue>) -> RecordQueue {
+        let topics: Vec<&'static str> = self.inputs.iter().map(|input| input.schemas().topic).collect();
+        task_state.checkpoint.align(&topics, &mut inputs);
+        task_state.tracker = Tracker::new(&self.plan, &self.resources.ends, partition, self.resources.horizon);
+        task_state.tracker.restore(&mut task_state.stores);
+        // A test has a task for each step, and counts the idle time itself.
+        if let Changelogs::Cluster(_) = self.resources.changelogs {
+            task_state.tracker.resume_idle_timeout();
+        }
+        self.resources.engine.metrics.watermarks.add(Arc::downgrade(&task_state.tracker.report) as _);
+        if self.needs_ends() {
+            return RecordQueue::Sequenced(Box::new(Sequencer::new(inputs, &task_state.tracker)));
+        }
+        inputs.pop().unwrap_or_else(RecordQueue::closed)
+    }
+
+    fn needs_ends(&self) -> bool {
+        self.plan.is_sequenced() || self.idle.is_some()
+    }
+
+    fn consume(&self, raw: &RawRecord<'_>, task_state: &mut StreamTaskState<S>) {
+        task_state.tracker.consume(raw);
+    }
+
+    fn owes_commit(&self, task_state: &mut StreamTaskState<S>) -> bool {
+        task_state.tracker.owes_markers()
+    }
+
+    fn spill(&self, task_state: &mut StreamTaskState<S>, partition: i32, room: &SpillConfig) {
+        task_state.stores.state.each(&mut |changelog, store| {
+            store.move_out(room.values);
+            store.settle(&mut || Some(room.folder.join(format!("{changelog}-{partition}"))));
+        });
+    }
+
+    async fn flush(
+        &self,
+        task_state: &mut StreamTaskState<S>,
+        partition: i32,
+        acks: &mut AckTracker,
+    ) -> Result<(), ServiceError> {
+        if let Changelogs::Memory(memory) = &self.resources.changelogs {
+            memory.latest(self.part, partition, |_| task_state.latest);
+        }
+        let Some(producer) = &self.resources.engine.producer else { return Ok(()) };
+        let mut changes = ChangelogBuffer::default();
+        let (mut topics, sizes, mut fault) = (Vec::new(), &mut task_state.sizes, None);
+        task_state.stores.state.each(&mut |topic, store| {
+            topics.push(topic);
+            sizes.tell(topic, partition, store.len());
+            // A store has no time before its first watermark, and Kafka takes no negative timestamp.
+            store.changes(&mut |key, value, time| changes.push(topics.len() - 1, key, value, time.max(0)));
+            fault = fault.take().or_else(|| store.take_fault());
+        });
+        let markers = task_state.tracker.markers(&mut task_state.stores.state);
+        if self.plan.is_tracked() {
+            task_state.tracker.checkpoint(&mut task_state.stores.checkpoints);
+            for (store, checkpoint) in task_state.stores.checkpoints.iter().flatten().enumerate() {
+                changes.push(store, checkpoint::KEY, Some(&checkpoint.to_bytes()), time::now());
+            }
+        }
+        if let Some(fault) = fault {
+            return Err(ServiceError::Disk(fault));
+        }
+        let numbers: Result<Vec<usize>, SendError> = topics.into_iter().map(|topic| producer.number(topic)).collect();
+        let numbers = numbers.map_err(ServiceError::Lost)?;
+        for change in changes.iter() {
+            let record = Outgoing {
+                topic: numbers[change.store],
+                partition: Some(partition),
+                key: Some(change.key),
+                value: change.value,
+                timestamp: Some(change.time),
+                headers: &[],
+                earlier: Compaction::Stays,
+            };
+            producer.write_for(&record, acks).await.map_err(ServiceError::Lost)?;
+        }
+        producer.broadcast(markers, acks).await.map_err(ServiceError::Lost)
+    }
+
+    fn checkpoint(&self, task_state: &mut StreamTaskState<S>, ends: &[ProcessedOffset], acks: &mut AckTracker) {
+        task_state.checkpoint.write(&mut task_state.stores, ends, acks);
+    }
+
+    fn close(&self, task_state: StreamTaskState<S>, partition: i32) {
+        let Changelogs::Cluster(cluster) = &self.resources.changelogs else { return };
+        let mut marks = task_state.marks;
+        for (topic, mark) in &mut marks {
+            mark.next = mark.next.max(self.written(topic, partition));
+        }
+        let copy = Replica { state: task_state.stores, marks };
+        let copy = match task_state.here {
+            Some(here) => here.leave(copy),
+            None => Some(copy),
+        };
+        if let (Some(Replica { state, marks }), Some(snapshots)) = (copy, &cluster.snapshots) {
+            snapshots.write(state, partition, marks);
+        }
+    }
+}

@@ -1,0 +1,71 @@
+//! Forwards a command that a producer has written to another partition than that of its key.
+//!
+//! An aggregate lives in the partition that murmur2 gives its key, and librdkafka's default partitioner is another one. Decided
+//! where it arrives, such a command would create a second aggregate with the same id. An aggregate that exists in a partition
+//! stays there.
+
+use std::future::pending;
+use std::sync::Arc;
+
+use tokio::task::spawn_blocking;
+
+use crate::client::producer::{AckTracker, Producer};
+use crate::engine::RawRecord;
+use crate::librdkafka::Outgoing;
+use crate::librdkafka::partitions::partition_of;
+use crate::record::error::SendError;
+use crate::streams::checkpoint::CheckpointGuard;
+
+/// Where the commands of one task belong.
+#[derive(Debug)]
+pub(super) struct CommandRouter {
+    topic: &'static str,
+    guard: Arc<CheckpointGuard>,
+    producer: Producer,
+    /// The number of partitions, once it was asked for.
+    partitions: Option<i32>,
+}
+
+impl CommandRouter {
+    pub(super) fn new(topic: &'static str, guard: Arc<CheckpointGuard>, producer: Producer) -> Self {
+        Self { topic, guard, producer, partitions: None }
+    }
+
+    /// The partition of the command's key, if the command is in another one.
+    pub(super) async fn other_partition(&mut self, raw: &RawRecord<'_>) -> Option<i32> {
+        let key = raw.key?;
+        if self.partitions.is_some_and(|count| partition_of(key, count) == raw.partition) {
+            return None;
+        }
+        // The topic may have more partitions by now.
+        let (guard, topic) = (Arc::clone(&self.guard), self.topic);
+        let Ok(Some(count)) = spawn_blocking(move || guard.partition_count(topic)).await else {
+            // The service is ending, and cancels this task. The command must not be decided meanwhile.
+            return pending().await;
+        };
+        self.partitions = Some(count);
+        Some(partition_of(key, count)).filter(|partition| *partition != raw.partition)
+    }
+
+    /// Writes the command to that partition, in the transaction that commits its offset here.
+    pub(super) async fn forward(
+        &self,
+        raw: &RawRecord<'_>,
+        partition: i32,
+        acks: &mut AckTracker,
+    ) -> Result<(), SendError> {
+        let record = Outgoing {
+            topic: self.producer.number(self.topic)?,
+            partition: Some(partition),
+            key: raw.key,
+            value: raw.value,
+            timestamp: raw.timestamp,
+            headers: &raw.headers(),
+            ..Outgoing::default()
+        };
+        if self.producer.doubts(&record) {
+            self.producer.admit(&record).await?;
+        }
+        self.producer.write_for(&record, acks).await
+    }
+}

@@ -1,0 +1,74 @@
+//! Aggregates that have a history, and of which nothing is kept: somebody has deleted their changelog, or given them another group.
+//!
+//! Each would begin anew, and write events with versions that it has had. So a partition does not begin with that.
+
+use std::sync::Arc;
+use std::time::Instant;
+
+use rdkafka::config::{ClientConfig, FromClientConfigAndContext as _};
+use rdkafka::consumer::Consumer as _;
+use rdkafka::error::KafkaResult;
+use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
+use tokio::task::spawn_blocking;
+
+use crate::engine::RawRecord;
+use crate::engine::partition_state::PartitionState;
+use crate::librdkafka::PartitionQueue;
+use crate::record::headers::VERSION;
+use crate::service::ServiceError;
+use crate::streams::operator::global_table::follow::ended;
+use crate::streams::state::restore::{ClusterChangelogs, PATIENCE, QuietContext, StandaloneConsumer};
+use crate::streams::sub_topology::State;
+
+/// How many events are taken at once.
+const TAKEN: usize = 100;
+
+/// Refuses a state that has come back empty, if aggregates have written `events` in its partition. Whoever may not read these goes on.
+pub(super) async fn check<S: State>(
+    cluster: &ClusterChangelogs,
+    events: &'static str,
+    state: &mut S,
+    partition_state: &PartitionState,
+) -> Result<(), ServiceError> {
+    let mut is_empty = true;
+    state.each(&mut |_, store| is_empty &= store.is_empty());
+    if !is_empty || partition_state.is_halted() {
+        return Ok(());
+    }
+    let (Some(config), partition) = (cluster.config().cloned(), partition_state.partition()) else { return Ok(()) };
+    match ended(spawn_blocking(move || has_history(&config, events, partition))).await {
+        Ok(true) if !partition_state.is_halted() => return Err(ServiceError::Forgotten { events, partition }),
+        Ok(_) => {}
+        Err(error) => tracing::debug!(topic = events, partition, "whether there is a history is not known: {error}"),
+    }
+    Ok(())
+}
+
+/// Whether an event with a version is committed there. Those of others have none. Blocks.
+fn has_history(config: &ClientConfig, events: &str, partition: i32) -> KafkaResult<bool> {
+    let client = Arc::new(StandaloneConsumer::from_config_and_context(config, QuietContext)?);
+    let (first, end) = client.fetch_watermarks(events, partition, PATIENCE)?;
+    let Some(queue) = PartitionQueue::open(&client, events, partition).filter(|_| first < end) else {
+        return Ok(false);
+    };
+    let mut read = TopicPartitionList::new();
+    read.add_partition_offset(events, partition, Offset::Offset(first))?;
+    client.assign(&read)?;
+    let began = Instant::now();
+    while began.elapsed() < PATIENCE {
+        let batch = queue.take(TAKEN);
+        for event in (0..batch.len()).filter_map(|index| batch.get(index)) {
+            // That is the end of the partition, or a right that is missing.
+            if event.error().is_some() {
+                return Ok(false);
+            }
+            if RawRecord::fetched(event).decoded_headers().get(VERSION).is_some() {
+                return Ok(true);
+            }
+        }
+        if batch.len() == 0 {
+            client.poll(PATIENCE / 1000);
+        }
+    }
+    Ok(false)
+}

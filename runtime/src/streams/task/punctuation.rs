@@ -1,0 +1,51 @@
+//! Advances the time of a task that receives no records.
+
+use std::time::Duration;
+
+use super::{StreamTask, StreamTaskState};
+use crate::client::producer::AckTracker;
+use crate::engine::Failure;
+use crate::engine::offline::StoreWatermarks;
+use crate::engine::task::Punctuation;
+use crate::record::time;
+use crate::streams::sub_topology::State;
+
+impl<S: State> Punctuation for StreamTask<S> {
+    fn punctuates(&self) -> bool {
+        self.idle.is_some()
+    }
+
+    async fn punctuate(
+        &self,
+        quiet: Duration,
+        task_state: &mut StreamTaskState<S>,
+        acks: &mut AckTracker,
+    ) -> Result<bool, Failure> {
+        let Some((idle, tick)) = self.idle else { return Ok(false) };
+        let elapsed = time::milliseconds(quiet).saturating_sub(time::milliseconds(idle));
+        let Some(tick) = tick else {
+            task_state.tracker.aim_idle(elapsed);
+            return self.emit_due(task_state, acks, |task_state| self.advance(task_state)).await;
+        };
+        if task_state.latest == i64::MIN {
+            return Ok(false);
+        }
+        let time = task_state.latest.saturating_add(elapsed);
+        let tick = |task_state: &mut StreamTaskState<S>| {
+            tick(time, &mut task_state.stores.state, &mut task_state.output).map_err(Failure::Handler)
+        };
+        self.emit_due(task_state, acks, tick).await
+    }
+
+    async fn catch_up(
+        &self,
+        reached: StoreWatermarks<'_>,
+        task_state: &mut StreamTaskState<S>,
+        acks: &mut AckTracker,
+    ) -> Result<bool, Failure> {
+        let mut of_store = Vec::new();
+        task_state.stores.state.each(&mut |changelog, _| of_store.push(reached(changelog)));
+        task_state.tracker.aim_at(&of_store);
+        self.emit_due(task_state, acks, |task_state| self.advance(task_state)).await
+    }
+}

@@ -1,0 +1,43 @@
+//! Answers interactive queries, and the senders of commands that failed.
+
+use std::future::pending;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use super::{StreamTask, StreamTaskState};
+use crate::client::producer::AckTracker;
+use crate::engine::reply::{CommandHeaders, CommandReply};
+use crate::engine::task::Requests;
+use crate::engine::{Failure, RawRecord};
+use crate::service::panics;
+use crate::streams::query::Query;
+use crate::streams::sub_topology::State;
+
+impl<S: State> Requests for StreamTask<S> {
+    async fn query_arrived(&self, task_state: &mut StreamTaskState<S>) {
+        let Some(queries) = task_state.queries.as_mut().filter(|_| task_state.asked.is_none()) else {
+            return pending().await;
+        };
+        task_state.asked = queries.recv().await;
+        if task_state.asked.is_none() {
+            // Another task answers for the partition by now.
+            task_state.queries = None;
+            pending().await
+        }
+    }
+
+    fn answer_queries(&self, task_state: &mut StreamTaskState<S>) {
+        let Some(queries) = &mut task_state.queries else { return };
+        while let Some(asked) = task_state.asked.take().or_else(|| queries.try_recv().ok()) {
+            let mut query = Query::new(asked.wanted());
+            // What a stage passes on is made by expressions of the flow.
+            let shown = catch_unwind(AssertUnwindSafe(|| task_state.stores.state.show(&mut query)));
+            asked.answer(shown.map(|()| query.into_answer()).map_err(|payload| panics::message(&*payload)));
+        }
+    }
+
+    fn reply_failure(&self, raw: &RawRecord<'_>, failure: &Failure, acks: &mut AckTracker) {
+        let Some(calls) = &self.resources.calls else { return };
+        let promise = calls.promise(CommandHeaders::of(raw), CommandReply::failed(failure.to_string()));
+        promise.into_iter().for_each(|promise| acks.on_commit(promise));
+    }
+}

@@ -1,0 +1,184 @@
+//! Begins the task of a part for a partition once all its inputs are there.
+//!
+//! A part that joins topics needs the same partition of each. They come together, but one after the other.
+
+use std::collections::HashMap;
+use std::pin::Pin;
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::time::Duration;
+
+use tokio::runtime;
+use tokio::sync::watch;
+use tokio::task::JoinHandle;
+
+use super::resources::StreamResources;
+use super::state::changelog::Changelogs;
+use super::state::standby::StandbyReplicas;
+use super::sub_topology::{State, SubTopology};
+use super::task::StreamTask;
+use super::watermark::plan::Plan;
+use crate::client::producer::AckTracker;
+use crate::engine::offline::{OfflineRunner, OfflineTask};
+use crate::engine::partition_state::PartitionState;
+use crate::engine::queue::RecordQueue;
+use crate::engine::task::Lifecycle;
+use crate::engine::worker::{TaskContext, Worker};
+use crate::engine::{Failure, RawRecord, Route, Task};
+use crate::record::error::HandlerError;
+use crate::schema::topic_schemas::TopicSchemas;
+use crate::service::context::Context;
+
+/// A part that waits for its partitions.
+pub(crate) struct TaskFactory<S> {
+    /// Its number among those of the processor.
+    number: usize,
+    part: SubTopology<S>,
+    stages: OnceLock<Arc<StreamTask<S>>>,
+    waiting: Mutex<HashMap<i32, PartialAssignment>>,
+}
+
+/// A partition of one input, with its records.
+type AssignedInput = (Arc<PartitionState>, Arc<TaskContext>, RecordQueue);
+
+/// What has come of one partition: a place for each input.
+struct PartialAssignment {
+    seats: Vec<Option<AssignedInput>>,
+    /// Dropped when the task has ended.
+    end: watch::Sender<()>,
+}
+
+impl<S: State> TaskFactory<S> {
+    pub(crate) fn new(number: usize, part: SubTopology<S>) -> Arc<Self> {
+        Arc::new(Self { number, part, stages: OnceLock::new(), waiting: Mutex::default() })
+    }
+
+    /// Gives up a partition that was still waiting. Says whether it was.
+    fn forget(&self, partition: i32) -> bool {
+        self.waiting.lock().unwrap_or_else(PoisonError::into_inner).remove(&partition).is_some()
+    }
+
+    /// The topics that the part reads.
+    pub(crate) fn schemas(&self) -> impl Iterator<Item = &TopicSchemas> {
+        self.part.inputs.iter().map(|input| input.schemas())
+    }
+
+    /// The route of one of its topics.
+    pub(crate) fn route(self: &Arc<Self>, input: usize, resources: StreamResources) -> Arc<dyn Route> {
+        self.stages.get_or_init(|| {
+            let copies = match &resources.changelogs {
+                Changelogs::Cluster(cluster) => {
+                    cluster.stands_by.as_ref().map(|ending| StandbyReplicas::begin(cluster, ending))
+                }
+                Changelogs::Memory(_) => None,
+            };
+            let SubTopology { inputs, watermarks, idle, events, .. } = &self.part;
+            let schemas: Vec<TopicSchemas> = self.schemas().cloned().collect();
+            let changelogs: Vec<&str> = SubTopology::<S>::changelogs().iter().map(|topic| topic.name()).collect();
+            watermarks
+                .iter()
+                .filter(|stage| stage.drops_late)
+                .for_each(|stage| resources.engine.metrics.expect_late(stage.stage));
+            let plan = Arc::new(Plan::new(&resources.ends.declared, &schemas, &changelogs, watermarks));
+            resources.ends.is_needed.fetch_or(plan.needs_snapshots(), Ordering::Relaxed);
+            Arc::new(StreamTask {
+                part: self.number,
+                inputs: inputs.clone(),
+                plan,
+                fires: watermarks.iter().map(|watermark| watermark.fire).collect(),
+                idle: *idle,
+                events: *events,
+                resources,
+                copies,
+            })
+        });
+        Arc::new(InputRoute { factory: Arc::clone(self), input })
+    }
+}
+
+/// The route of one topic of a part.
+struct InputRoute<S> {
+    factory: Arc<TaskFactory<S>>,
+    input: usize,
+}
+
+impl<S: State> Route for InputRoute<S> {
+    fn schemas(&self) -> &TopicSchemas {
+        self.factory.part.inputs[self.input].schemas()
+    }
+
+    fn delay(&self) -> Duration {
+        Duration::ZERO
+    }
+
+    fn together(&self) -> Vec<&'static str> {
+        self.factory.schemas().map(|schemas| schemas.topic).collect()
+    }
+
+    fn passes_time(&self) -> bool {
+        self.factory.part.idle.is_some()
+    }
+
+    fn needs_ends(&self) -> bool {
+        self.factory.stages.get().is_some_and(|stages| Lifecycle::needs_ends(&**stages))
+    }
+
+    fn handle_once<'a>(
+        &'a self,
+        _: &'a RawRecord<'a>,
+        _: &'a Context,
+        _: &'a mut AckTracker,
+    ) -> Pin<Box<dyn Future<Output = Result<(), Failure>> + Send + 'a>> {
+        let error = HandlerError::reject("a record that changes state cannot be handled out of its partition's order");
+        Box::pin(async move { Err(Failure::Handler(error)) })
+    }
+
+    fn spawn(
+        self: Arc<Self>,
+        partition_state: Arc<PartitionState>,
+        record_queue: RecordQueue,
+        task_context: Arc<TaskContext>,
+        runtime: &runtime::Handle,
+    ) -> JoinHandle<()> {
+        let Some(stages) = self.factory.stages.get() else { return runtime.spawn(async {}) };
+        let number = partition_state.partition();
+        let mut waiting = self.factory.waiting.lock().unwrap_or_else(PoisonError::into_inner);
+        let partition = waiting.entry(number).or_insert_with(|| PartialAssignment {
+            seats: self.factory.part.inputs.iter().map(|_| None).collect(),
+            end: watch::Sender::new(()),
+        });
+        partition.seats[self.input] = Some((Arc::clone(&partition_state), task_context, record_queue));
+        let mut end = partition.end.subscribe();
+        if partition.seats.iter().all(Option::is_some)
+            && let Some(PartialAssignment { seats, end }) = waiting.remove(&number)
+        {
+            let seats = seats
+                .into_iter()
+                .flatten()
+                .map(|(partition_state, task_context, record_queue)| ((partition_state, task_context), record_queue));
+            let (partitions, record_queues): (Vec<_>, Vec<_>) = seats.unzip();
+            let worker = Worker::of(Arc::clone(stages), partitions, record_queues);
+            return runtime.spawn(async move {
+                worker.run().await;
+                drop(end);
+            });
+        }
+        let factory = Arc::clone(&self.factory);
+        // Lasts as long as the task that works for it: whoever gives up the partition waits for both, or marks both as lost.
+        runtime.spawn(async move {
+            tokio::select! {
+                biased;
+                _ = end.changed() => return,
+                () = partition_state.halted() => {}
+            }
+            if !factory.forget(number) {
+                end.changed().await.ok();
+            }
+        })
+    }
+
+    fn bench(self: Arc<Self>) -> Box<dyn OfflineTask> {
+        let stages = self.factory.stages.get().expect("whoever has made this route has set them");
+        Box::new(OfflineRunner::new(Arc::clone(stages)))
+    }
+}

@@ -1,0 +1,239 @@
+//! What stream processors commonly get wrong, and the tests that hold us to it.
+//!
+//! | # | rule | tests, below `stream` or in the test target `streams` |
+//! |---|---|---|
+//! | 1 | a tumbling window takes a record until its end and its grace have passed | `a_window_is_open_until_its_grace_has_passed` |
+//! | 2 | a sliding window includes its end | `sliding::a_sliding_window_takes_a_record_until_its_end_is_before_the_grace` |
+//! | 3 | time is what an operator has seen | `records_that_are_left_out_before_a_store_do_not_move_its_time` |
+//! | 4 | each hopping window is late by itself | `a_late_record_counts_in_the_windows_that_are_open` |
+//! | 5 | no window begins before 1970 | `window::no_window_begins_before_1970`, `sliding::records_before_the_end_of_the_first_window_share_it` |
+//! | 6 | a session is open for its gap too | `sessions::a_late_record_counts_if_it_makes_an_open_session_longer` |
+//! | 7, 8 | merged sessions are taken back, merged in order, and then added to | `sessions::a_record_between_sessions_makes_them_one_the_earliest_first_and_is_added_last` |
+//! | 9, 10 | an outer join tells a record without another once, in order, when its grace is over | `pairs::what_nothing_came_for_is_told_once_when_its_grace_is_over_in_order_of_time` |
+//! | 11 | a join includes both ends of its window, which change places | `pairs::both_ends_of_the_window_are_in_it_and_change_places_for_the_other_side` |
+//! | 12 | records of the same key and time all count | `pairs::records_of_the_same_key_and_time_all_count` |
+//! | 13 | a result has the latest time of what it is made of | `pairs::a_pair_has_the_later_time`, `counts_on_after_every_restart` |
+//! | 14 | a row does not join records that came before it | `streams::tables::a_record_meets_the_row_that_is_there_when_it_comes` |
+//! | 15 | records of topics that are read together come in the order of their times | `group::supply::merged::records_that_are_there_come_in_the_order_of_their_times` |
+//! | 16 | the last row to come counts; in a versioned table the latest | `the_last_row_to_come_is_the_row`, `versions::the_times_of_rows_decide_which_one_is_valid` |
+//! | 17 | a null removes a row, and is an error where a value is needed | `live::tests`, the tests of `examples/warehouse` |
+//! | 18 | nothing is told of a row that never was | `change::a_join_says_nothing_where_nothing_was_and_is` |
+//! | 19 | a row that no longer passes a filter is gone | `change::a_row_that_no_longer_passes_is_gone_and_one_that_never_did_says_nothing` |
+//! | 20 | a row leaves its old group before it comes to the new one | `change::a_row_that_changes_its_group_leaves_one_before_it_comes_to_the_other` |
+//! | 21 | a late answer to a foreign key says nothing | `references::an_answer_to_an_older_version_is_late` |
+//! | 22 | a final value is told once, after a restart too | `a_window_tells_its_value_once_when_its_grace_is_over` |
+//! | 23 | what is held back needs time to go on, by records or by `idle` | `held::nothing_is_told_while_time_stands_still`, `the_last_window_ends_without_a_record_only_with_idle` |
+//! | 24 | how much is committed at once changes no last value | `slots::tells_the_last_value_of_each_key_once`, and every comparison of `streams` |
+//! | 25 | a key finds its partition as Java's does | `native::places::a_key_has_the_partition_that_java_gives_it` |
+//! | 26 | what is committed ends behind what was read, whatever lies between the records | `simulation::what_passes_a_topic_of_the_flow_is_counted_once` |
+//! | 27 | time comes back with the state | `what_was_late_is_late_after_a_restart`, `time_comes_back_that_records_have_left_nothing_of` |
+//! | 28, 29 | state comes back up to the end of its changelog, with all that is committed and nothing else | `faults::state_comes_back_with_what_was_committed_and_nothing_that_was_left_open` |
+//! | 30 | a record that fails leaves no trace | `a_record_that_fails_changes_nothing`, `faults::a_transaction_that_is_aborted_leaves_nothing_in_the_state` |
+//! | 31, 33 | whoever has lost a partition commits nothing of it | `faults::an_instance_that_was_taken_for_dead_commits_nothing`, `services::a_copier_that_was_frozen_while_another_took_over_doubles_nothing` |
+//! | 32 | whoever gives a partition up commits all | `faults::an_instance_that_gives_up_one_partition_commits_what_all_have_led_to` |
+//! | 34 | a partition that comes back begins where it was committed | `services::a_copier_that_has_lost_its_partitions_goes_on_at_once`, `faults::a_partition_that_comes_back_to_its_copy_goes_on_from_the_last_commit` |
+//! | 35 | a timer rings once; one that is set again catches up in order | `timers::timers_ring_once_in_order_before_a_record_that_is_as_late`, `timers::a_timer_that_is_set_again_catches_up_among_the_others` |
+//! | 36 | what is over is gone from the changelog | `windows_that_are_over_are_gone_from_the_changelog` |
+//! | 37 | whoever is at a record for long stays in the group | `services::a_handler_that_hangs_is_named_until_it_comes_back` |
+//! | 38 | a duplicate is one after a restart too | `once::a_record_that_failed_has_not_come` |
+//! | 39 | a dead letter is committed with the position behind its record | `simulation::a_record_that_is_given_up_is_among_the_dead_letters_once` |
+//! | 40 | the topics of a flow keep the times of records, whatever the cluster does by default | the rule `flow::append-time`, `provision::plan::risks::what_is_stricter_than_what_holds_is_a_risk` |
+//! | 41 | nothing is committed of which something was not written | `faults::nothing_is_committed_of_which_a_record_was_lost`, `services::a_record_above_the_limit_is_given_up_in_a_transaction` |
+//! | 42 | positions are committed again while nothing comes, and never move back by that | `faults::a_position_that_is_committed_again_does_not_move_back`, `services::an_instance_takes_back_nothing_in_partitions_that_it_has_given_up` |
+//!
+//! Bad input, beside what `lint` and `plan` find:
+//!
+//! | what | tests |
+//! |---|---|
+//! | a record from 1970, or from next year | `a_record_from_1970_is_late_and_changes_nothing`, `simulation::a_record_from_next_year_ends_no_window` |
+//! | 100,000 open windows | `a_hundred_thousand_windows_are_open_at_once_and_come_back` |
+//! | state of an older flow | `simulation::state_of_another_flow_stops_the_service_and_stays` |
+//! | a full disk | `disk::tells_of_a_full_disk_and_keeps_what_it_has`, [`simulation`] |
+//! | a changelog that was deleted | `plan`: `state_that_begins_with_nothing_behind_what_was_read_is_a_risk`; of an aggregate: `services::accounts_do_not_begin_anew_when_their_changelog_is_lost` |
+//!
+//! [`simulation`]: super::simulation
+
+use std::time::Duration;
+
+use super::*;
+use crate::streams::operator::aggregate::Count;
+
+type Counts = Windows<Utf8, Count>;
+
+/// Where the windows begin that take a record of this time.
+fn taken(windows: &mut Counts, time: i64) -> Vec<i64> {
+    let taken: Vec<Window> = windows.of(time).collect();
+    for window in &taken {
+        windows.update("a", *window, time, Count::add);
+    }
+    windows.keep();
+    taken.into_iter().map(|window| window.start.0).collect()
+}
+
+/// Puts what a store has told its changelog into a new one.
+fn restart(store: &mut dyn Store, new: &mut dyn Store) {
+    store.changes(&mut |key, value, time| new.restore(key, value, time).expect("it is of the same form"));
+}
+
+#[test]
+fn a_window_is_open_until_its_grace_has_passed() {
+    for (now, expected) in [(14, vec![0]), (15, vec![])] {
+        let mut windows = Counts::new(1, TimeWindows { size: 10, every: 10, grace: 5 });
+        taken(&mut windows, now);
+        assert_eq!(taken(&mut windows, 9), expected);
+    }
+}
+
+#[test]
+fn a_late_record_counts_in_the_windows_that_are_open() {
+    let mut windows = Counts::new(1, TimeWindows { size: 10, every: 2, grace: 0 });
+    taken(&mut windows, 24);
+    // It is in those that begin at 10, 12, 14, 16 and 18.
+    assert_eq!(taken(&mut windows, 19), [16, 18]);
+}
+
+#[test]
+fn records_that_are_left_out_before_a_store_do_not_move_its_time() {
+    let pace = TimeWindows { size: 10, every: 10, grace: 0 };
+    let (mut all, mut some) = (Counts::new(1, pace), Counts::new(1, pace));
+    for (time, passes) in [(5, true), (50, false)] {
+        taken(&mut all, time);
+        if passes {
+            taken(&mut some, time);
+        }
+    }
+    assert_eq!((taken(&mut all, 7), taken(&mut some, 7)), (vec![], vec![0]));
+}
+
+#[test]
+fn the_last_row_to_come_is_the_row() {
+    let mut rows = Table::<Utf8, i64>::new(1);
+    rows.change("a", 10, Some(1));
+    assert_eq!(rows.change("a", 5, Some(2)), Change { old: Some(1), new: Some(2), time: 5 });
+    assert_eq!(rows.row("a"), Some((&2, 5)));
+}
+
+#[test]
+fn what_was_late_is_late_after_a_restart() {
+    let pace = TimeWindows { size: 10, every: 10, grace: 0 };
+    let mut windows = Counts::new(1, pace);
+    taken(&mut windows, 5);
+    taken(&mut windows, 50);
+    let mut back = Counts::new(1, pace);
+    restart(&mut windows, &mut back);
+    assert_eq!(taken(&mut back, 7), [0; 0]);
+
+    let gap = SessionWindows { gap: 10, grace: 0 };
+    let mut sessions = Sessions::<Utf8, Count>::new(1, gap);
+    for time in [50, 45] {
+        let window = sessions.of("a", time, Count::merge).next().expect("it is not late");
+        sessions.update("a", window, time, Count::add);
+        sessions.keep();
+    }
+    let mut back = Sessions::<Utf8, Count>::new(1, gap);
+    restart(&mut sessions, &mut back);
+    assert_eq!(back.of("b", 39, Count::merge).next(), None);
+
+    // A late record came last, and is all that the changelog has.
+    let within = JoinWindow { before: 10, after: 10, grace: 0 };
+    let mut pairs = StreamJoin::<Utf8, i64, i64>::new(1, within, Join::Outer);
+    pairs.left("a", 50, 1);
+    pairs.right("a", 45, 1);
+    pairs.keep();
+    let mut back = StreamJoin::<Utf8, i64, i64>::new(1, within, Join::Outer);
+    restart(&mut pairs, &mut back);
+    assert_eq!(back.right("b", 39, 1).len(), 1);
+}
+
+#[test]
+fn time_comes_back_that_records_have_left_nothing_of() {
+    // One between two windows,
+    let pace = TimeWindows { size: 10, every: 100, grace: 0 };
+    let (mut windows, mut back) = (Counts::new(1, pace), Counts::new(1, pace));
+    assert_eq!([5, 50].map(|time| taken(&mut windows, time)), [vec![0], vec![]]);
+    restart(&mut windows, &mut back);
+    assert_eq!(taken(&mut back, 7), [0; 0]);
+
+    // a duplicate,
+    let (mut seen, mut back) = (Deduplicate::<Utf8>::new(1, 10), Deduplicate::<Utf8>::new(1, 10));
+    assert_eq!([100, 109].map(|time| seen.is_first("a", time)), [true, false]);
+    seen.keep();
+    restart(&mut seen, &mut back);
+    for _ in 0..2 {
+        assert!(back.is_first("b", 85), "what is so late is not remembered");
+        back.keep();
+    }
+
+    // and a value that was held back and told at once.
+    let hold = SuppressConfig { wait: 10, most: 100 };
+    let (mut held, mut back) = (SuppressBuffer::<Utf8, i64>::new(1, hold), SuppressBuffer::<Utf8, i64>::new(1, hold));
+    held.put("a", 0, Some(1));
+    held.put("a", 100, Some(2));
+    assert_eq!(held.next_due().map(|told| told.time), Some(100));
+    held.keep();
+    restart(&mut held, &mut back);
+    back.put("b", 50, Some(1));
+    assert_eq!(back.next_due().map(|told| told.time), Some(50));
+}
+
+#[test]
+fn a_record_from_1970_is_late_and_changes_nothing() {
+    let pace = TimeWindows { size: 60_000, every: 60_000, grace: 5_000 };
+    let mut windows = Counts::new(1, pace);
+    let now = 1_766_000_000_000;
+    taken(&mut windows, now);
+    assert_eq!((taken(&mut windows, 0), taken(&mut windows, -1), windows.len()), (vec![], vec![], 1));
+    assert_eq!(taken(&mut windows, now + 1).len(), 1);
+}
+
+#[test]
+fn a_hundred_thousand_windows_are_open_at_once_and_come_back() {
+    let pace = TimeWindows { size: 100_000, every: 1, grace: 0 };
+    let mut windows = Counts::new(1, pace);
+    assert_eq!(taken(&mut windows, 200_000).len(), 100_000);
+    let mut back = Counts::new(1, pace);
+    restart(&mut windows, &mut back);
+    // A third of them is over by then.
+    assert_eq!(taken(&mut back, 233_333).len(), 100_000);
+    let mut counts: Vec<i64> = Vec::new();
+    back.values(b"a", &mut |_, kept, _| counts.extend(kept.map(Count::value::<i64>)));
+    let have = |count: i64| counts.iter().filter(|found| **found == count).count();
+    assert_eq!((have(2), have(1)), (66_667, 33_333));
+}
+
+#[test]
+fn windows_that_are_over_are_gone_from_the_changelog() {
+    let mut windows = Counts::new(1, TimeWindows { size: 10, every: 10, grace: 0 });
+    let mut changelog = std::collections::BTreeMap::new();
+    for time in 0..1000 {
+        taken(&mut windows, time);
+        windows.changes(&mut |key, value, _| {
+            changelog.insert(key.to_vec(), value.is_some());
+        });
+    }
+    assert_eq!(changelog.values().filter(|has_value| **has_value).count(), 1);
+}
+
+#[test]
+fn the_last_window_ends_without_a_record_only_with_idle() {
+    let tick = |time: i64, kept: &mut Kept, output: &mut Output| {
+        kept.minutes.pass(time);
+        let Some(closed) = kept.minutes.next_final() else { return Ok(false) };
+        output.at(closed.time, |output| output.send(&MINUTES, &closed.key, &closed.value.total.value())).map(|()| true)
+    };
+    let part = SubTopology::new().input(SALES, sale).idle(Duration::from_secs(5), tick);
+    let (mut patient, mut idle) = (harness(), Harness::from(processor(part).sink(TOTALS).sink(MINUTES)));
+    let after = |harness: &mut Harness, seconds: u64| {
+        assert_eq!(harness.advance(Duration::from_secs(seconds)), []);
+        written(harness, &MINUTES)
+    };
+    for harness in [&mut patient, &mut idle] {
+        harness.send_at(1, &SALES, "tea", &2);
+        assert_eq!(after(harness, 5), []);
+        // Nothing was due, so it is not late.
+        harness.send_at(0, &SALES, "tea", &3);
+        assert_eq!(after(harness, 5), []);
+    }
+    assert_eq!((after(&mut patient, 1), after(&mut idle, 1)), (vec![], vec![("tea".to_owned(), 5, 1)]));
+    assert_eq!(after(&mut idle, 60), []);
+}

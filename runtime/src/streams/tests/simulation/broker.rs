@@ -1,0 +1,230 @@
+//! A cluster as far as exactly-once depends on it: logs with transactions, their coordinator, and a group with its positions.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::record::owned::OwnedRecord;
+
+/// A partition of a topic.
+pub(super) type Place = (&'static str, i32);
+
+#[derive(Debug, Default)]
+pub(super) struct Broker {
+    logs: BTreeMap<Place, Vec<Entry>>,
+    fates: Vec<Fate>,
+    /// By their transactional ids.
+    producers: BTreeMap<String, Producer>,
+    /// The generation of the group, and who is in it.
+    generation: i32,
+    members: BTreeSet<String>,
+    positions: BTreeMap<Place, Position>,
+    /// Those that belong to open transactions, by the numbers of these.
+    pending: Vec<(usize, Place, Position)>,
+    /// How many there have been.
+    told: usize,
+}
+
+/// The later one counts, in whatever order transactions come to an end.
+#[derive(Clone, Copy, Debug)]
+struct Position {
+    told: usize,
+    end: i64,
+}
+
+#[derive(Debug)]
+struct Entry {
+    /// None where a transaction ends.
+    record: Option<OwnedRecord>,
+    /// The number of its transaction, if it has one.
+    transaction: Option<usize>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Fate {
+    Open,
+    /// Its client has been told that it is committed, and the partitions have not.
+    Ending,
+    Committed,
+    Aborted,
+}
+
+#[derive(Debug, Default)]
+struct Producer {
+    epoch: u32,
+    open: Option<usize>,
+    /// The last one that it has committed.
+    last: Option<usize>,
+}
+
+/// A later client has the place of this one, or its transaction was ended because it took too long.
+#[derive(Debug)]
+pub(super) struct Fenced;
+
+/// The positions are of somebody who is not in the group as it is now.
+#[derive(Debug)]
+pub(super) struct NoMember;
+
+impl Broker {
+    /// Ends what the last client with this transactional id has left open, and begins with the next epoch.
+    pub(super) fn init(&mut self, id: &str) -> u32 {
+        self.expire(id);
+        self.producers.entry(id.to_owned()).or_default().epoch
+    }
+
+    /// What follows when a transaction is open for too long.
+    pub(super) fn expire(&mut self, id: &str) {
+        let producer = self.producers.entry(id.to_owned()).or_default();
+        producer.epoch += 1;
+        if let Some(open) = producer.open.take() {
+            self.end(open, Fate::Aborted);
+        }
+    }
+
+    /// The transaction of a client; a new one if none is open. Its last one is over by then.
+    fn transaction(&mut self, id: &str, epoch: u32) -> Result<usize, Fenced> {
+        let producer = self.producers.get_mut(id).filter(|producer| producer.epoch == epoch).ok_or(Fenced)?;
+        if let Some(open) = producer.open {
+            return Ok(open);
+        }
+        self.fates.push(Fate::Open);
+        let (new, last) = (self.fates.len() - 1, producer.last.take());
+        producer.open = Some(new);
+        last.into_iter().for_each(|last| self.end(last, Fate::Committed));
+        Ok(new)
+    }
+
+    /// Lets the partitions know that a transaction is committed, if there is one of which they do not.
+    pub(super) fn spread(&mut self, chosen: usize) {
+        let ending: Vec<usize> = (0..self.fates.len()).filter(|number| self.fates[*number] == Fate::Ending).collect();
+        if let Some(number) = ending.get(chosen % ending.len().max(1)) {
+            self.end(*number, Fate::Committed);
+        }
+    }
+
+    /// Ends all transactions: nobody goes on with them any more.
+    pub(super) fn end_all(&mut self) {
+        for number in 0..self.fates.len() {
+            self.end(number, if self.fates[number] == Fate::Ending { Fate::Committed } else { Fate::Aborted });
+        }
+    }
+
+    /// Says the offset behind the record.
+    pub(super) fn write(
+        &mut self,
+        id: &str,
+        epoch: u32,
+        topic: &'static str,
+        record: OwnedRecord,
+    ) -> Result<i64, Fenced> {
+        let (transaction, place) = (Some(self.transaction(id, epoch)?), (topic, record.partition));
+        self.append(topic, record, transaction);
+        Ok(self.end_of(place))
+    }
+
+    pub(super) fn append(&mut self, topic: &'static str, record: OwnedRecord, transaction: Option<usize>) {
+        let log = self.logs.entry((topic, record.partition)).or_default();
+        let offset = i64::try_from(log.len()).unwrap_or(i64::MAX);
+        log.push(Entry { record: Some(OwnedRecord { offset, ..record }), transaction });
+    }
+
+    /// Adds positions to a transaction. The outer error is the producer's, the inner one the group's.
+    pub(super) fn add_positions(
+        &mut self,
+        (id, epoch): (&str, u32),
+        (member, generation): &(String, i32),
+        positions: &[(Place, i64)],
+    ) -> Result<Result<(), NoMember>, Fenced> {
+        let transaction = self.transaction(id, epoch)?;
+        if *generation != self.generation || !self.members.contains(member) {
+            return Ok(Err(NoMember));
+        }
+        self.told += 1;
+        let told = self.told;
+        self.pending.extend(positions.iter().map(|(place, end)| (transaction, *place, Position { told, end: *end })));
+        Ok(Ok(()))
+    }
+
+    /// Ends the transaction of a client.
+    pub(super) fn finish(&mut self, id: &str, epoch: u32, is_commit: bool) -> Result<(), Fenced> {
+        let transaction = self.transaction(id, epoch)?;
+        let producer = self.producers.entry(id.to_owned()).or_default();
+        producer.open = None;
+        if is_commit {
+            producer.last = Some(transaction);
+            self.fates[transaction] = Fate::Ending;
+        } else {
+            self.end(transaction, Fate::Aborted);
+        }
+        Ok(())
+    }
+
+    fn end(&mut self, transaction: usize, fate: Fate) {
+        if !matches!(self.fates[transaction], Fate::Open | Fate::Ending) {
+            return;
+        }
+        self.fates[transaction] = fate;
+        for (_, place, position) in self.pending.extract_if(.., |(of, ..)| *of == transaction) {
+            let known = self.positions.get(&place).is_some_and(|known| known.told > position.told);
+            if fate == Fate::Committed && !known {
+                self.positions.insert(place, position);
+            }
+        }
+        for log in self.logs.values_mut().filter(|log| log.iter().any(|entry| entry.transaction == Some(transaction))) {
+            log.push(Entry { record: None, transaction: None });
+        }
+    }
+
+    /// Removes what is outdated of some partition of a changelog.
+    pub(super) fn compact(&mut self, chosen: usize) {
+        let changelogs = self.logs.keys().filter(|(topic, _)| topic.ends_with("-changelog"));
+        let changelogs: Vec<Place> = changelogs.copied().collect();
+        let Some(place) = changelogs.get(chosen % changelogs.len().max(1)) else { return };
+        let (end, fates) = (self.stable_end_of(*place), &self.fates);
+        let mut known = BTreeSet::new();
+        let entries = self.logs.get_mut(place).into_iter().flatten();
+        let stable: Vec<_> = entries.take(usize::try_from(end).unwrap_or_default()).collect();
+        for entry in stable.into_iter().rev() {
+            let is_committed = entry.transaction.is_none_or(|number| fates[number] == Fate::Committed);
+            entry.record.take_if(|record| !is_committed || !known.insert(record.key.clone()));
+        }
+    }
+
+    /// Begins another generation of the group with these members.
+    pub(super) fn regroup(&mut self, members: impl IntoIterator<Item = String>) {
+        self.generation += 1;
+        self.members = members.into_iter().collect();
+    }
+
+    /// The generation, for whoever is in it.
+    pub(super) fn generation(&self, member: &str) -> Option<i32> {
+        self.members.contains(member).then_some(self.generation)
+    }
+
+    /// The position of the group; the outer one is none while a transaction may still move it.
+    pub(super) fn position(&self, place: Place) -> Option<Option<i64>> {
+        let is_pending = self.pending.iter().any(|(_, of, _)| *of == place);
+        (!is_pending).then(|| self.positions.get(&place).map(|position| position.end))
+    }
+
+    /// Behind the last entry of a partition.
+    pub(super) fn end_of(&self, place: Place) -> i64 {
+        i64::try_from(self.logs.get(&place).map_or(0, Vec::len)).unwrap_or(i64::MAX)
+    }
+
+    /// Up to where no transaction is open.
+    pub(super) fn stable_end_of(&self, place: Place) -> i64 {
+        let is_open = |entry: &Entry| {
+            entry.transaction.is_some_and(|number| matches!(self.fates[number], Fate::Open | Fate::Ending))
+        };
+        let open = self.logs.get(&place).and_then(|log| log.iter().position(is_open));
+        open.map_or_else(|| self.end_of(place), |open| i64::try_from(open).unwrap_or(i64::MAX))
+    }
+
+    /// What is committed between two offsets.
+    pub(super) fn committed(&self, place: Place, from: i64, to: i64) -> Vec<OwnedRecord> {
+        let (to, log) = (to.min(self.stable_end_of(place)), self.logs.get(&place).into_iter().flatten());
+        let is_committed =
+            |entry: &&Entry| entry.transaction.is_none_or(|number| self.fates[number] == Fate::Committed);
+        let range = log.take(to.try_into().unwrap_or(0)).skip(from.try_into().unwrap_or(0));
+        range.filter(is_committed).filter_map(|entry| entry.record.clone()).collect()
+    }
+}

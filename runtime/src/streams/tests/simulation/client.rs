@@ -1,0 +1,194 @@
+//! A client of the model that writes transactions, and loses requests and answers as a real one does.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use rdkafka::error::RDKafkaErrorCode;
+
+use super::broker::{Fenced, Place};
+use super::instance::lock;
+use super::world::{Fault, World};
+use crate::client::producer::transactor::Transactor;
+use crate::librdkafka::{GroupMetadata, Outgoing, TransactionError};
+use crate::record::owned::OwnedRecord;
+
+/// How many partitions a topic has by default.
+pub(super) const PARTITIONS: usize = 2;
+
+pub(super) struct Client {
+    pub(super) process: Arc<Process>,
+    pub(super) id: String,
+    pub(super) epoch: AtomicU32,
+    pub(super) is_fenced: AtomicBool,
+    /// Whether a transaction was ended, and the answer lost.
+    pub(super) is_ended: AtomicBool,
+}
+
+/// The process that a client is part of.
+pub(super) struct Process {
+    pub(super) world: Arc<World>,
+    /// The number of its thread that commits.
+    pub(super) thread: usize,
+    pub(super) transactional_id: String,
+    /// The topics that it writes, by their numbers, and those that it reads.
+    pub(super) topics: Vec<&'static str>,
+    pub(super) is_killed: AtomicBool,
+    /// The topics of records that were written and then given up.
+    pub(super) lost: Mutex<Vec<&'static str>>,
+    /// The offsets behind the last records that were written.
+    pub(super) ends: Mutex<BTreeMap<Place, i64>>,
+}
+
+fn failure(reason: &str, is_fatal: bool, is_retryable: bool) -> TransactionError {
+    TransactionError { reason: reason.to_owned(), is_fatal, is_retryable }
+}
+
+impl Client {
+    pub(super) fn of(process: &Arc<Process>, id: String) -> Self {
+        let process = Arc::clone(process);
+        Self {
+            process,
+            id,
+            epoch: AtomicU32::new(0),
+            is_fenced: AtomicBool::default(),
+            is_ended: AtomicBool::default(),
+        }
+    }
+
+    /// Who it is to the coordinator.
+    fn own(&self) -> (&str, u32) {
+        (&self.id, self.epoch.load(Ordering::Relaxed))
+    }
+
+    /// Lets others do something before a request is sent, which may get lost.
+    fn request(&self) -> Result<(), TransactionError> {
+        self.process.world.turns.pass(self.process.thread);
+        if self.process.is_killed.load(Ordering::Relaxed) || self.is_fenced() {
+            return Err(failure("fenced", true, false));
+        }
+        if self.process.world.fails(Fault::Silence, 12) {
+            Err(failure("the request timed out", false, true))
+        } else {
+            Ok(())
+        }
+    }
+
+    fn fenced(&self) -> TransactionError {
+        self.is_fenced.store(true, Ordering::Relaxed);
+        failure("fenced", true, false)
+    }
+
+    /// Ends the transaction, and may not learn that it has.
+    fn end(&self, is_commit: bool) -> Result<(), TransactionError> {
+        self.request()?;
+        if self.is_ended.swap(false, Ordering::Relaxed) {
+            return Ok(());
+        }
+        let (id, epoch) = self.own();
+        let world = &self.process.world;
+        world.broker().finish(id, epoch, is_commit).map_err(|Fenced| self.fenced())?;
+        if world.fails(Fault::Silence, 10) {
+            if world.fails(Fault::Expiry, 3) {
+                world.broker().expire(id);
+                return Err(self.fenced());
+            }
+            self.is_ended.store(true, Ordering::Relaxed);
+            return Err(failure("the answer got lost", false, true));
+        }
+        Ok(())
+    }
+}
+
+impl Transactor for Client {
+    fn init(&self, _: Duration) -> Result<(), TransactionError> {
+        self.request()?;
+        let epoch = self.process.world.broker().init(&self.id);
+        self.epoch.store(epoch, Ordering::Relaxed);
+        Ok(())
+    }
+
+    fn begin(&self) -> Result<(), TransactionError> {
+        if self.is_fenced() { Err(self.fenced()) } else { Ok(()) }
+    }
+
+    fn write(&self, record: &Outgoing<'_>) -> Result<(), RDKafkaErrorCode> {
+        let Process { world, thread, topics, is_killed, lost, ends, .. } = &*self.process;
+        if world.below(4) == 0 {
+            world.turns.pass(*thread);
+        }
+        if is_killed.load(Ordering::Relaxed) || self.is_fenced() {
+            return Err(RDKafkaErrorCode::Fatal);
+        }
+        if world.fails(Fault::Congestion, 30) {
+            return Err(RDKafkaErrorCode::QueueFull);
+        }
+        let topic = topics[record.topic];
+        if world.fails(Fault::LostRecord, 200) {
+            lock(lost).push(topic);
+            return Ok(());
+        }
+        let record = OwnedRecord {
+            partition: record.partition.unwrap_or_else(|| world.partition_of(record.key)),
+            offset: 0,
+            timestamp: record.timestamp,
+            key: record.key.map(<[u8]>::to_vec),
+            value: record.value.map(<[u8]>::to_vec),
+            headers: record.headers.iter().map(|(name, value)| (name.to_vec(), value.map(<[u8]>::to_vec))).collect(),
+        };
+        let (id, epoch) = self.own();
+        // The client takes the record all the same, and tells of it when the transaction ends.
+        let place = (topic, record.partition);
+        match world.broker().write(id, epoch, topic, record) {
+            Ok(end) => drop(lock(ends).insert(place, end)),
+            Err(Fenced) => drop(self.fenced()),
+        }
+        Ok(())
+    }
+
+    fn flush(&self, _: Duration) -> usize {
+        self.process.world.turns.pass(self.process.thread);
+        usize::from(self.process.world.fails(Fault::Congestion, 10))
+    }
+
+    fn send_offsets(
+        &self,
+        offsets: &[(&str, i32, i64)],
+        _: &str,
+        group: &GroupMetadata,
+        _: Duration,
+    ) -> Result<(), TransactionError> {
+        self.request()?;
+        let topics = &self.process.topics;
+        let place = |(topic, partition, end): &(&str, i32, i64)| -> Option<(Place, i64)> {
+            Some(((topics.iter().copied().find(|known| known == topic)?, *partition), *end))
+        };
+        let positions: Vec<_> = offsets.iter().filter_map(place).collect();
+        let world = &self.process.world;
+        let added = world.broker().add_positions(self.own(), &group.member(), &positions);
+        added.map_err(|Fenced| self.fenced())?.map_err(|_| failure("another generation of the group", false, false))?;
+        if world.fails(Fault::Silence, 12) { Err(failure("the answer got lost", false, true)) } else { Ok(()) }
+    }
+
+    fn commit(&self, _: Duration) -> Result<(), TransactionError> {
+        self.end(true)
+    }
+
+    fn abort(&self, _: Duration) -> Result<(), TransactionError> {
+        self.end(false)
+    }
+
+    fn is_fenced(&self) -> bool {
+        self.is_fenced.load(Ordering::Relaxed)
+    }
+
+    fn now(&self) -> Instant {
+        self.process.world.now()
+    }
+
+    fn wait(&self, _: Duration) -> Duration {
+        self.process.world.turns.pass(self.process.thread);
+        Duration::ZERO
+    }
+}

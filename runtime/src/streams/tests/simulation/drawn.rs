@@ -1,0 +1,466 @@
+//! Flows that a seed draws: any stages that keep something, one behind the other and beside each other.
+//!
+//! Each stage is there twice, once made of the engine's stores as generated code makes it, and once in [`plain`](super::plain)
+//! words. What each passes on is written, so a difference shows in the stage where it begins.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use super::world::World;
+use super::*;
+use plain::Plain;
+
+const PASSED: Topic<Utf8, Long> = Topic::new("passed");
+const CHANGELOGS: [&str; MOST] =
+    ["first-changelog", "second-changelog", "third-changelog", "fourth-changelog", "last-changelog"];
+/// How many stages a flow has at most.
+const MOST: usize = 5;
+/// What all lengths of time are multiples of: below it, the times of records are their numbers, so no two are the same.
+const UNIT: i64 = 64;
+/// How late a record can be.
+const LATEST: i64 = 60 * UNIT;
+/// How many flows are simulated, and how many only compared.
+const FLOWS: u64 = 25;
+const COMPARED: u64 = 100;
+
+/// What passes from stage to stage.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Event {
+    pub(super) time: i64,
+    pub(super) key: String,
+    pub(super) value: i64,
+}
+
+/// What a stage does. Lengths are in milliseconds.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Kind {
+    /// Leaves out values that can be divided by this.
+    Filter(i64),
+    /// Makes two of each.
+    Spread,
+    /// Fails for values that can be divided by this.
+    Refuse(i64),
+    Sum(Medium),
+    Dedupe(i64),
+    Suppress(SuppressConfig),
+    Windows(TimeWindows, Emit),
+    Sessions(SessionWindows, Emit),
+    Sliding(SlidingWindows, Emit),
+    /// Joins even values with odd ones.
+    Pairs(JoinWindow, Join),
+    /// Takes every third value for a row, and joins the others with it.
+    Lookup(Medium),
+    /// The same with the row of a record's own time.
+    History(i64),
+    /// Adds values up, and tells the sum after this time, once more if it is odd.
+    Remind(i64),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Emit {
+    Eager,
+    Final,
+}
+
+/// Where a table has its values.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Medium {
+    Memory,
+    Disk,
+}
+
+/// Stages, each with the numbers of those that it reads. The source is 0, and the first stage 1.
+#[derive(Clone, Debug, Default)]
+struct Flow(Vec<(Vec<usize>, Kind)>);
+
+/// A stage that is at work.
+pub(super) trait Stage {
+    /// What it passes on because of an event.
+    fn pass(&mut self, event: &Event) -> Result<Vec<Event>, HandlerError>;
+
+    /// The record in work has succeeded.
+    fn keep(&mut self);
+
+    /// Takes back what the record in work has changed.
+    fn undo(&mut self);
+}
+
+/// What a value and something else come to. No other two come to the same.
+pub(super) fn mixed(value: i64, other: i64) -> i64 {
+    value.wrapping_mul(1_000_003).wrapping_add(other)
+}
+
+impl Flow {
+    fn draw(dice: &World) -> Self {
+        let mut flow = Self::default();
+        for number in 0..=dice.below(MOST - 1) {
+            let (mut from, kind) = (from(dice, number), Kind::draw(dice));
+            if matches!(kind, Kind::Sliding(..)) {
+                from.retain(|number| flow.is_prompt(*number));
+                from.resize(from.len().max(1), 0);
+            }
+            flow.0.push((from, kind));
+        }
+        if dice.below(2) == 0 {
+            // The last one that reads the source: all others have seen the record by then.
+            flow.0.push((vec![0], Kind::Refuse(7 + units(dice, 4) / UNIT)));
+        }
+        flow
+    }
+
+    /// Whether a stage passes nothing on that is later than what the source has.
+    fn is_prompt(&self, number: usize) -> bool {
+        let Some((from, kind)) = number.checked_sub(1).map(|stage| &self.0[stage]) else { return true };
+        matches!(kind, Kind::Filter(_) | Kind::Spread | Kind::Sum(_) | Kind::Dedupe(_) | Kind::Lookup(_))
+            && from.iter().all(|from| self.is_prompt(*from))
+    }
+
+    /// Passes an event on to all that read a stage. Shows what each of them makes of it.
+    fn pass(
+        &self,
+        stages: &mut [impl Stage],
+        (from, event): (usize, &Event),
+        see: &mut dyn FnMut(usize, &Event) -> Result<(), HandlerError>,
+    ) -> Result<(), HandlerError> {
+        for number in (1..=self.0.len()).filter(|number| self.0[number - 1].0.contains(&from)) {
+            let mut passed = stages[number - 1].pass(event)?;
+            // Nobody says which of several keys comes first that are passed on at once.
+            passed.sort();
+            for event in passed {
+                see(number, &event)?;
+                self.pass(stages, (number, &event), see)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// What a stage reads: one that is there, or two.
+fn from(dice: &World, number: usize) -> Vec<usize> {
+    let mut from = vec![dice.below(number + 1)];
+    if dice.below(5) == 0 {
+        from.push(dice.below(number + 1));
+    }
+    from
+}
+
+/// Some time, at most this long.
+fn units(dice: &World, most: usize) -> i64 {
+    i64::try_from(dice.below(most + 1)).unwrap_or_default() * UNIT
+}
+
+impl Kind {
+    fn draw(dice: &World) -> Self {
+        let emit = if dice.below(2) == 0 { Emit::Eager } else { Emit::Final };
+        let medium = if dice.below(3) == 0 { Medium::Disk } else { Medium::Memory };
+        let (size, grace) = (UNIT + units(dice, 90), units(dice, 2) * units(dice, 20) / UNIT);
+        match dice.below(13) {
+            0 => Self::Filter(2 + units(dice, 3) / UNIT),
+            1 => Self::Spread,
+            2 => Self::Sum(medium),
+            3 => Self::Dedupe(size),
+            4 => Self::Suppress(SuppressConfig { wait: size, most: if dice.below(3) == 0 { 2 } else { 1000 } }),
+            5 => Self::Windows(
+                TimeWindows { size, every: if dice.below(4) == 0 { 2 * size } else { size }, grace },
+                emit,
+            ),
+            6 => Self::Windows(TimeWindows { size, every: (size / 3).max(1), grace }, emit),
+            7 => Self::Sessions(SessionWindows { gap: size / 2, grace }, emit),
+            // With less, windows that begin with a record that comes later lack some late ones, here as in Kafka Streams.
+            8 => Self::Sliding(SlidingWindows { reach: size, grace: LATEST }, emit),
+            9 => {
+                let join = [Join::Inner, Join::Left, Join::Outer][dice.below(3)];
+                Self::Pairs(JoinWindow { before: units(dice, 30), after: size, grace }, join)
+            }
+            10 => Self::Lookup(medium),
+            11 => Self::History(size),
+            _ => Self::Remind(size),
+        }
+    }
+}
+
+/// A stage that is made of what the engine has.
+enum Made {
+    Free(Kind),
+    Sum(Table<Utf8, i64>),
+    Dedupe(Deduplicate<Utf8>),
+    Suppress(SuppressBuffer<Utf8, i64>),
+    Windows(Windows<Utf8, i64>, Emit),
+    Sessions(Sessions<Utf8, i64>, Emit),
+    Sliding(Sliding<Utf8, i64>, Emit),
+    Pairs(Box<StreamJoin<Utf8, i64, i64>>),
+    Lookup(Table<Utf8, i64>),
+    History(VersionedTable<Utf8, i64>),
+    Remind(Timers<Utf8, i64>, i64),
+}
+
+impl Made {
+    fn new(kind: Kind) -> Self {
+        let table = |medium| if medium == Medium::Disk { Table::new(1).on_disk() } else { Table::new(1) };
+        match kind {
+            Kind::Filter(_) | Kind::Spread | Kind::Refuse(_) => Self::Free(kind),
+            Kind::Sum(medium) => Self::Sum(table(medium)),
+            Kind::Dedupe(within) => Self::Dedupe(Deduplicate::new(1, within)),
+            Kind::Suppress(hold) => Self::Suppress(SuppressBuffer::new(1, hold)),
+            Kind::Windows(pace, emit) => Self::Windows(Windows::new(1, pace), emit),
+            Kind::Sessions(gap, emit) => Self::Sessions(Sessions::new(1, gap), emit),
+            Kind::Sliding(reach, emit) => Self::Sliding(Sliding::new(1, reach), emit),
+            Kind::Pairs(within, join) => Self::Pairs(Box::new(StreamJoin::new(1, within, join))),
+            Kind::Lookup(medium) => Self::Lookup(table(medium)),
+            Kind::History(history) => Self::History(VersionedTable::new(1, history)),
+            Kind::Remind(wait) => Self::Remind(Timers::new(1), wait),
+        }
+    }
+
+    fn store(&mut self) -> Option<&mut dyn Store> {
+        Some(match self {
+            Self::Free(_) => return None,
+            Self::Sum(store) | Self::Lookup(store) => store,
+            Self::Dedupe(store) => store,
+            Self::Suppress(store) => store,
+            Self::Windows(store, _) => store,
+            Self::Sessions(store, _) => store,
+            Self::Sliding(store, _) => store,
+            Self::Pairs(store) => &mut **store,
+            Self::History(store) => store,
+            Self::Remind(store, _) => store,
+        })
+    }
+}
+
+/// What stages that keep nothing make of an event.
+pub(super) fn free(kind: Kind, event: &Event) -> Result<Vec<Event>, HandlerError> {
+    let can_be_divided = |by| event.value.rem_euclid(by) == 0;
+    match kind {
+        Kind::Filter(by) if can_be_divided(by) => Ok(vec![]),
+        Kind::Spread => Ok(vec![event.clone(), Event { value: mixed(event.value, 1), ..event.clone() }]),
+        Kind::Refuse(by) if can_be_divided(by) => Err(HandlerError::reject("refused")),
+        _ => Ok(vec![event.clone()]),
+    }
+}
+
+/// One call of the function that reminds: what is kept for the key changes, and something can be told.
+fn remind(timers: &mut Timers<Utf8, i64>, (key, time): (&str, i64), value: Option<i64>, wait: i64) -> Vec<Event> {
+    let mut turn = timers.turn::<i64>(key, time);
+    let sum = turn.value.unwrap_or_default().wrapping_add(value.unwrap_or_default());
+    turn.value = Some(sum);
+    if value.is_none() {
+        turn.stage.send(sum);
+    }
+    match value {
+        None if sum % 2 == 0 => turn.value = None,
+        Some(_) if turn.stage.wakes_at().is_some() => {}
+        _ => turn.stage.wake_at(time + wait),
+    }
+    timers.put(key, turn).map(|value| Event { time, key: key.to_owned(), value }).collect()
+}
+
+impl Stage for Made {
+    fn pass(&mut self, event: &Event) -> Result<Vec<Event>, HandlerError> {
+        let Event { time, key, value } = event;
+        let (time, value) = (*time, *value);
+        let told = |time, value| Event { time, key: key.clone(), value };
+        let add = |sum: &mut i64| *sum = mixed(*sum, value);
+        let mut passed = Vec::new();
+        match self {
+            Self::Free(kind) => return free(*kind, event),
+            Self::Sum(sums) => {
+                let (sum, time) = sums.update(key, time, add);
+                passed.push(told(time, *sum));
+            }
+            Self::Dedupe(seen) => passed.extend(seen.is_first(key, time).then(|| event.clone())),
+            Self::Suppress(held) => {
+                held.put(key, time, Some(value));
+                let due = std::iter::from_fn(|| held.next_due());
+                passed.extend(due.map(|due| Event { time: due.time, key: due.key, value: due.value.unwrap_or(0) }));
+            }
+            Self::Windows(windows, emit) => {
+                for window in windows.of(time) {
+                    let (sum, time) = windows.update(key, window, time, add);
+                    passed.push(told(time, mixed(*sum, window.start.0)));
+                }
+                settle(*emit, &mut passed, || windows.next_final());
+            }
+            Self::Sessions(sessions, emit) => {
+                for window in sessions.of(key, time, |all, one| *all = mixed(*all, one)) {
+                    let (sum, time) = sessions.update(key, window, time, add);
+                    passed.push(told(time, mixed(*sum, window.start.0)));
+                    let merged = std::iter::from_fn(|| sessions.next_merged());
+                    passed.extend(merged.map(|gone| told(gone.end.0 - 1, -gone.start.0)));
+                }
+                settle(*emit, &mut passed, || sessions.next_final());
+            }
+            Self::Sliding(windows, emit) => {
+                for window in windows.of(key, time) {
+                    let (sum, time) = windows.update(key, window, time, |sum| *sum = sum.wrapping_add(value));
+                    passed.push(told(time, mixed(*sum, window.start.0)));
+                }
+                settle(*emit, &mut passed, || windows.next_final());
+            }
+            Self::Pairs(pairs) => {
+                let pairs = if value % 2 == 0 { pairs.left(key, time, value) } else { pairs.right(key, time, value) };
+                passed.extend(pairs.map(|pair| {
+                    let value = mixed(pair.left.unwrap_or(-1), pair.right.unwrap_or(-1));
+                    Event { time: pair.time, key: pair.key, value }
+                }));
+            }
+            Self::Lookup(rows) if value % 3 == 0 => {
+                rows.change(key, time, Some(value).filter(|value| value % 2 == 0));
+            }
+            Self::Lookup(rows) => passed.push(told(time, mixed(value, rows.get(key).copied().unwrap_or(-1)))),
+            Self::History(rows) if value % 3 == 0 => {
+                rows.change(key, time, Some(value).filter(|value| value % 2 == 0));
+            }
+            Self::History(rows) => passed.push(told(time, mixed(value, rows.get(key, time).copied().unwrap_or(-1)))),
+            Self::Remind(timers, wait) => {
+                timers.pass(time);
+                while let Some(due) = timers.next_due()? {
+                    passed.extend(remind(timers, (&due.key, due.time), None, *wait));
+                }
+                passed.extend(remind(timers, (key, time), Some(value), *wait));
+            }
+        }
+        Ok(passed)
+    }
+
+    fn keep(&mut self) {
+        self.store().into_iter().for_each(Store::keep);
+    }
+
+    fn undo(&mut self) {
+        self.store().into_iter().for_each(Store::undo);
+    }
+}
+
+/// Puts what is final in the place of what has changed, if that is wanted.
+fn settle(emit: Emit, passed: &mut Vec<Event>, next_final: impl FnMut() -> Option<Final<String, i64>>) {
+    if emit == Emit::Final {
+        passed.clear();
+        passed.extend(std::iter::from_fn(next_final).map(|closed| {
+            let value = mixed(closed.value, closed.window.start.0);
+            Event { time: closed.time, key: closed.key, value }
+        }));
+    }
+}
+
+thread_local! {
+    /// The flow that is simulated on this thread: a state is made without being told what it is for.
+    static DRAWN: RefCell<Arc<Flow>> = RefCell::default();
+}
+
+/// The state of a flow that was drawn.
+struct Stages(Arc<Flow>, Vec<Made>);
+
+impl State for Stages {
+    fn new() -> Self {
+        let flow = DRAWN.with_borrow(Arc::clone);
+        let stages = flow.0.iter().map(|(_, kind)| Made::new(*kind)).collect();
+        Self(flow, stages)
+    }
+
+    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+        for (changelog, stage) in CHANGELOGS.into_iter().zip(&mut self.1) {
+            stage.store().into_iter().for_each(|store| see(changelog, store));
+        }
+    }
+}
+
+fn event(key: &str, value: &i64, Stages(flow, stages): &mut Stages, output: &mut Output) -> Result<(), HandlerError> {
+    let event = Event { time: output.time(), key: key.to_owned(), value: *value };
+    flow.pass(stages, (0, &event), &mut |stage, event| {
+        output.at(event.time, |output| output.send(&PASSED, &format!("{stage} {}", event.key), &event.value))
+    })
+}
+
+/// Records that come late, at once, or after a pause.
+fn input(dice: &World) -> Vec<OwnedRecord> {
+    let mut time = 0;
+    let mut records = Vec::new();
+    for number in 0..RECORDS {
+        time += if dice.below(15) == 0 { units(dice, 200) } else { units(dice, 12) };
+        let late = if dice.below(4) == 0 { units(dice, 60).min(LATEST) } else { 0 };
+        for partition in partitions() {
+            // No key is in two partitions.
+            let key = ["tea", "rice", ""][dice.below(3)].to_owned() + &"@".repeat(partition as usize);
+            records.push(OwnedRecord {
+                partition,
+                timestamp: i64::try_from(number).ok().map(|number| (time - late).max(0) + number),
+                key: Some(key.into_bytes()),
+                value: Some(units(dice, 40).wrapping_div(UNIT).to_be_bytes().to_vec()),
+                ..OwnedRecord::default()
+            });
+        }
+    }
+    records
+}
+
+/// What each stage passes on, by stage and key.
+type Passed = BTreeMap<String, Vec<(i64, i64)>>;
+
+/// What a flow comes to when each record is handled once, in order.
+fn passed<S: Stage>(flow: &Flow, input: &[OwnedRecord], new: fn(Kind) -> S) -> Passed {
+    let mut all = Passed::new();
+    for partition in partitions() {
+        let mut stages: Vec<S> = flow.0.iter().map(|(_, kind)| new(*kind)).collect();
+        for record in input.iter().filter(|record| record.partition == partition) {
+            let (mut passed, (time, key, value)) = (Vec::new(), read(record));
+            let outcome = flow.pass(&mut stages, (0, &Event { time, key, value }), &mut |stage, event| {
+                passed.push((format!("{stage} {}", event.key), (event.time, event.value)));
+                Ok(())
+            });
+            if outcome.is_ok() {
+                passed.into_iter().for_each(|(key, event)| all.entry(key).or_default().push(event));
+            }
+            stages.iter_mut().for_each(|stage| if outcome.is_ok() { stage.keep() } else { stage.undo() });
+        }
+    }
+    all
+}
+
+/// Claims that two have passed on the same. The first stage that differs says more than all.
+fn agree(flow: &Flow, found: &Passed, expected: &Passed) {
+    let keys = expected.keys().chain(found.keys());
+    let differing = keys.filter(|key| found.get(*key) != expected.get(*key)).min();
+    let [found, expected] = [found, expected].map(|all| differing.and_then(|key| all.get(key)));
+    assert_eq!(found, expected, "stage and key `{}` of {flow:?}", differing.map_or("", |key| key));
+}
+
+#[test]
+fn stages_do_what_they_are_said_to_do() {
+    with_seeds(COMPARED, |seed| {
+        let dice = World::new(seed);
+        let (flow, input) = (Flow::draw(&dice), input(&dice));
+        agree(&flow, &passed(&flow, &input, Made::new), &passed(&flow, &input, Plain::new));
+    });
+}
+
+fn drawn() -> Processor {
+    processor(SubTopology::<Stages>::new().input(SALES, event)).sink(PASSED)
+}
+
+/// Claims that the flow of a seed comes to the same in a world as in plain words.
+fn check(seed: u64, world: World, service: fn() -> Processor) {
+    let dice = World::new(seed);
+    let (flow, input) = (Arc::new(Flow::draw(&dice)), input(&dice));
+    DRAWN.set(Arc::clone(&flow));
+    let simulation =
+        Simulation { input: of_sales(input.clone()), ..Simulation::of(Arc::new(world), service, &[SALES.name()]) };
+    let mut found = Passed::new();
+    for record in outputs(simulation.run(&[PASSED.name()])).take(&PASSED) {
+        found.entry(record.key).or_default().push((record.timestamp.unwrap_or_default(), record.value));
+    }
+    agree(&flow, &found, &passed(&flow, &input, Plain::new));
+}
+
+#[test]
+fn any_flow_comes_to_what_a_sequential_reading_gives() {
+    with_seeds(FLOWS, |seed| check(seed, World::new(seed), drawn));
+}
+
+/// Changelogs are read into stores that have been at work.
+#[test]
+fn any_flow_goes_on_from_the_copy_that_an_instance_has_left() {
+    let faults = &[Fault::Revocation, Fault::Compaction];
+    with_seeds(FLOWS, |seed| check(seed, World::new(seed).with_only(faults), || drawn().standby()));
+}

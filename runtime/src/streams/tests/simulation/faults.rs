@@ -1,0 +1,81 @@
+//! Whatever goes wrong, totals and windows are those of a sequential reading: with all faults at once, and with few of them at a time.
+
+use super::*;
+
+/// How many runs there are with the same few faults.
+const FEW_SEEDS: u64 = 3;
+
+fn sales() -> Processor {
+    processor(SubTopology::new().input(SALES, sale)).sink(TOTALS).sink(MINUTES)
+}
+
+fn check(world: Arc<World>, service: fn() -> Processor) {
+    let committed = Simulation::of(world, service, &[SALES.name()]).run(&[TOTALS.name(), MINUTES.name()]);
+    let mut expected = (BTreeMap::new(), Vec::new());
+    for partition in partitions() {
+        let mut harness = harness();
+        for record in input().into_iter().filter(|record| record.partition == partition) {
+            let (time, shop, value) = read(&record);
+            harness.send_at(time, &SALES, &shop, &value);
+        }
+        expected.0.extend(written(&mut harness, &TOTALS).into_iter().map(|(key, total, _)| (key, total)));
+        expected.1.extend(written(&mut harness, &MINUTES).into_iter().map(|(key, total, _)| (key, total)));
+    }
+    let mut outputs = outputs(committed);
+    assert_eq!(totals(&mut outputs, &TOTALS), expected.0);
+    let mut minutes: Vec<_> = outputs.take(&MINUTES).into_iter().map(|record| (record.key, record.value)).collect();
+    minutes.sort();
+    expected.1.sort();
+    assert_eq!(minutes, expected.1);
+}
+
+/// Runs in which these things go wrong, each of them at least once, and no others.
+fn check_with(faults: &'static [Fault], service: fn() -> Processor) {
+    with_seeds(FEW_SEEDS, |seed| {
+        let world = Arc::new(World::new(seed).with_only(faults));
+        check(Arc::clone(&world), service);
+        let met = instance::lock(&world.met);
+        assert!(faults.iter().all(|fault| met.contains(fault)), "only {met:?} went wrong");
+    });
+}
+
+#[test]
+fn totals_and_windows_are_those_of_a_sequential_reading() {
+    with_seeds(SEEDS, |seed| check(Arc::new(World::new(seed)), sales));
+}
+
+#[test]
+fn state_comes_back_with_what_was_committed_and_nothing_that_was_left_open() {
+    check_with(&[Fault::Kill, Fault::Compaction], sales);
+}
+
+#[test]
+fn an_instance_that_was_taken_for_dead_commits_nothing() {
+    check_with(&[Fault::Expulsion], sales);
+}
+
+#[test]
+fn an_instance_that_gives_up_one_partition_commits_what_all_have_led_to() {
+    check_with(&[Fault::Revocation], sales);
+}
+
+#[test]
+fn a_transaction_that_is_aborted_leaves_nothing_in_the_state() {
+    check_with(&[Fault::Expiry, Fault::Silence], sales);
+}
+
+#[test]
+fn nothing_is_committed_of_which_a_record_was_lost() {
+    check_with(&[Fault::LostRecord], sales);
+}
+
+#[test]
+fn a_position_that_is_committed_again_does_not_move_back() {
+    check_with(&[Fault::Renewal, Fault::Revocation], sales);
+}
+
+#[test]
+fn a_partition_that_comes_back_to_its_copy_goes_on_from_the_last_commit() {
+    check_with(&[Fault::Revocation], || sales().standby());
+    with_seeds(FEW_SEEDS, |seed| check(Arc::new(World::new(seed)), || sales().standby()));
+}

@@ -1,0 +1,85 @@
+//! The folder where instances leave state, and what becomes of it: files are cut short, damaged and mixed up, and disks are full.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+
+use super::world::World;
+use crate::streams::state::snapshot::Snapshots;
+
+/// A folder that is gone with this.
+pub(super) struct Files {
+    folder: PathBuf,
+    pub(super) snapshots: Arc<Snapshots>,
+    /// What files have had before.
+    old: BTreeMap<PathBuf, Vec<Vec<u8>>>,
+}
+
+impl Files {
+    pub(super) fn new() -> Self {
+        static FOLDERS: AtomicUsize = AtomicUsize::new(0);
+        let number = FOLDERS.fetch_add(1, Ordering::Relaxed);
+        // Files are written through to the disk, and most of a run would be spent on that.
+        let memory = Path::new("/dev/shm");
+        let parent = if memory.is_dir() { memory.to_owned() } else { std::env::temp_dir() };
+        let folder = parent.join(format!("topology-simulation-{}-{number}", std::process::id()));
+        fs::create_dir_all(&folder).expect("a test may have a folder");
+        Self { snapshots: Arc::new(Snapshots::of(folder.clone())), folder, old: BTreeMap::new() }
+    }
+
+    /// Waits for what is being written.
+    pub(super) async fn settle(&self) {
+        self.snapshots.finish(Duration::from_secs(60)).await;
+    }
+
+    /// The files of state in order, without those that were not finished and those of processes that run.
+    fn all(&self) -> Vec<PathBuf> {
+        let entries = fs::read_dir(&self.folder).expect("it is there").filter_map(Result::ok);
+        let is_state = |path: &PathBuf| path.is_file() && path.extension().is_none();
+        let mut all: Vec<PathBuf> = entries.map(|entry| entry.path()).filter(is_state).collect();
+        all.sort();
+        all
+    }
+
+    /// Lets something happen to one of them.
+    pub(super) fn tear(&mut self, world: &World) {
+        let all = self.all();
+        let Some(path) = all.get(world.below(all.len())) else { return };
+        let Ok(whole) = fs::read(path) else { return };
+        let old = self.old.entry(path.clone()).or_default();
+        let earlier = old.get(world.below(old.len())).cloned();
+        let new = path.with_file_name(format!("{}.new", path.file_name().unwrap_or_default().to_string_lossy()));
+        let done = match world.below(6) {
+            0 => fs::write(path, &whole[..world.below(whole.len())]),
+            1 if !whole.is_empty() => {
+                let (mut bytes, at) = (whole.clone(), world.below(whole.len()));
+                bytes[at] ^= 1 << world.below(8);
+                fs::write(path, bytes)
+            }
+            // What was written last has not come to have its name.
+            2 if !new.is_dir() => fs::write(&new, &whole).and_then(|()| match earlier {
+                Some(earlier) => fs::write(path, earlier),
+                None => fs::remove_file(path),
+            }),
+            3 => fs::write(path, earlier.unwrap_or_default()),
+            4 => fs::remove_file(path),
+            // Nothing can be written there until somebody makes room.
+            _ if new.is_dir() => fs::remove_dir(&new),
+            _ => {
+                fs::remove_file(&new).ok();
+                fs::create_dir(&new)
+            }
+        };
+        done.expect("a test can do with its files what it likes");
+        old.push(whole);
+    }
+}
+
+impl Drop for Files {
+    fn drop(&mut self) {
+        fs::remove_dir_all(&self.folder).ok();
+    }
+}

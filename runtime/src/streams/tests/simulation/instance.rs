@@ -1,0 +1,321 @@
+//! One process of a service: its handlers, its state and its transactions are the real ones; the member of the group is a model.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::thread;
+use std::thread::JoinHandle;
+
+use tokio::runtime::Handle;
+use tokio::task;
+
+use super::broker::Place;
+use super::client::{Client, Process};
+use super::logs::Logs;
+use super::world::{Fault, World};
+use crate::client::producer::Producer;
+use crate::engine::Route;
+use crate::engine::failure_router::FailureRouter;
+use crate::engine::partition_state::PartitionState;
+use crate::engine::policy::OnError;
+use crate::engine::queue::{MemoryPartition, RecordQueue};
+use crate::engine::transactions::{GroupOffsets, ProcessedOffset, Transactions};
+use crate::engine::worker::TaskContext;
+use crate::librdkafka::GroupMetadata;
+use crate::processor::Processor;
+use crate::processor::stateful::offline::OfflineConfig;
+use crate::record::time::MaxClockSkew;
+use crate::schema::topic_schemas::TopicSchemas;
+use crate::service::Shutdown;
+use crate::service::metrics::Metrics;
+use crate::service::readiness::Readiness;
+use crate::streams::state::changelog::Changelogs;
+use crate::streams::state::restore::ClusterChangelogs;
+use crate::streams::state::snapshot::Snapshots;
+use crate::streams::watermark::ends::{Ends, History};
+use crate::testing::{context, register};
+
+pub(super) struct Instance {
+    pub(super) ending: Shutdown,
+    pub(super) places: BTreeMap<Place, Partition>,
+    pub(super) membership: Arc<Membership>,
+    /// Whether the group has taken it for dead.
+    pub(super) is_expelled: bool,
+    /// The end offsets that its tasks see, and how often they were fetched.
+    ends: (Arc<Ends>, History, i64),
+    process: Arc<Process>,
+    producer: Producer,
+    transactions: Arc<Transactions>,
+    routes: Vec<Arc<dyn Route>>,
+    on_error: OnError,
+    failure_router: Option<FailureRouter>,
+    committing: Option<JoinHandle<()>>,
+}
+
+/// Who the instance is in the group, as far as it knows.
+pub(super) struct Membership {
+    pub(super) member: String,
+    pub(super) generation: Mutex<Option<i32>>,
+    world: Arc<World>,
+}
+
+/// A partition that the instance has, or believes to have. Its state comes back while it waits for its position, or afterwards.
+#[derive(Debug)]
+pub(super) struct Partition {
+    inputs: Vec<Fetch>,
+    task: task::JoinHandle<()>,
+}
+
+/// One of the topics that its task reads.
+#[derive(Debug)]
+struct Fetch {
+    topic: &'static str,
+    partition_state: Arc<PartitionState>,
+    records: MemoryPartition,
+    /// From where on it gets records, once nothing is open any more that could change that.
+    next: Option<i64>,
+}
+
+impl GroupOffsets for Arc<Membership> {
+    fn metadata(&self) -> Option<GroupMetadata> {
+        let generation = *self.generation.lock().unwrap_or_else(PoisonError::into_inner);
+        generation.map(|generation| GroupMetadata::of_member(&self.member, generation))
+    }
+
+    fn committed(&self, partitions: &[(&'static str, i32)]) -> Option<Vec<Option<i64>>> {
+        let broker = self.world.broker();
+        partitions.iter().map(|place| broker.position(*place)).collect()
+    }
+}
+
+impl Membership {
+    pub(super) fn catch_up(&self) {
+        let generation = self.world.broker().generation(&self.member);
+        *self.generation.lock().unwrap_or_else(PoisonError::into_inner) = generation;
+    }
+}
+
+impl Instance {
+    /// Begins process `number`, the place of which among all instances is `slot`. It reads these topics.
+    pub(super) fn begin(
+        (world, snapshots): (&Arc<World>, &Arc<Snapshots>),
+        service: Processor,
+        read: Vec<&'static str>,
+        (slot, number): (usize, usize),
+    ) -> Self {
+        let mut made = None;
+        let logs = Box::new(Logs(Arc::clone(world)));
+        let ending = Shutdown::new();
+        let mut changelogs = ClusterChangelogs::of(logs, Some(Arc::clone(snapshots)), Arc::new(Readiness::new()));
+        // The first one leaves files, which those that stand by do only when they end.
+        changelogs.stands_by = (service.streams.stands_by && slot > 0).then(|| ending.clone());
+        let connect = |written: &[TopicSchemas]| {
+            let process = Arc::new(Process {
+                world: Arc::clone(world),
+                thread: number,
+                transactional_id: format!("service-{slot}"),
+                topics: written.iter().map(|schemas| schemas.topic).chain(read).collect(),
+                is_killed: Default::default(),
+                lost: Mutex::default(),
+                ends: Mutex::default(),
+            });
+            made = Some(Arc::clone(&process));
+            Producer::in_model(
+                written,
+                Box::new(move |turn| Box::new(Client::of(&process, turn.transactional_id(&process.transactional_id)))),
+            )
+        };
+        let parts = service.into_offline(
+            connect,
+            OfflineConfig {
+                changelogs: Some(Changelogs::Cluster(Arc::new(changelogs))),
+                horizon: MaxClockSkew::TOMORROW,
+                buffer: world.buffer,
+            },
+        );
+        register(&parts.application.schemas, &BTreeMap::new());
+        let process = made.expect("every service has a producer here");
+        let membership =
+            Membership { member: format!("member-{number}"), generation: Mutex::default(), world: Arc::clone(world) };
+        let membership = Arc::new(membership);
+        let (transactions, committing) =
+            Transactions::open(&parts.application.producer, &ending, "").expect("an epoch can always begin");
+        transactions.of(Arc::clone(&membership));
+        let turns = Arc::clone(world);
+        let committing = thread::spawn(move || {
+            turns.turns.begin(number);
+            committing.run();
+            turns.turns.end(number);
+        });
+        Self {
+            ending,
+            places: BTreeMap::new(),
+            membership,
+            is_expelled: false,
+            ends: (parts.state.ends, History::default(), 0),
+            process,
+            on_error: parts.application.on_error,
+            failure_router: FailureRouter::new(
+                parts.application.failure_topics,
+                parts.application.producer.clone(),
+                super::INFO.name,
+            )
+            .map(FailureRouter::without_pauses),
+            producer: parts.application.producer,
+            transactions: Arc::new(transactions),
+            routes: parts.application.routes,
+            committing: Some(committing),
+        }
+    }
+
+    fn world(&self) -> &World {
+        &self.process.world
+    }
+
+    /// Lets the thread that commits go on until it asks the cluster for something.
+    pub(super) fn commit(&self) {
+        self.world().turns.run(self.process.thread);
+        for topic in lock(&self.process.lost).drain(..) {
+            self.producer.lose(topic);
+        }
+        for ((topic, partition), end) in std::mem::take(&mut *lock(&self.process.ends)) {
+            self.producer.reach(topic, partition, end);
+        }
+    }
+
+    /// The topics that are read together with one, the first of which stands for their task.
+    pub(super) fn together(&self, topic: &str) -> Vec<&'static str> {
+        self.route(topic).together()
+    }
+
+    fn route(&self, topic: &str) -> &Arc<dyn Route> {
+        self.routes.iter().find(|route| route.schemas().topic == topic).expect("it reads the topic")
+    }
+
+    /// Begins the task of a partition.
+    pub(super) fn take(&mut self, place: Place, runtime: &Handle) {
+        let (mut inputs, mut task) = (Vec::new(), None);
+        for topic in self.together(place.0) {
+            let task_context = TaskContext {
+                transactions: Some(Arc::clone(&self.transactions)),
+                ending: self.ending.clone(),
+                on_error: self.on_error,
+                failure_router: self.failure_router.clone(),
+                ..TaskContext::plain(context(super::INFO), Metrics::new().consumed(topic))
+            };
+            let (records, partition_state) = (MemoryPartition::retained(), Arc::new(PartitionState::new(place.1)));
+            let record_queue = RecordQueue::Stored(records.clone());
+            task = Some(Arc::clone(self.route(topic)).spawn(
+                Arc::clone(&partition_state),
+                record_queue,
+                Arc::new(task_context),
+                runtime,
+            ));
+            inputs.push(Fetch { topic, partition_state, records, next: None });
+        }
+        self.places.insert(place, Partition { inputs, task: task.expect("the last input begins the task") });
+    }
+
+    /// Goes one step on with an input of a partition: towards its first record, or to its next ones.
+    pub(super) fn step(&mut self, place: Place) {
+        let Self { places, process, transactions, .. } = self;
+        let (world, Some(Partition { inputs, .. })) = (&process.world, places.get_mut(&place)) else { return };
+        let chosen = if inputs.len() > 1 { world.below(inputs.len()) } else { 0 };
+        let input = &mut inputs[chosen];
+        let place = (input.topic, place.1);
+        if world.fails(Fault::Renewal, 40)
+            && input.partition_state.is_idle()
+            && let Some(end) = input.partition_state.next()
+        {
+            transactions.renew(ProcessedOffset {
+                partition_state: Arc::clone(&input.partition_state),
+                topic: place.0,
+                end,
+                has_moved: false,
+            });
+        }
+        let Some(next) = input.next else {
+            input.next = world.broker().position(place).map(Option::unwrap_or_default);
+            return;
+        };
+        let broker = world.broker();
+        let (to, end) = (next + i64::try_from(1 + world.below(12)).unwrap_or_default(), broker.stable_end_of(place));
+        broker.committed(place, next, to).into_iter().for_each(|record| input.records.push(record));
+        input.next = Some(to.min(end).max(next));
+        if to >= end {
+            input.records.set_end(Some(end));
+        }
+    }
+
+    /// Fetches the end offsets, if its tasks need them.
+    pub(super) fn poll_ends(&mut self) {
+        const POLL_INTERVAL: i64 = 200;
+        let ((ends, history, polls), world) = (&mut self.ends, &self.process.world);
+        if !ends.is_needed.load(Ordering::Relaxed) {
+            return;
+        }
+        let broker = world.broker();
+        let of =
+            |topic: &'static str| (0..world.partitions).map(|number| Some(broker.end_of((topic, number)))).collect();
+        let offsets = self.routes.iter().map(|route| route.schemas().topic).map(|topic| (topic, of(topic)));
+        *polls += 1;
+        ends.publish(history.push(offsets.collect(), [*polls * POLL_INTERVAL; 2]));
+    }
+
+    /// Asks the task of a partition to end, after its last commit.
+    pub(super) fn halt(&mut self, place: Place) {
+        self.places
+            .get(&place)
+            .into_iter()
+            .flat_map(|partition| &partition.inputs)
+            .for_each(|input| input.partition_state.halt());
+    }
+
+    /// Gives up the partitions whose tasks have ended. Says which.
+    pub(super) fn leave(&mut self) -> Vec<Place> {
+        let ended = self.places.iter().filter(|(_, partition)| partition.task.is_finished());
+        let left: Vec<Place> = ended.map(|(place, _)| *place).collect();
+        // As a member does: no task waits for a renewal, and it would take back what the next owner has committed.
+        let removed = left.iter().filter_map(|place| self.places.remove(place));
+        removed.flat_map(|partition| partition.inputs).for_each(|input| input.partition_state.lose());
+        left
+    }
+
+    /// Learns that all its partitions are others'. Tasks that have not ended when it is told again are dropped.
+    pub(super) fn lose_all(&mut self) {
+        for Partition { inputs, task } in self.places.values() {
+            if inputs[0].partition_state.is_lost() {
+                task.abort();
+            }
+            for input in inputs {
+                input.partition_state.lose();
+                input.partition_state.halt();
+            }
+        }
+    }
+
+    /// Ends the process in the middle of whatever it does.
+    pub(super) fn kill(&mut self) {
+        self.process.is_killed.store(true, Ordering::Relaxed);
+        self.ending.fail(crate::service::ServiceError::Fatal { reason: "killed".to_owned() });
+        self.places.values().for_each(|partition| partition.task.abort());
+        self.places.clear();
+    }
+
+    /// Ends the thread of a process that was killed.
+    pub(super) fn bury(mut self) {
+        let (world, thread) = (Arc::clone(&self.process.world), self.process.thread);
+        let committing = self.committing.take();
+        // It ends when nobody can send it anything, or with the next thing that it asks for.
+        drop(self);
+        // The units of a stateless task keep their own channel open, so a transaction has to run out of time.
+        while world.turns.run(thread) {
+            world.pass_time(15);
+        }
+        committing.map(JoinHandle::join);
+    }
+}
+
+pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,331 @@
+//! A drawn pipeline on the engine, wired as generated code wires a flow.
+
+use std::cell::RefCell;
+use std::sync::Arc;
+
+use super::super::*;
+use super::{CLOSING, Pipeline, Side, rekeyed};
+use crate::streams::sub_topology::Tick;
+use crate::streams::tests::simulation::batch::Operator;
+use crate::streams::tests::simulation::drawn::{Event, mixed};
+use crate::streams::watermark::plan::{Shuffle, Watermark, Writer};
+
+pub(super) const MAIN: Topic<Utf8, Long> = Topic::new("main");
+pub(super) const SIDE: Topic<Utf8, Long> = Topic::new("side");
+/// What every stage emits, with its name before the key.
+pub(super) const EMITTED: Topic<Utf8, Long> = Topic::new("emitted");
+/// The name under which late records are written there.
+pub(super) const LATE: &str = "late";
+/// The main input of each sub-topology.
+const INPUTS: [Topic<Utf8, Long>; 3] = [MAIN, Topic::new("first-repartition"), Topic::new("second-repartition")];
+const SIDE_REPARTITION: Topic<Utf8, Long> = Topic::new("side-repartition");
+pub(super) const NAMES: [[&str; 2]; 3] = [["a0", "a1"], ["b0", "b1"], ["c0", "c1"]];
+const CHANGELOGS: [[&str; 2]; 3] =
+    [["a0-changelog", "a1-changelog"], ["b0-changelog", "b1-changelog"], ["c0-changelog", "c1-changelog"]];
+
+thread_local! {
+    /// The pipeline that is simulated on this thread.
+    static PIPELINE: RefCell<Arc<Pipeline>> = RefCell::default();
+}
+
+/// Makes a pipeline that of [`processor`]. Returns the topics that it reads.
+pub(super) fn install(pipeline: &Pipeline) -> Vec<&'static str> {
+    PIPELINE.set(Arc::new(pipeline.clone()));
+    let side: &[_] = match pipeline.side {
+        None => &[],
+        Some((_, Side::Direct)) => &[SIDE],
+        Some((_, Side::Repartitioned)) => &[SIDE, SIDE_REPARTITION],
+        Some((_, Side::Loop)) => &[SIDE_REPARTITION],
+    };
+    INPUTS[..pipeline.levels.len()].iter().chain(side).map(|topic| topic.name()).collect()
+}
+
+enum Stage {
+    Filter(i64),
+    Window(Windows<Utf8, i64>),
+    Session(Sessions<Utf8, i64>),
+    Sliding(Sliding<Utf8, i64>),
+    Dedupe(Deduplicate<Utf8>),
+    Timeout(Timers<Utf8, i64>, i64),
+    Join(Box<StreamJoin<Utf8, i64, i64>>),
+    Lookup(Table<Utf8, i64>),
+}
+
+/// The state of sub-topology `L`.
+struct Level<const L: usize>(Arc<Pipeline>, Vec<Stage>);
+
+impl<const L: usize> State for Level<L> {
+    fn new() -> Self {
+        let pipeline = PIPELINE.with_borrow(Arc::clone);
+        let grace = pipeline.disorder;
+        let stage = |operator: &Operator| match *operator {
+            Operator::Filter(by) => Stage::Filter(by),
+            Operator::Window { size, every } => Stage::Window(Windows::new(1, TimeWindows { size, every, grace })),
+            Operator::Session(gap) => Stage::Session(Sessions::new(1, SessionWindows { gap, grace })),
+            Operator::Sliding(reach) => Stage::Sliding(Sliding::new(1, SlidingWindows { reach, grace })),
+            Operator::Dedupe(within) => Stage::Dedupe(Deduplicate::new(1, within)),
+            Operator::Timeout(wait) => Stage::Timeout(Timers::new(1), wait),
+            Operator::Lookup => Stage::Lookup(Table::new(1)),
+            Operator::Join { before, after, is_left, is_right } => {
+                let kind = [Join::Inner, Join::Left, Join::Outer][usize::from(is_left) + usize::from(is_right)];
+                Stage::Join(Box::new(StreamJoin::new(1, JoinWindow { before, after, grace }, kind)))
+            }
+        };
+        let stages = pipeline.levels[L].iter().map(stage).collect();
+        Self(pipeline, stages)
+    }
+
+    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+        for (changelog, stage) in CHANGELOGS[L].into_iter().zip(&mut self.1) {
+            match stage {
+                Stage::Filter(_) => {}
+                Stage::Window(store) => see(changelog, store),
+                Stage::Session(store) => see(changelog, store),
+                Stage::Sliding(store) => see(changelog, store),
+                Stage::Dedupe(store) => see(changelog, store),
+                Stage::Timeout(store, _) => see(changelog, store),
+                Stage::Join(store) => see(changelog, &mut **store),
+                Stage::Lookup(store) => see(changelog, store),
+            }
+        }
+    }
+}
+
+fn joined(pair: Joined<String, i64, i64>) -> Event {
+    Event { time: pair.time, key: pair.key, value: mixed(pair.left.unwrap_or(-1), pair.right.unwrap_or(-1)) }
+}
+
+impl Stage {
+    /// What it emits for an event of its main input; none if that is late.
+    fn process(&mut self, event: &Event) -> Result<Option<Vec<Event>>, HandlerError> {
+        let (time, key, add) = (event.time, event.key.as_str(), |sum: &mut i64| *sum = sum.wrapping_add(event.value));
+        let windows = match self {
+            Self::Filter(by) => return Ok(Some(Vec::from_iter((event.value % *by != 0).then(|| event.clone())))),
+            Self::Dedupe(seen) => return Ok(Some(Vec::from_iter(seen.is_first(key, time).then(|| event.clone())))),
+            Self::Lookup(rows) => {
+                return Ok(Some(vec![Event {
+                    value: mixed(event.value, rows.get(key).copied().unwrap_or(-1)),
+                    ..event.clone()
+                }]));
+            }
+            Self::Join(pairs) => {
+                let events = pairs.left(key, time, event.value).map(joined).collect();
+                return Ok((!pairs.was_late()).then_some(events));
+            }
+            Self::Timeout(timers, _) => {
+                timers.pass_record(key, time);
+                let fired = self.due(time)?;
+                let Self::Timeout(timers, wait) = self else { unreachable!("it has just matched") };
+                let mut turn = timers.turn::<i64>(key, time);
+                turn.value = Some(event.value);
+                turn.stage.wake_at(time + *wait);
+                timers.put(key, turn);
+                return Ok(Some(fired));
+            }
+            Self::Window(store) => store.of(time).map(|window| store.update(key, window, time, add).1).count(),
+            Self::Session(store) => {
+                let windows = store.of(key, time, |all, one| *all = all.wrapping_add(one));
+                windows.map(|window| store.update(key, window, time, add).1).count()
+            }
+            Self::Sliding(store) => store.of(key, time).map(|window| store.update(key, window, time, add).1).count(),
+        };
+        Ok(Some(self.due(time)?).filter(|_| windows > 0))
+    }
+
+    /// What is due at a time.
+    fn due(&mut self, time: i64) -> Result<Vec<Event>, HandlerError> {
+        let finals: Vec<Final<String, i64>> = match self {
+            Self::Window(store) => {
+                store.pass(time);
+                std::iter::from_fn(|| store.next_final()).collect()
+            }
+            Self::Session(store) => std::iter::from_fn(|| store.next_final()).collect(),
+            Self::Sliding(store) => std::iter::from_fn(|| store.next_final()).collect(),
+            Self::Join(pairs) => return Ok(pairs.over(time).into_iter().map(joined).collect()),
+            Self::Timeout(timers, _) => {
+                let mut fired = Vec::new();
+                timers.pass(time);
+                while let Some(due) = timers.next_due()? {
+                    let mut turn = timers.turn::<i64>(&due.key, due.time);
+                    fired.extend(turn.value.take().map(|value| Event { time: due.time, key: due.key.clone(), value }));
+                    timers.put(&due.key, turn);
+                }
+                return Ok(fired);
+            }
+            Self::Filter(_) | Self::Dedupe(_) | Self::Lookup(_) => Vec::new(),
+        };
+        let event = |last: Final<String, i64>| Event {
+            time: last.time,
+            key: last.key,
+            value: mixed(last.value, last.window.start.0),
+        };
+        Ok(finals.into_iter().map(event).collect())
+    }
+}
+
+fn send(topic: &Topic<Utf8, Long>, event: &Event, output: &mut Output) -> Result<(), HandlerError> {
+    output.at(event.time, |output| output.send(topic, &event.key, &event.value))
+}
+
+fn report(stage: &str, event: &Event, output: &mut Output) -> Result<(), HandlerError> {
+    send(&EMITTED, &Event { key: format!("{stage} {}", event.key), ..event.clone() }, output)
+}
+
+impl<const L: usize> Level<L> {
+    /// Gives an event to stage `index`, or to the next sub-topology after the last stage.
+    fn enter(&mut self, index: usize, event: &Event, output: &mut Output) -> Result<(), HandlerError> {
+        match self.1.get_mut(index).map(|stage| stage.process(event)).transpose()? {
+            Some(Some(events)) => self.emit(index, &events, output),
+            Some(None) => report(LATE, event, output),
+            None if L + 1 < self.0.levels.len() => send(&INPUTS[L + 1], &rekeyed(event), output),
+            None => Ok(()),
+        }
+    }
+
+    fn emit(&mut self, index: usize, events: &[Event], output: &mut Output) -> Result<(), HandlerError> {
+        events.iter().try_for_each(|event| {
+            report(NAMES[L][index], event, output).and_then(|()| self.enter(index + 1, event, output))
+        })
+    }
+
+    fn main(key: &str, value: &i64, level: &mut Self, output: &mut Output) -> Result<(), HandlerError> {
+        let event = Event { time: output.time(), key: key.to_owned(), value: *value };
+        if L == 0 && *value == CLOSING {
+            return Ok(());
+        }
+        if L == 0 && level.0.side == Some((0, Side::Loop)) {
+            send(&SIDE_REPARTITION, &rekeyed(&event), output)?;
+        }
+        level.enter(0, &event, output)
+    }
+
+    fn side(key: &str, value: &i64, level: &mut Self, output: &mut Output) -> Result<(), HandlerError> {
+        let (time, index) = (output.time(), level.0.side_stage(L).unwrap_or_default());
+        match &mut level.1[index] {
+            _ if *value == CLOSING => Ok(()),
+            Stage::Join(pairs) => {
+                let events: Vec<Event> = pairs.right(key, time, *value).map(joined).collect();
+                if pairs.was_late() {
+                    return report(LATE, &Event { time, key: key.to_owned(), value: *value }, output);
+                }
+                level.emit(index, &events, output)
+            }
+            Stage::Lookup(rows) => {
+                rows.change(key, time, Some(*value));
+                Ok(())
+            }
+            _ => unreachable!("no other stage has a second input"),
+        }
+    }
+
+    fn fire<const I: usize>(time: i64, level: &mut Self, output: &mut Output) -> Result<bool, HandlerError> {
+        let events = level.1[I].due(time)?;
+        level.emit(I, &events, output).map(|()| !events.is_empty())
+    }
+
+    fn part(pipeline: &Pipeline) -> SubTopology<Self> {
+        let mut part = SubTopology::new().input(INPUTS[L], Self::main);
+        if pipeline.side_stage(L).is_some() {
+            part = part.input(pipeline.side_input(), Self::side);
+        }
+        let fires: [Tick<Self>; 2] = [Self::fire::<0>, Self::fire::<1>];
+        for (index, operator) in pipeline.levels[L].iter().enumerate().filter(|_| pipeline.has_watermarks) {
+            if !matches!(operator, Operator::Filter(_) | Operator::Lookup) {
+                let (Writer { inputs, .. }, Writer { after, .. }) =
+                    (pipeline.upstream(L, index + 1), pipeline.upstream(L, index));
+                let earlier = pipeline.levels[..L].iter().flatten().chain(&pipeline.levels[L][..index]);
+                let delay = earlier.filter_map(|operator| pipeline.delay(*operator)).sum();
+                let (changelog, fire) = (Some(CHANGELOGS[L][index]), pipeline.delay(*operator).map(|_| fires[index]));
+                part = part.watermark(Watermark {
+                    stage: NAMES[L][index],
+                    changelog,
+                    inputs,
+                    delay,
+                    after,
+                    drops_late: true,
+                    fire,
+                });
+            }
+        }
+        part
+    }
+}
+
+impl Pipeline {
+    /// The stage of a sub-topology that has the second input.
+    fn side_stage(&self, level: usize) -> Option<usize> {
+        self.levels[level].iter().position(|operator| matches!(operator, Operator::Join { .. } | Operator::Lookup))
+    }
+
+    fn side_input(&self) -> Topic<Utf8, Long> {
+        if matches!(self.side, Some((_, Side::Direct))) { SIDE } else { SIDE_REPARTITION }
+    }
+
+    /// For how long an operator delays records, if it does.
+    fn delay(&self, operator: Operator) -> Option<i64> {
+        match operator {
+            Operator::Window { size, .. } | Operator::Session(size) | Operator::Sliding(size) => {
+                Some(size + self.disorder)
+            }
+            Operator::Join { before, after, is_left: true, .. } => Some(before.max(after) + self.disorder),
+            Operator::Timeout(_) => Some(0),
+            _ => None,
+        }
+    }
+
+    /// What the output of the first `count` stages of a sub-topology depends on.
+    fn upstream(&self, level: usize, count: usize) -> Writer {
+        let stages = &self.levels[level][..count];
+        let side =
+            stages.iter().any(|operator| matches!(operator, Operator::Join { .. })).then(|| self.side_input().name());
+        let inputs: Vec<&str> = [INPUTS[level].name()].into_iter().chain(side).collect();
+        let after = stages.iter().zip(NAMES[level]).filter_map(|(operator, name)| self.delay(*operator).map(|_| name));
+        Writer { inputs: inputs.leak(), after: after.collect::<Vec<_>>().leak() }
+    }
+}
+
+fn forward<const TO_SIDE: bool>(key: &str, value: &i64, output: &mut Output) -> Result<(), HandlerError> {
+    let key = rekeyed(&Event { time: 0, key: key.to_owned(), value: *value }).key;
+    if *value == CLOSING {
+        Ok(())
+    } else {
+        output.send(if TO_SIDE { &SIDE_REPARTITION } else { &INPUTS[1] }, &key, value)
+    }
+}
+
+/// The processor of the installed pipeline.
+pub(super) fn processor() -> Processor {
+    let pipeline = PIPELINE.with_borrow(Arc::clone);
+    let mut processor = Processor::new(INFO, "pipeline").sink(EMITTED);
+    processor = match pipeline.levels[0].len() {
+        0 => processor.flow(MAIN, forward::<false>),
+        _ => processor.part(Level::<0>::part(&pipeline)),
+    };
+    processor = processor.part(Level::<1>::part(&pipeline));
+    if pipeline.levels.len() > 2 {
+        processor = processor.part(Level::<2>::part(&pipeline));
+    }
+    let hops = (1..pipeline.levels.len())
+        .map(|level| (INPUTS[level], pipeline.upstream(level - 1, pipeline.levels[level - 1].len())));
+    let mut shuffles: Vec<_> = hops.collect();
+    match pipeline.side {
+        Some((_, Side::Repartitioned)) => {
+            processor = processor.flow(SIDE, forward::<true>);
+            shuffles.push((SIDE_REPARTITION, Writer { inputs: &["side"], after: &[] }));
+        }
+        Some((_, Side::Loop)) => {
+            processor = processor.waits_for(MAIN.name(), &["main"]);
+            shuffles.push((SIDE_REPARTITION, Writer { inputs: &["main"], after: &[] }));
+        }
+        _ => {}
+    }
+    for (topic, writer) in shuffles {
+        processor = processor.repartition(topic);
+        if pipeline.has_watermarks {
+            processor =
+                processor.shuffle(Shuffle { topic: topic.name(), writers: vec![writer].leak(), is_timed: true });
+        }
+    }
+    let has_lookup = pipeline.levels.iter().flatten().any(|operator| matches!(operator, Operator::Lookup));
+    if has_lookup && pipeline.has_watermarks { processor.table_input(pipeline.side_input().name()) } else { processor }
+}

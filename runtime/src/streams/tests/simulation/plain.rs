@@ -1,0 +1,263 @@
+//! What stages do, in as few words as possible: they remember whatever they have seen, and look through all of it.
+
+use std::collections::BTreeMap;
+
+use super::drawn::{Emit, Event, Kind, Stage, free, mixed};
+use super::*;
+
+/// A stage that remembers everything.
+pub(super) struct Plain {
+    kind: Kind,
+    /// The latest time that it has seen.
+    now: i64,
+    /// What has come and is of use, by whatever the kind says.
+    seen: Vec<Seen>,
+    /// Both before the record in work.
+    before: (i64, Vec<Seen>),
+}
+
+/// Something that was seen for a key, from one time to another.
+#[derive(Clone, Debug)]
+struct Seen {
+    key: String,
+    first: i64,
+    last: i64,
+    value: i64,
+    /// Whether it has met another, or is gone.
+    is_done: bool,
+}
+
+impl Plain {
+    pub(super) fn new(kind: Kind) -> Self {
+        Self { kind, now: i64::MIN, seen: Vec::new(), before: (i64::MIN, Vec::new()) }
+    }
+
+    /// Takes away what is chosen, the earliest first.
+    fn take(&mut self, is_chosen: impl Fn(&Seen) -> bool) -> Vec<Seen> {
+        let mut taken: Vec<Seen> = self.seen.extract_if(.., |seen| is_chosen(seen)).collect();
+        taken.sort_by_key(|seen| seen.first);
+        taken
+    }
+
+    /// The last thing that was seen of a key.
+    fn last(&self, key: &str) -> Option<&Seen> {
+        self.seen.iter().rfind(|seen| seen.key == key)
+    }
+}
+
+impl Seen {
+    fn of(event: &Event) -> Self {
+        let Event { time, key, value } = event.clone();
+        Self { key, first: time, last: time, value, is_done: false }
+    }
+
+    fn told(self, value: i64) -> Event {
+        Event { time: self.last, key: self.key, value }
+    }
+}
+
+/// What is passed on where a window has changed, or where it is over.
+fn emitted(emit: Emit, changed: Vec<Event>, over: Vec<Seen>) -> Vec<Event> {
+    let is_final = emit == Emit::Final;
+    let over = over.into_iter().map(|window| {
+        let value = mixed(window.value, window.first);
+        window.told(value)
+    });
+    if is_final { over.collect() } else { changed }
+}
+
+impl Stage for Plain {
+    fn pass(&mut self, event: &Event) -> Result<Vec<Event>, HandlerError> {
+        let Event { time, key, value } = event;
+        let (time, value) = (*time, *value);
+        let before = self.now;
+        self.now = self.now.max(time);
+        let now = self.now;
+        Ok(match self.kind {
+            Kind::Filter(_) | Kind::Spread | Kind::Refuse(_) => free(self.kind, event)?,
+            Kind::Sum(_) => {
+                let mut sum = self.last(key).cloned().unwrap_or(Seen { value: 0, ..Seen::of(event) });
+                (sum.value, sum.last) = (mixed(sum.value, value), sum.last.max(time));
+                self.seen.push(sum.clone());
+                vec![Event { time: sum.last, key: key.clone(), value: sum.value }]
+            }
+            Kind::Dedupe(within) => {
+                let is_known = self.seen.iter().any(|seen| seen.key == *key && (seen.first - time).abs() <= within);
+                if !is_known {
+                    self.seen.push(Seen::of(event));
+                }
+                if is_known { vec![] } else { vec![event.clone()] }
+            }
+            Kind::Suppress(hold) => {
+                let first = self.take(|seen| seen.key == *key).first().map_or(time, |seen| seen.first);
+                self.seen.push(Seen { first, ..Seen::of(event) });
+                let mut told = self.take(|seen| seen.first + hold.wait <= now);
+                self.seen.sort_by_key(|seen| seen.first);
+                let too_many = self.seen.len().saturating_sub(hold.most);
+                told.extend(self.seen.drain(..too_many));
+                told.into_iter().map(|seen| seen.clone().told(seen.value)).collect()
+            }
+            Kind::Windows(pace, emit) => plain_windows(self, event, pace, emit),
+            Kind::Sessions(gap, emit) => plain_sessions(self, event, gap, emit),
+            Kind::Sliding(reach, emit) => plain_sliding(self, (event, before), reach, emit),
+            Kind::Pairs(within, join) => plain_pairs(self, event, within, join),
+            Kind::Lookup(_) | Kind::History(_) if value % 3 == 0 => {
+                let horizon =
+                    if let Kind::History(history) = self.kind { before.saturating_sub(history) } else { i64::MIN };
+                if time >= horizon {
+                    self.seen.push(Seen { is_done: value % 2 != 0, ..Seen::of(event) });
+                }
+                vec![]
+            }
+            Kind::Lookup(_) => {
+                let row = self.last(key).filter(|row| !row.is_done).map_or(-1, |row| row.value);
+                vec![Event { value: mixed(value, row), ..event.clone() }]
+            }
+            Kind::History(history) => {
+                // Its time is that of the rows.
+                self.now = before;
+                let rows = || self.seen.iter().filter(|row| row.key == *key);
+                let is_forgotten = time < before.saturating_sub(history) && rows().any(|row| row.first > time);
+                let row = rows().filter(|row| row.first <= time && !is_forgotten).max_by_key(|row| row.first);
+                let row = row.filter(|row| !row.is_done).map_or(-1, |row| row.value);
+                vec![Event { value: mixed(value, row), ..event.clone() }]
+            }
+            Kind::Remind(wait) => plain_reminders(self, event, wait),
+        })
+    }
+
+    fn keep(&mut self) {
+        if let Kind::Dedupe(within) = self.kind {
+            self.seen.retain(|seen| seen.first >= self.now - 2 * within);
+        }
+        self.before = (self.now, self.seen.clone());
+    }
+
+    fn undo(&mut self) {
+        (self.now, self.seen) = self.before.clone();
+    }
+}
+
+fn plain_windows(plain: &mut Plain, event: &Event, pace: TimeWindows, emit: Emit) -> Vec<Event> {
+    let (now, time) = (plain.now, event.time);
+    let is_over = |start: i64| start + pace.size + pace.grace <= now;
+    let over = plain.take(|window| is_over(window.first));
+    let mut changed = Vec::new();
+    for start in (0..=time).step_by(pace.every as usize).filter(|start| start + pace.size > time && !is_over(*start)) {
+        let mut window = plain.take(|window| window.first == start && window.key == event.key).pop().unwrap_or(Seen {
+            first: start,
+            value: 0,
+            ..Seen::of(event)
+        });
+        (window.value, window.last) = (mixed(window.value, event.value), window.last.max(time));
+        plain.seen.push(window.clone());
+        changed.push(window.clone().told(mixed(window.value, start)));
+    }
+    emitted(emit, changed, over)
+}
+
+fn plain_sessions(
+    plain: &mut Plain,
+    event: &Event,
+    SessionWindows { gap, grace }: SessionWindows,
+    emit: Emit,
+) -> Vec<Event> {
+    let (open, time) = (plain.now - grace - gap, event.time);
+    let is_near = |of: &Seen| of.key == event.key && of.last >= open && of.first - gap <= time && time <= of.last + gap;
+    let near = plain.take(is_near);
+    let first = near.first().map_or(time, |near| near.first.min(time));
+    let last = near.last().map_or(time, |near| near.last.max(time));
+    let mut changed = Vec::new();
+    if last >= open {
+        let is_same = near.len() == 1 && (near[0].first, near[0].last) == (first, last);
+        let values = near.iter().map(|near| near.value);
+        let value = mixed(values.reduce(mixed).unwrap_or(0), event.value);
+        plain.seen.push(Seen { first, last, value, ..Seen::of(event) });
+        changed.push(Event { time: last, key: event.key.clone(), value: mixed(value, first) });
+        changed.extend(near.into_iter().filter(|_| !is_same).map(|gone| {
+            let value = -gone.first;
+            gone.told(value)
+        }));
+    }
+    let over = plain.take(|session| session.last < open);
+    emitted(emit, changed, over)
+}
+
+/// The windows of these records that begin in a range: wherever one ends with a record, or begins after one and has another.
+fn sliding(records: &[Seen], reach: i64, starts: std::ops::Range<i64>) -> BTreeMap<(String, i64), Seen> {
+    let mut windows = BTreeMap::new();
+    for record in records {
+        for start in
+            [(record.first - reach).max(0), record.first + 1].into_iter().filter(|start| starts.contains(start))
+        {
+            let is_in = |other: &&Seen| other.key == record.key && (start..=start + reach).contains(&other.first);
+            let Some(last) = records.iter().filter(is_in).map(|other| other.first).max() else { continue };
+            let value = records.iter().filter(is_in).fold(0_i64, |sum, other| sum.wrapping_add(other.value));
+            windows.insert((record.key.clone(), start), Seen { first: start, last, value, ..record.clone() });
+        }
+    }
+    windows
+}
+
+fn plain_sliding(plain: &mut Plain, (event, before): (&Event, i64), reach: SlidingWindows, emit: Emit) -> Vec<Event> {
+    let SlidingWindows { reach, grace } = reach;
+    let open = |now: i64| now.saturating_sub(grace).saturating_sub(reach);
+    let over = sliding(&plain.seen, reach, open(before)..open(plain.now));
+    let old = sliding(&plain.seen, reach, open(plain.now)..i64::MAX);
+    if event.time >= open(plain.now) {
+        plain.seen.push(Seen::of(event));
+    }
+    let new = sliding(&plain.seen, reach, open(plain.now)..i64::MAX);
+    let is_in = |start: i64| (start..=start + reach).contains(&event.time);
+    let is_changed = |(key, start): &(String, i64)| *key == event.key && is_in(*start);
+    let changed = new.into_iter().filter(|(place, _)| is_changed(place) || !old.contains_key(place));
+    let changed = changed.map(|((_, start), window)| window.clone().told(mixed(window.value, start))).collect();
+    emitted(emit, changed, over.into_values().collect())
+}
+
+fn plain_pairs(plain: &mut Plain, event: &Event, within: JoinWindow, join: Join) -> Vec<Event> {
+    let JoinWindow { before, after, grace } = within;
+    let (now, time, is_left) = (plain.now, event.time, event.value % 2 == 0);
+    let is_left_one = |seen: &Seen| seen.value % 2 == 0;
+    let is_over = |seen: &Seen| seen.first < now - grace - if is_left_one(seen) { after } else { before };
+    let is_told = |seen: &Seen| !seen.is_done && (join == Join::Outer || join == Join::Left && is_left_one(seen));
+    let alone = |seen: Seen| {
+        let value = if is_left_one(&seen) { mixed(seen.value, -1) } else { mixed(-1, seen.value) };
+        seen.told(value)
+    };
+    let mut passed: Vec<Event> = plain.take(is_over).into_iter().filter(is_told).map(alone).collect();
+    let mut own = Seen::of(event);
+    let (from, to) = if is_left { (time - before, time + after) } else { (time - after, time + before) };
+    for other in &mut plain.seen {
+        if other.key == event.key && is_left_one(other) != is_left && (from..=to).contains(&other.first) {
+            (other.is_done, own.is_done) = (true, true);
+            let (left, right) = if is_left { (own.value, other.value) } else { (other.value, own.value) };
+            passed.push(Event { time: time.max(other.first), key: event.key.clone(), value: mixed(left, right) });
+        }
+    }
+    if !is_over(&own) {
+        plain.seen.push(own);
+    } else if is_told(&own) {
+        passed.push(alone(own));
+    }
+    passed
+}
+
+/// What was seen of a key has its sum, and its time is when it is to be told.
+fn plain_reminders(plain: &mut Plain, event: &Event, wait: i64) -> Vec<Event> {
+    let mut passed = Vec::new();
+    while let Some(next) = plain.seen.iter().filter(|seen| seen.first <= plain.now).map(|seen| seen.first).min() {
+        let due = plain.take(|seen| seen.first == next);
+        for seen in due {
+            passed.push(Event { time: next, key: seen.key.clone(), value: seen.value });
+            if seen.value % 2 != 0 {
+                plain.seen.push(Seen { first: next + wait, ..seen });
+            }
+        }
+    }
+    match plain.seen.iter_mut().find(|seen| seen.key == event.key) {
+        Some(seen) => seen.value = seen.value.wrapping_add(event.value),
+        None => plain.seen.push(Seen { first: event.time + wait, ..Seen::of(event) }),
+    }
+    passed
+}

@@ -1,0 +1,232 @@
+//! The event-time progress of a task, stored under a reserved key in each of its changelogs.
+//!
+//! It is written in the transaction of the state that it describes. Every changelog has a copy, so that it survives the removal of
+//! any stage; the copy with the highest sequence number is the current one. The value is a version byte followed by Avro data.
+
+use std::io;
+use std::path::PathBuf;
+
+use topology_codec::{Cursor, Decode, DecodeError, Encode};
+
+use super::UNKNOWN;
+use super::channel::Progress;
+use crate::engine::watermark::TaskId;
+use crate::streams::checkpoint::{STORE_KEY, is_reserved};
+use crate::streams::query::Query;
+use crate::streams::state::store::{ChangeSink, IncompatibleState, Store};
+use crate::streams::sub_topology::State;
+
+/// The key of the checkpoint in a changelog. No string key begins with these bytes.
+pub(crate) const KEY: &[u8] = b"\xff\xfftopology-checkpoint";
+const VERSION: u8 = 1;
+
+/// The copy in one changelog.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Checkpoint {
+    /// The watermark of this changelog's store, if it has one.
+    pub(crate) watermark: Option<i64>,
+    pub(super) sequence: i64,
+    /// By topic.
+    pub(super) inputs: Vec<(String, InputProgress)>,
+    /// The last marker of each output, by topic, with the number of partitions that it was written to.
+    pub(super) markers: Vec<(String, (Vec<u8>, i64))>,
+}
+
+/// How far one input is processed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct InputProgress {
+    /// The latest event time.
+    pub(super) time: i64,
+    /// The committed offset.
+    pub(super) position: i64,
+    pub(super) channels: Vec<Progress>,
+}
+
+impl Default for InputProgress {
+    fn default() -> Self {
+        Self { time: UNKNOWN, position: 0, channels: Vec::new() }
+    }
+}
+
+impl Checkpoint {
+    pub(crate) fn to_bytes(&self) -> Vec<u8> {
+        let mut out = vec![VERSION];
+        self.watermark.encode(&mut out);
+        self.sequence.encode(&mut out);
+        self.inputs.encode(&mut out);
+        self.markers.encode(&mut out);
+        out
+    }
+
+    pub(crate) fn read(bytes: &[u8]) -> Result<Self, IncompatibleState> {
+        let mut cursor = Cursor::new(bytes.strip_prefix(&[VERSION]).ok_or(IncompatibleState)?);
+        let read = |cursor: &mut Cursor<'_>| -> Result<Self, DecodeError> {
+            let (watermark, sequence) = Decode::decode(cursor)?;
+            Ok(Self { watermark, sequence, inputs: Decode::decode(cursor)?, markers: Decode::decode(cursor)? })
+        };
+        let checkpoint = read(&mut cursor).map_err(|_| IncompatibleState)?;
+        cursor.finish().map(|()| checkpoint).map_err(|_| IncompatibleState)
+    }
+
+    /// The same for a task that starts at the end of its shuffles, as it does after a replay.
+    pub(crate) fn without_offsets(mut self) -> Self {
+        self.markers.clear();
+        for (_, input) in self.inputs.iter_mut().filter(|(_, input)| !input.channels.is_empty()) {
+            input.position = 0;
+            input.channels.iter_mut().for_each(|channel| channel.next = 0);
+        }
+        self
+    }
+}
+
+impl Encode for InputProgress {
+    fn encode(&self, out: &mut Vec<u8>) {
+        (self.time, self.position).encode(out);
+        self.channels.encode(out);
+    }
+}
+
+impl Decode for InputProgress {
+    fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
+        let (time, position) = Decode::decode(cursor)?;
+        Ok(Self { time, position, channels: Decode::decode(cursor)? })
+    }
+}
+
+impl Encode for Progress {
+    fn encode(&self, out: &mut Vec<u8>) {
+        (self.task.writer.cast_signed(), self.task.partition).encode(out);
+        [self.next, self.time, self.watermark, self.hold, self.position].iter().for_each(|number| number.encode(out));
+    }
+}
+
+impl Decode for Progress {
+    fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
+        let (writer, partition): (i32, i32) = Decode::decode(cursor)?;
+        let (task, mut long) = (TaskId { writer: writer.cast_unsigned(), partition }, || i64::decode(cursor));
+        Ok(Self { task, next: long()?, time: long()?, watermark: long()?, hold: long()?, position: long()? })
+    }
+}
+
+/// The state of a task with its checkpoints, as changelogs, state files and standby replicas see it.
+#[derive(Debug)]
+pub(crate) struct Checkpointed<S> {
+    pub(crate) state: S,
+    /// One for each store.
+    pub(crate) checkpoints: Vec<Option<Checkpoint>>,
+    /// For each store, the encoded checkpoint of its input offsets.
+    pub(crate) offsets: Vec<Option<Vec<u8>>>,
+}
+
+impl<S: State> State for Checkpointed<S> {
+    fn new() -> Self {
+        let (mut state, mut checkpoints) = (S::new(), Vec::new());
+        state.each(&mut |_, _| checkpoints.push(None));
+        Self { state, offsets: vec![None; checkpoints.len()], checkpoints }
+    }
+
+    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+        let mut checkpoints = self.checkpoints.iter_mut().zip(&mut self.offsets);
+        self.state.each(&mut |changelog, store| {
+            if let Some((checkpoint, offsets)) = checkpoints.next() {
+                see(changelog, &mut WithCheckpoint { store, checkpoint, offsets });
+            }
+        });
+    }
+
+    fn show(&self, query: &mut Query) {
+        self.state.show(query);
+    }
+}
+
+/// A store with the reserved keys of its changelog.
+#[derive(Debug)]
+struct WithCheckpoint<'a> {
+    store: &'a mut dyn Store,
+    checkpoint: &'a mut Option<Checkpoint>,
+    offsets: &'a mut Option<Vec<u8>>,
+}
+
+impl Store for WithCheckpoint<'_> {
+    fn keep(&mut self) {
+        self.store.keep();
+    }
+
+    fn undo(&mut self) {
+        self.store.undo();
+    }
+
+    fn changes(&mut self, tell: ChangeSink<'_>) {
+        self.store.changes(tell);
+    }
+
+    fn all(&mut self, tell: ChangeSink<'_>) {
+        self.store.all(tell);
+        self.checkpoint.iter().for_each(|checkpoint| tell(KEY, Some(&checkpoint.to_bytes()), 0));
+        self.offsets.iter().for_each(|offsets| tell(STORE_KEY, Some(offsets), 0));
+    }
+
+    fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
+        if key == KEY {
+            *self.checkpoint = value.map(Checkpoint::read).transpose()?;
+        } else if key == STORE_KEY {
+            *self.offsets = value.map(<[u8]>::to_vec);
+        } else if !is_reserved(key) {
+            return self.store.restore(key, value, time);
+        }
+        Ok(())
+    }
+
+    fn expect(&mut self, keys: usize) {
+        self.store.expect(keys);
+    }
+
+    fn load(&mut self, key: &[u8], value: &[u8], time: i64) -> Result<(), IncompatibleState> {
+        if key == KEY || key == STORE_KEY {
+            self.restore(key, Some(value), time)
+        } else {
+            self.store.load(key, value, time)
+        }
+    }
+
+    fn loaded(&mut self) {
+        self.store.loaded();
+    }
+
+    fn move_out(&mut self, most: usize) {
+        self.store.move_out(most);
+    }
+
+    fn settle(&mut self, path: &mut dyn FnMut() -> Option<PathBuf>) -> bool {
+        self.store.settle(path)
+    }
+
+    fn take_fault(&mut self) -> Option<io::Error> {
+        self.store.take_fault()
+    }
+
+    fn len(&self) -> usize {
+        self.store.len()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn format_1_stays_readable() {
+        let bytes = [1, 2, 20, 4, 2, 2, b't', 18, 6, 2, 8, 2, 10, 18, 16, 22, 24, 0, 0, 2, 2, b'o', 2, 9, 0, 12, 0];
+        let task = TaskId { writer: 4, partition: 1 };
+        let channels = vec![Progress { task, next: 5, time: 9, watermark: 8, hold: 11, position: 12 }];
+        let checkpoint = Checkpoint {
+            watermark: Some(10),
+            sequence: 2,
+            inputs: vec![("t".to_owned(), InputProgress { time: 9, position: 3, channels })],
+            markers: vec![("o".to_owned(), (vec![9], 6))],
+        };
+        assert_eq!(checkpoint.to_bytes(), bytes);
+        assert_eq!(Checkpoint::read(&bytes), Ok(checkpoint));
+        assert_eq!(Checkpoint::read(&[&[2], &bytes[1..]].concat()), Err(IncompatibleState));
+    }
+}

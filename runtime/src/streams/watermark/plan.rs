@@ -1,0 +1,223 @@
+//! What generated code declares about event time, and the resolved form that one kind of task works with.
+
+use std::fmt;
+use std::hash::Hasher as _;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+
+use crate::engine::{Failure, RawRecord};
+use crate::schema::format::Format;
+use crate::schema::topic::Topic;
+use crate::schema::topic_schemas::TopicSchemas;
+use crate::streams::operator::aggregate::Fnv;
+use crate::streams::sub_topology::Tick;
+
+/// Extracts the event time of a record, in milliseconds since 1970. The last argument is its Kafka timestamp. A record without an
+/// event time, such as a tombstone, does not advance the watermark.
+pub type EventTime<K, V> = fn(&<K as Format>::Borrowed, &<V as Format>::Borrowed, i64) -> Option<i64>;
+
+/// A stage that follows a watermark.
+#[derive(Debug)]
+pub struct Watermark<S> {
+    /// The name of the stage.
+    pub stage: &'static str,
+    /// The changelog of its state store, if that store has a clock.
+    pub changelog: Option<&'static str>,
+    /// The topics of its sub-topology whose records reach it. Its watermark is the minimum over them.
+    pub inputs: &'static [&'static str],
+    /// The longest time for which upstream stages delay a record, in milliseconds. The watermark trails the inputs by that.
+    pub delay: i64,
+    /// The upstream stages of its sub-topology that delay records.
+    pub after: &'static [&'static str],
+    /// Whether it drops late records.
+    pub drops_late: bool,
+    /// Emits what is due at a watermark, if the stage delays records.
+    pub fire: Option<Tick<S>>,
+}
+
+/// An internal topic that carries watermarks.
+#[derive(Clone, Copy, Debug)]
+pub struct Shuffle {
+    /// Its name.
+    pub topic: &'static str,
+    /// The kinds of tasks that write it.
+    pub writers: &'static [Writer],
+    /// Whether a downstream stage has a clock. A timestamp far in the future then fails its record before it is written.
+    pub is_timed: bool,
+}
+
+/// A kind of task that writes a [`Shuffle`]: there is one for each partition of its inputs.
+#[derive(Clone, Copy, Debug)]
+pub struct Writer {
+    /// The topics whose records reach the shuffle through it; not empty.
+    pub inputs: &'static [&'static str],
+    /// Its stages that delay those records.
+    pub after: &'static [&'static str],
+}
+
+impl Writer {
+    /// Identifies it in stamps. It is derived from a name, so that it survives changes elsewhere in the flow.
+    pub(super) fn id(&self) -> u32 {
+        let mut hasher = Fnv::default();
+        hasher.write(self.topic().as_bytes());
+        hasher.finish() as u32
+    }
+
+    /// The topic that stands for it in reports.
+    pub(super) fn topic(&self) -> &'static str {
+        self.inputs.first().copied().unwrap_or_default()
+    }
+}
+
+/// An [`EventTime`] over undecoded records.
+pub(crate) type Extractor =
+    Arc<dyn Fn(&RawRecord<'_>, &TopicSchemas, i64) -> Result<Option<i64>, Failure> + Send + Sync>;
+
+/// All that a processor declares about its topics.
+#[derive(Clone, Default)]
+pub(crate) struct Declared {
+    pub(crate) shuffles: Vec<Shuffle>,
+    pub(crate) extractors: Vec<(&'static str, Extractor)>,
+    /// The topics that are read as tables.
+    pub(crate) tables: Vec<&'static str>,
+    /// The inputs that wait for only some of the other inputs of their task.
+    pub(crate) waits: Vec<(&'static str, &'static [&'static str])>,
+}
+
+impl Declared {
+    pub(crate) fn extract<K: Format, V: Format>(&mut self, topic: Topic<K, V>, time: EventTime<K, V>) {
+        let extractor = move |raw: &RawRecord<'_>, schemas: &TopicSchemas, timestamp: i64| {
+            // An expression that panics here panics again in its stage, which fails the record.
+            let lent = AssertUnwindSafe(|| raw.lend(&topic, schemas, |key, value| time(key, value, timestamp)));
+            catch_unwind(lent).unwrap_or(Ok(None))
+        };
+        self.extractors.push((topic.name(), Arc::new(extractor)));
+    }
+
+    pub(super) fn shuffle(&self, topic: &str) -> Option<&Shuffle> {
+        self.shuffles.iter().find(|shuffle| shuffle.topic == topic)
+    }
+}
+
+impl fmt::Debug for Declared {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Declared").field("shuffles", &self.shuffles).finish_non_exhaustive()
+    }
+}
+
+/// Event time in one kind of task, with names resolved to positions.
+pub(crate) struct Plan {
+    pub(super) inputs: Vec<InputPlan>,
+    /// In the order of the flow.
+    pub(super) stages: Vec<StagePlan>,
+    pub(super) outputs: Vec<OutputPlan>,
+}
+
+pub(super) struct InputPlan {
+    pub(super) schemas: TopicSchemas,
+    /// The upstream tasks, if the topic carries watermarks.
+    pub(super) writers: Option<&'static [Writer]>,
+    pub(super) extractor: Option<Extractor>,
+    /// Whether records look up a table that it updates.
+    pub(super) is_table: bool,
+    /// Among records of the same event time, those of the lowest rank come first.
+    pub(super) rank: usize,
+    /// The inputs that must have reached the event time of a record before it is processed, this one included.
+    pub(super) waits: Vec<usize>,
+    /// Whether markers report its position.
+    pub(super) is_reported: bool,
+}
+
+pub(super) struct StagePlan {
+    pub(super) name: &'static str,
+    /// The position of its store among those of the task.
+    pub(super) store: Option<usize>,
+    pub(super) upstream: Upstream,
+    pub(super) delay: i64,
+    pub(super) is_delaying: bool,
+}
+
+pub(super) struct OutputPlan {
+    pub(super) topic: &'static str,
+    pub(super) writer: u32,
+    pub(super) upstream: Upstream,
+    pub(super) is_timed: bool,
+}
+
+/// What the watermark of a stage or an output depends on.
+pub(super) struct Upstream {
+    pub(super) inputs: Vec<usize>,
+    /// The stages that delay records.
+    pub(super) after: Vec<usize>,
+}
+
+impl Plan {
+    /// For a task that reads `inputs`, and has the stores of `changelogs`.
+    pub(crate) fn new<S>(
+        declared: &Declared,
+        inputs: &[TopicSchemas],
+        changelogs: &[&str],
+        watermarks: &[Watermark<S>],
+    ) -> Self {
+        let topics: Vec<&str> = inputs.iter().map(|schemas| schemas.topic).collect();
+        let stages: Vec<&str> = watermarks.iter().map(|watermark| watermark.stage).collect();
+        let upstream = |inputs: &[&str], after: &[&str]| Upstream {
+            inputs: positions(inputs, &topics),
+            after: positions(after, &stages),
+        };
+        let stage = |watermark: &Watermark<S>| StagePlan {
+            name: watermark.stage,
+            store: changelogs.iter().position(|changelog| Some(*changelog) == watermark.changelog),
+            upstream: upstream(watermark.inputs, watermark.after),
+            delay: watermark.delay,
+            is_delaying: watermark.fire.is_some(),
+        };
+        let output = |shuffle: &Shuffle| {
+            let writer = shuffle.writers.iter().find(|writer| topics.contains(&writer.topic()))?;
+            let upstream = upstream(writer.inputs, writer.after);
+            Some(OutputPlan { topic: shuffle.topic, writer: writer.id(), upstream, is_timed: shuffle.is_timed })
+        };
+        let outputs: Vec<OutputPlan> = declared.shuffles.iter().filter_map(output).collect();
+        let input = |(index, schemas): (usize, &TopicSchemas)| {
+            let topic = schemas.topic;
+            let waits = declared.waits.iter().find(|(of, _)| *of == topic).map_or(&topics[..], |(_, waits)| waits);
+            InputPlan {
+                schemas: schemas.clone(),
+                writers: declared.shuffle(topic).map(|shuffle| shuffle.writers),
+                extractor: declared.extractors.iter().find(|(of, _)| *of == topic).map(|(_, time)| Arc::clone(time)),
+                is_table: declared.tables.contains(&topic),
+                rank: declared.tables.iter().position(|table| *table == topic).unwrap_or(usize::MAX),
+                waits: positions(waits, &topics),
+                is_reported: outputs.iter().any(|output| output.upstream.inputs.contains(&index)),
+            }
+        };
+        let inputs = inputs.iter().enumerate().map(input).collect();
+        Self { inputs, stages: watermarks.iter().map(stage).collect(), outputs }
+    }
+
+    /// Whether the task reads or writes a topic that carries watermarks.
+    pub(crate) fn has_shuffles(&self) -> bool {
+        !self.outputs.is_empty() || self.inputs.iter().any(|input| input.writers.is_some())
+    }
+
+    /// Whether the task waits for end offsets. One that only joins tables does not: their final result is the same in any order.
+    pub(crate) fn needs_snapshots(&self) -> bool {
+        let is_ordered = !self.stages.is_empty() || self.inputs.iter().any(|input| input.is_table);
+        self.has_shuffles() || (self.inputs.len() > 1 && is_ordered)
+    }
+
+    /// Whether the task has to track event time.
+    pub(crate) fn is_tracked(&self) -> bool {
+        !self.stages.is_empty() || self.has_shuffles()
+    }
+
+    /// Whether its records need a [`Sequencer`](super::sequencer::Sequencer). One partition with Kafka timestamps does not.
+    pub(crate) fn is_sequenced(&self) -> bool {
+        let has_extractor = self.inputs.iter().any(|input| input.extractor.is_some());
+        self.inputs.len() > 1 || self.has_shuffles() || (has_extractor && self.is_tracked())
+    }
+}
+
+fn positions(wanted: &[&str], all: &[&str]) -> Vec<usize> {
+    wanted.iter().filter_map(|name| all.iter().position(|other| other == name)).collect()
+}

@@ -1,0 +1,99 @@
+//! The thread that fetches end offsets from a cluster: once a second, and up to twenty times a second while a task waits for them.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use rdkafka::config::{ClientConfig, FromClientConfigAndContext as _};
+use rdkafka::consumer::Consumer as _;
+use rdkafka::error::KafkaError;
+use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
+
+use super::ends::{Ends, History, Offsets};
+use crate::record::time::milliseconds;
+use crate::service::{ServiceError, Shutdown};
+use crate::streams::operator::global_table::follow::count;
+use crate::streams::state::restore::{QuietContext, StandaloneConsumer};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+const METADATA_INTERVAL: Duration = Duration::from_secs(1);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Publishes the end offsets of `topics` until the service ends, if any task needs them.
+pub(crate) fn spawn(
+    ends: &Arc<Ends>,
+    topics: Vec<&'static str>,
+    config: &ClientConfig,
+    ending: &Shutdown,
+) -> Result<(), ServiceError> {
+    if !ends.is_needed.load(Ordering::Relaxed) {
+        return Ok(());
+    }
+    let mut config = config.clone();
+    // Records of an open transaction count as unread input.
+    config.set("isolation.level", "read_uncommitted");
+    let client = StandaloneConsumer::from_config_and_context(&config, QuietContext).map_err(ServiceError::client)?;
+    let (poller, ends, ending) = (Poller { client, topics, counts: HashMap::new() }, Arc::clone(ends), ending.clone());
+    let thread = thread::Builder::new().name("end-offsets".to_owned());
+    thread.spawn(move || poller.run(&ends, &ending)).map(drop).map_err(ServiceError::Threads)
+}
+
+struct Poller {
+    client: StandaloneConsumer,
+    topics: Vec<&'static str>,
+    counts: HashMap<&'static str, i32>,
+}
+
+impl Poller {
+    fn run(mut self, ends: &Ends, ending: &Shutdown) {
+        let (began, mut history, mut counted) = (Instant::now(), History::default(), None::<Instant>);
+        ends.poller.get_or_init(thread::current);
+        while !ending.is_set() {
+            self.client.poll(Duration::ZERO);
+            let requested = milliseconds(began.elapsed());
+            let is_due = counted.is_none_or(|counted| counted.elapsed() >= METADATA_INTERVAL);
+            if is_due {
+                match self.count() {
+                    Ok(()) => counted = Some(Instant::now()),
+                    Err(error) => tracing::debug!("cannot fetch partition counts now: {error}"),
+                }
+            }
+            if counted.is_some() && (ends.take_wanted() || is_due) {
+                let offsets = self.offsets();
+                ends.publish(history.push(offsets, [requested, milliseconds(began.elapsed())]));
+            }
+            thread::sleep(POLL_INTERVAL);
+            thread::park_timeout(
+                counted.map_or(POLL_INTERVAL, |counted| METADATA_INTERVAL.saturating_sub(counted.elapsed())),
+            );
+        }
+    }
+
+    fn count(&mut self) -> Result<(), KafkaError> {
+        for topic in &self.topics {
+            let now = count(&self.client, topic)?;
+            if let Some(before) = self.counts.insert(topic, now).filter(|before| *before < now) {
+                tracing::info!(topic, "the topic has grown from {before} to {now} partitions; watermarks wait for all");
+            }
+        }
+        Ok(())
+    }
+
+    fn offsets(&self) -> Offsets {
+        let mut wanted = TopicPartitionList::new();
+        for (topic, count) in &self.counts {
+            wanted.add_partition_range(topic, 0, count - 1);
+        }
+        let found =
+            wanted.set_all_offsets(Offset::End).and_then(|()| self.client.offsets_for_times(wanted, REQUEST_TIMEOUT));
+        let found = found.inspect_err(|error| tracing::debug!("cannot fetch end offsets now: {error}")).ok();
+        let end = |topic: &str, partition: i32| {
+            let found = found.as_ref()?.find_partition(topic, partition).filter(|found| found.error().is_ok())?;
+            if let Offset::Offset(end) = found.offset() { Some(end) } else { None }
+        };
+        let ends = |topic: &str, count: i32| (0..count).map(|partition| end(topic, partition)).collect();
+        self.counts.iter().map(|(topic, count)| (*topic, ends(topic, *count))).collect()
+    }
+}

@@ -1,0 +1,51 @@
+//! The watermarks that one task publishes for `/metrics` and `/ready`.
+
+use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use super::UNKNOWN;
+use super::plan::Plan;
+use crate::service::metrics::watermarks::{StageWatermark, WatermarkSource};
+
+pub(super) use crate::service::metrics::watermarks::Holder;
+
+/// What one task reports.
+pub(crate) struct Report {
+    plan: Arc<Plan>,
+    partition: i32,
+    /// By stage.
+    watermarks: Vec<AtomicI64>,
+    /// By input.
+    holders: Mutex<Vec<Option<Holder>>>,
+}
+
+impl Report {
+    pub(super) fn new(plan: &Arc<Plan>, partition: i32) -> Self {
+        let holders =
+            plan.inputs.iter().map(|input| Some(Holder { watermark: UNKNOWN, topic: input.schemas.topic, partition }));
+        let watermarks = plan.stages.iter().map(|_| AtomicI64::new(UNKNOWN)).collect();
+        Self { plan: Arc::clone(plan), partition, watermarks, holders: Mutex::new(holders.collect()) }
+    }
+
+    pub(super) fn set_watermark(&self, stage: usize, watermark: i64) {
+        self.watermarks[stage].fetch_max(watermark, Ordering::Relaxed);
+    }
+
+    pub(super) fn set_holders(&self, holders: impl Iterator<Item = Option<Holder>>) {
+        let mut all = self.holders.lock().unwrap_or_else(PoisonError::into_inner);
+        all.iter_mut().zip(holders).for_each(|(known, holder)| *known = holder);
+    }
+}
+
+impl WatermarkSource for Report {
+    fn rows(&self) -> Vec<StageWatermark> {
+        let holders = self.holders.lock().unwrap_or_else(PoisonError::into_inner);
+        let row = |(stage, watermark): (&super::plan::StagePlan, &AtomicI64)| StageWatermark {
+            stage: stage.name,
+            partition: self.partition,
+            watermark: Some(watermark.load(Ordering::Relaxed)).filter(|watermark| *watermark > UNKNOWN),
+            holder: stage.upstream.inputs.iter().filter_map(|input| holders[*input]).min(),
+        };
+        self.plan.stages.iter().zip(&self.watermarks).map(row).collect()
+    }
+}

@@ -1,0 +1,334 @@
+//! Merges the inputs of a task in event-time order.
+//!
+//! An item is released once every input that it waits for has reached its event time, or has nothing left to process.
+
+use std::future::{pending, poll_fn};
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::Poll;
+use std::time::Duration;
+
+use rdkafka::error::RDKafkaErrorCode;
+use tokio::sync::watch;
+use tokio::task::yield_now;
+
+use super::direct::Direct;
+use super::ends::{Ends, Snapshot, end_of};
+use super::plan::{InputPlan, Plan};
+use super::report::{Holder, Report};
+use super::shuffled::Shuffled;
+use super::tracker::Tracker;
+use super::{UNBOUNDED, UNKNOWN};
+use crate::engine::partition_state::PartitionState;
+use crate::engine::queue::merged::{Bound, Kind, MergedBatch, MergedInputs};
+use crate::engine::queue::{Closed, RecordQueue};
+
+/// How old end offsets may be for the idle timeout to run.
+const MAX_SNAPSHOT_AGE: Duration = Duration::from_secs(3);
+
+pub(crate) struct Sequencer {
+    plan: Arc<Plan>,
+    partition: i32,
+    inputs: Vec<Input>,
+    ends: Arc<Ends>,
+    snapshots: watch::Receiver<Option<Arc<Snapshot>>>,
+    snapshot: Option<Arc<Snapshot>>,
+    report: Arc<Report>,
+    /// Whether items are released without waiting. Watermarks still wait.
+    is_forced: bool,
+}
+
+#[derive(Debug)]
+struct Input {
+    reader: Reader,
+    /// The end of the partition in the latest snapshot, and in the settled one.
+    end: Option<i64>,
+    settled: Option<i64>,
+    is_closed: bool,
+}
+
+#[derive(Debug)]
+enum Reader {
+    Direct(Box<Direct>),
+    Shuffled(Box<Shuffled>),
+}
+
+/// The next item of an input.
+#[derive(Clone, Copy, Debug)]
+struct Candidate {
+    input: usize,
+    time: i64,
+    /// Whether the record is older than the latest snapshot.
+    is_seen: bool,
+    /// Whether it is older than the settled one, so that idle channels do not count for it.
+    is_settled: bool,
+    is_unstamped: bool,
+}
+
+impl Sequencer {
+    /// Continues where `tracker` was restored to.
+    pub(crate) fn new(record_queues: Vec<RecordQueue>, tracker: &Tracker) -> Self {
+        let (plan, ends) = (Arc::clone(&tracker.plan), Arc::clone(&tracker.ends));
+        let input = |((record_queue, input), restored): ((RecordQueue, &InputPlan), _)| {
+            let reader = match input.writers {
+                Some(_) => {
+                    Reader::Shuffled(Box::new(Shuffled::new(record_queue, input.schemas.topic, restored, ends.buffer)))
+                }
+                None => Reader::Direct(Box::new(Direct::new(record_queue, tracker.horizon))),
+            };
+            Input { reader, end: None, settled: None, is_closed: false }
+        };
+        let inputs = record_queues.into_iter().zip(&plan.inputs).zip(&tracker.inputs).map(input).collect();
+        let (snapshots, report, partition) = (ends.subscribe(), Arc::clone(&tracker.report), tracker.partition);
+        Self { plan, partition, inputs, ends, snapshots, snapshot: None, report, is_forced: false }
+    }
+
+    /// Takes the latest snapshot. Returns whether it is a new one.
+    fn observe(&mut self) -> bool {
+        let latest = self.snapshots.borrow_and_update().clone().filter(|_| self.plan.needs_snapshots());
+        let is_known = |latest: &Arc<Snapshot>| self.snapshot.as_ref().is_some_and(|known| Arc::ptr_eq(known, latest));
+        let Some(snapshot) = latest.filter(|latest| !is_known(latest)) else { return false };
+        for (input, plan) in self.inputs.iter_mut().zip(&self.plan.inputs) {
+            input.end = end_of(&snapshot.latest, plan.schemas.topic, self.partition);
+            input.settled = end_of(&snapshot.settled, plan.schemas.topic, self.partition);
+            if let (Reader::Shuffled(shuffled), Some(writers)) = (&mut input.reader, plan.writers) {
+                shuffled.observe(&snapshot, writers, &self.ends);
+            }
+        }
+        self.snapshot = Some(snapshot);
+        true
+    }
+
+    fn refill(&mut self, input: usize) {
+        match &mut self.inputs[input].reader {
+            Reader::Direct(direct) => direct.refill(&self.plan.inputs[input]),
+            Reader::Shuffled(shuffled) => shuffled.refill(),
+        }
+    }
+
+    /// The earliest item that may be released.
+    #[inline]
+    fn next(&self) -> Option<Candidate> {
+        let mut next: Option<Candidate> = None;
+        for candidate in (0..self.inputs.len()).filter_map(|input| self.candidate(input)) {
+            if next.is_some_and(|next| self.rank(next.input, next.time) < self.rank(candidate.input, candidate.time)) {
+                continue;
+            }
+            let waits = &self.plan.inputs[candidate.input].waits;
+            if candidate.time == UNKNOWN || self.is_forced || waits.iter().all(|input| self.allows(*input, &candidate))
+            {
+                next = Some(candidate);
+            }
+        }
+        next
+    }
+
+    /// The order of items: a table has its row before a stream record of the same time looks it up.
+    #[inline]
+    fn rank(&self, input: usize, time: i64) -> (i64, usize, usize) {
+        (time, self.plan.inputs[input].rank, input)
+    }
+
+    #[inline]
+    fn candidate(&self, input: usize) -> Option<Candidate> {
+        let Input { reader, end, settled, .. } = &self.inputs[input];
+        let (time, offset, is_unstamped) = match reader {
+            Reader::Direct(direct) => direct.head().map(|head| (head.time, Some(head.offset), false))?,
+            Reader::Shuffled(shuffled) => {
+                shuffled.summary.head.map(|head| (head.time, Some(head.offset), head.is_unstamped()))?
+            }
+        };
+        Some(Candidate { input, time, is_seen: offset < *end, is_settled: offset < *settled, is_unstamped })
+    }
+
+    /// Whether nothing that belongs before an item can still come from an input.
+    #[inline]
+    fn allows(&self, input: usize, candidate: &Candidate) -> bool {
+        let is_later = |time: i64| self.rank(input, time) >= self.rank(candidate.input, candidate.time);
+        match &self.inputs[input].reader {
+            Reader::Direct(direct) => {
+                direct.head().map_or_else(|| self.is_exhausted(input, direct, candidate), |head| is_later(head.time))
+            }
+            Reader::Shuffled(shuffled) => {
+                let awaited = shuffled.summary.awaited[usize::from(candidate.is_settled)];
+                // Equal times have no order, and a busy channel can stay at one time for long.
+                let wins_ties = self.plan.inputs[input].rank < self.plan.inputs[candidate.input].rank;
+                let has_passed = awaited > candidate.time || (awaited == candidate.time && !wins_ties);
+                (has_passed || candidate.is_unstamped) && shuffled.summary.head.is_none_or(|head| is_later(head.time))
+            }
+        }
+    }
+
+    /// Whether a direct input without a next record had none either when an item was written.
+    #[inline]
+    fn is_exhausted(&self, input: usize, direct: &Direct, candidate: &Candidate) -> bool {
+        if !direct.is_at_end || self.snapshot.is_none() {
+            return direct.is_at_end;
+        }
+        // The client reports an end once, and says nothing while it fetches the next record or cannot fetch at all.
+        let Input { end, settled, .. } = self.inputs[input];
+        let is_read = end.is_some() && direct.end.is_none_or(|reached| Some(reached) >= end);
+        // A lookup needs the rows that were written before its record. Two streams race each other, as partitions do.
+        let is_table = self.plan.inputs[input].is_table;
+        is_read && if is_table { candidate.is_seen } else { candidate.is_settled && settled == end }
+    }
+
+    #[inline]
+    fn bound(&self, input: usize, candidate: &Candidate) -> Bound {
+        match &self.inputs[input].reader {
+            Reader::Direct(direct) => match direct.head() {
+                Some(head) => Bound::at(head.time),
+                None if self.is_exhausted(input, direct, candidate) => Bound::NONE,
+                None => Bound::BLOCKED,
+            },
+            Reader::Shuffled(shuffled) => shuffled.summary.bound[usize::from(candidate.is_settled)],
+        }
+    }
+
+    fn holder(&self, input: usize) -> Option<Holder> {
+        match &self.inputs[input].reader {
+            Reader::Direct(direct) => {
+                let watermark =
+                    direct.head().map_or(if direct.is_at_end { UNBOUNDED } else { UNKNOWN }, |head| head.time);
+                let topic = self.plan.inputs[input].schemas.topic;
+                (watermark < UNBOUNDED).then_some(Holder { watermark, topic, partition: self.partition })
+            }
+            Reader::Shuffled(shuffled) => shuffled.holder(),
+        }
+    }
+
+    async fn any_filled(&mut self) -> Result<(), Closed> {
+        if self.has_more() {
+            yield_now().await;
+            return Ok(());
+        }
+        let (needs_snapshots, has_begun) = (self.plan.needs_snapshots(), self.snapshot.is_some());
+        let mut waiting: Vec<Pin<Box<dyn Future<Output = ()> + Send + '_>>> = Vec::new();
+        for Input { reader, is_closed, .. } in self.inputs.iter_mut().filter(|input| !input.is_closed) {
+            let record_queue = match reader {
+                Reader::Direct(direct) if direct.head().is_none() => &mut direct.record_queue,
+                Reader::Shuffled(shuffled) if shuffled.is_starved => &mut shuffled.record_queue,
+                _ => continue,
+            };
+            if has_begun || !needs_snapshots {
+                waiting.push(Box::pin(async move { *is_closed = record_queue.filled().await.is_err() }));
+            }
+        }
+        if waiting.is_empty() && (!needs_snapshots || self.snapshot.as_ref().is_some_and(|snapshot| snapshot.is_fixed))
+        {
+            return Err(Closed);
+        }
+        let snapshots = &mut self.snapshots;
+        waiting.push(Box::pin(async move {
+            if !needs_snapshots || snapshots.changed().await.is_err() {
+                pending().await
+            }
+        }));
+        poll_fn(|context| {
+            let is_filled = waiting.iter_mut().any(|filled| filled.as_mut().poll(context).is_ready());
+            if is_filled { Poll::Ready(Ok(())) } else { Poll::Pending }
+        })
+        .await
+    }
+}
+
+impl std::fmt::Debug for Sequencer {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Sequencer")
+            .field("partition", &self.partition)
+            .field("inputs", &self.inputs)
+            .finish_non_exhaustive()
+    }
+}
+
+impl MergedInputs for Sequencer {
+    fn into_inputs(self: Box<Self>) -> Vec<RecordQueue> {
+        let record_queue = |input: Input| match input.reader {
+            Reader::Direct(direct) => direct.record_queue,
+            Reader::Shuffled(shuffled) => shuffled.record_queue,
+        };
+        self.inputs.into_iter().map(record_queue).collect()
+    }
+
+    fn force(&mut self) {
+        self.is_forced = true;
+    }
+
+    fn take(&mut self, limit: usize) -> MergedBatch {
+        let mut batch = MergedBatch { partition: self.partition, ..MergedBatch::default() };
+        let is_new = self.observe();
+        // Neither the upstream tasks nor the partitions for markers are known before.
+        if self.snapshot.is_none() && self.plan.needs_snapshots() {
+            return batch;
+        }
+        (0..self.inputs.len()).for_each(|input| self.refill(input));
+        let is_tracked = self.plan.is_tracked();
+        while batch.len() < limit
+            && let Some(next) = self.next()
+        {
+            if is_tracked {
+                batch.bounds.extend((0..self.inputs.len()).map(|input| self.bound(input, &next)));
+            }
+            let item = match &mut self.inputs[next.input].reader {
+                Reader::Direct(direct) => direct.pop(next.input),
+                Reader::Shuffled(shuffled) => shuffled.pop(next.input),
+            };
+            batch.items.extend(item);
+            if batch.items.last().is_some_and(|item| item.kind == Kind::Probe) {
+                break;
+            }
+            if let Reader::Direct(direct) = &mut self.inputs[next.input].reader {
+                direct.refill(&self.plan.inputs[next.input]);
+            }
+        }
+        if batch.len() < limit && self.snapshot.is_some() && self.has_items() {
+            self.ends.want();
+        }
+        if is_tracked && (is_new || batch.len() < limit) {
+            self.report.set_holders((0..self.inputs.len()).map(|input| self.holder(input)));
+        }
+        batch
+    }
+
+    fn has_items(&self) -> bool {
+        (0..self.inputs.len()).any(|input| self.candidate(input).is_some())
+    }
+
+    fn has_more(&self) -> bool {
+        self.inputs.iter().any(|input| matches!(&input.reader, Reader::Shuffled(shuffled) if shuffled.has_more))
+    }
+
+    fn is_drained(&self) -> bool {
+        let is_current = self.snapshot.as_ref().is_some_and(|snapshot| snapshot.received.elapsed() < MAX_SNAPSHOT_AGE);
+        self.inputs.iter().all(|input| match &input.reader {
+            Reader::Direct(direct) => direct.is_at_end && direct.head().is_none(),
+            Reader::Shuffled(shuffled) => is_current && shuffled.is_drained(),
+        })
+    }
+
+    fn positions(&self) -> Vec<Option<i64>> {
+        let position = |input: &Input| match &input.reader {
+            Reader::Direct(direct) => direct.position.or(direct.end),
+            Reader::Shuffled(shuffled) => shuffled.position(),
+        };
+        self.inputs.iter().map(position).collect()
+    }
+
+    fn check(
+        &mut self,
+        partition_states: &[Arc<PartitionState>],
+        report: &mut dyn FnMut(usize, RDKafkaErrorCode),
+    ) -> Result<(), String> {
+        for (index, (input, partition_state)) in self.inputs.iter_mut().zip(partition_states).enumerate() {
+            let Reader::Shuffled(shuffled) = &mut input.reader else { continue };
+            shuffled.read_up_to().into_iter().for_each(|next| partition_state.read_up_to(next));
+            shuffled.errors.drain(..).for_each(|code| report(index, code));
+            shuffled.fault.take().map_or(Ok(()), Err)?;
+        }
+        Ok(())
+    }
+
+    fn filled(&mut self) -> Pin<Box<dyn Future<Output = Result<(), Closed>> + Send + '_>> {
+        Box::pin(self.any_filled())
+    }
+}

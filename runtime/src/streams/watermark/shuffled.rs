@@ -1,0 +1,373 @@
+//! An input that is one partition of a shuffle: its records are separated by upstream task, and released in event-time order.
+//!
+//! The topic itself is the buffer. The committed offset stays at the oldest record that is not processed, and the checkpoint says
+//! which later ones are. Memory is bounded too: the records of a channel that is far ahead are dropped as they are read, and read
+//! again when their turn comes.
+
+use std::time::{Duration, Instant};
+
+use rdkafka::error::RDKafkaErrorCode;
+
+use super::channel::{self, Channel, Progress, Queued, UpstreamTask};
+use super::checkpoint::InputProgress;
+use super::ends::{self, Ends, Snapshot};
+use super::plan::Writer;
+use super::report::Holder;
+use super::{UNBOUNDED, UNKNOWN};
+use crate::engine::RawRecord;
+use crate::engine::queue::RecordQueue;
+use crate::engine::queue::merged::{Bound, Item, Kind, Payload};
+use crate::engine::watermark::{self, Framing, TaskId};
+
+/// How many records are taken from the client at once.
+const BATCH_SIZE: usize = 256;
+/// How many batches are read before the task may do something else.
+const MAX_READS: usize = 64;
+/// How often the partition may answer a seek with other records.
+const MAX_SEEKS: u32 = 100;
+/// After how long a seek without any answer is repeated.
+const SEEK_TIMEOUT: Duration = Duration::from_secs(5);
+
+#[derive(Debug)]
+pub(super) struct Shuffled {
+    pub(super) record_queue: RecordQueue,
+    topic: &'static str,
+    /// The first one has the records without a stamp.
+    channels: Vec<Channel>,
+    /// The buffered bytes of all channels, and their limit.
+    bytes: usize,
+    limit: usize,
+    cursor: Cursor,
+    /// Whether the upstream tasks are known.
+    has_snapshot: bool,
+    /// When the snapshot was taken, if the input of any upstream task was moving then.
+    moving_at: Option<i64>,
+    /// The latest event time of any channel.
+    newest: i64,
+    pub(super) summary: Summary,
+    /// Whether reading stopped although more may have arrived.
+    pub(super) has_more: bool,
+    /// Whether a channel needs items that have not arrived.
+    pub(super) is_starved: bool,
+    pub(super) errors: Vec<RDKafkaErrorCode>,
+    pub(super) fault: Option<String>,
+}
+
+/// Where the partition is being read.
+#[derive(Debug, Default)]
+struct Cursor {
+    /// The offset of the last record that was read, and of the furthest one.
+    last: Option<i64>,
+    furthest: Option<i64>,
+    /// Where the partition last reported its end.
+    end: Option<i64>,
+    /// The last offset that was given out for committing.
+    committed: i64,
+    /// The record that has to come next after a seek, and how often that was tried.
+    seeking: Option<(i64, u32)>,
+    sought_at: Option<Instant>,
+    /// The channel that is being read again.
+    refilling: Option<usize>,
+    has_gaps: bool,
+}
+
+/// The state of all channels. Arrays have one entry that counts idle channels, and one that leaves them out.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Summary {
+    pub(super) head: Option<Head>,
+    /// The earliest event time that can still arrive in an empty channel.
+    pub(super) awaited: [i64; 2],
+    pub(super) bound: [Bound; 2],
+}
+
+/// The next item.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Head {
+    pub(super) time: i64,
+    pub(super) offset: i64,
+    channel: usize,
+}
+
+impl Head {
+    /// Whether it waits for no other channel, because nothing is known about its writer.
+    pub(super) fn is_unstamped(&self) -> bool {
+        self.channel == 0
+    }
+}
+
+impl Shuffled {
+    pub(super) fn new(record_queue: RecordQueue, topic: &'static str, restored: &InputProgress, limit: usize) -> Self {
+        let mut new = Self {
+            record_queue,
+            topic,
+            channels: vec![Channel::new(Progress::new(TaskId::UNSTAMPED))],
+            bytes: 0,
+            limit,
+            cursor: Cursor { committed: restored.position, ..Cursor::default() },
+            has_snapshot: false,
+            moving_at: None,
+            newest: restored.time,
+            summary: Summary { head: None, awaited: [UNKNOWN; 2], bound: [Bound::BLOCKED; 2] },
+            has_more: false,
+            is_starved: false,
+            errors: Vec::new(),
+            fault: None,
+        };
+        for progress in &restored.channels {
+            let index = new.channel(progress.task);
+            new.channels[index] = Channel::new(*progress);
+        }
+        new
+    }
+
+    fn channel(&mut self, task: TaskId) -> usize {
+        self.channels.iter().position(|channel| channel.released.task == task).unwrap_or_else(|| {
+            self.channels.push(Channel::new(Progress::new(task)));
+            self.channels.len() - 1
+        })
+    }
+
+    /// Learns which upstream tasks there are, and where their input ends.
+    pub(super) fn observe(&mut self, snapshot: &Snapshot, writers: &[Writer], ends: &Ends) {
+        if self.cursor.sought_at.is_some_and(|at| at.elapsed() > SEEK_TIMEOUT) {
+            self.seek_again();
+        }
+        (self.has_snapshot, self.moving_at) = (true, None);
+        for writer in writers {
+            for (task, partition) in (0..ends::tasks(&snapshot.latest, writer)).zip(0..) {
+                let end = ends.final_position(&snapshot.latest, writer, task);
+                let is_quiet = end.is_some() && end == ends.final_position(&snapshot.settled, writer, task);
+                let index = self.channel(TaskId { writer: writer.id(), partition });
+                let before = self.channels[index].upstream;
+                let moved_at =
+                    before.and_then(|before| if before.end == end { before.moved_at } else { Some(snapshot.at) });
+                self.channels[index].upstream = Some(UpstreamTask { topic: writer.topic(), end, is_quiet, moved_at });
+                self.moving_at = self.moving_at.or((!is_quiet).then_some(snapshot.at));
+            }
+        }
+    }
+
+    /// Reads on for as long as a channel needs items and some have arrived.
+    pub(super) fn refill(&mut self) {
+        self.has_more = false;
+        for reads in 1.. {
+            self.is_starved = self.needs_items();
+            if !self.is_starved || !self.read() {
+                break;
+            }
+            if reads == MAX_READS {
+                self.has_more = true;
+                break;
+            }
+        }
+        self.summarize();
+    }
+
+    /// Whether a channel needs items. Moves the cursor to them, if they were dropped before.
+    fn needs_items(&mut self) -> bool {
+        if self.cursor.seeking.is_some() || self.cursor.refilling.is_some() {
+            return true;
+        }
+        let is_empty = self.channels.iter().all(|channel| channel.queue.is_empty());
+        let needs = |channel: &Channel| channel.queue.is_empty() && (is_empty || !channel.is_caught_up());
+        let needy = self.channels.iter().enumerate().filter(|(_, channel)| needs(channel));
+        if let Some((gap, index)) = needy.filter_map(|(index, channel)| Some((channel.gap?, index))).min() {
+            self.seek(gap, index);
+            return true;
+        }
+        self.channels.iter().any(needs)
+    }
+
+    fn seek(&mut self, offset: i64, index: usize) {
+        for channel in &mut self.channels {
+            channel.gap = channel.gap.or(self.cursor.last);
+        }
+        (self.cursor.seeking, self.cursor.refilling, self.cursor.has_gaps) = (Some((offset, 0)), Some(index), true);
+        self.seek_again();
+    }
+
+    /// The client can lose a seek that meets a rebalance, so it counts only once the record has come.
+    fn seek_again(&mut self) {
+        let Some((offset, _)) = self.cursor.seeking else { return };
+        self.cursor.sought_at = Some(Instant::now());
+        if let Err(error) = self.record_queue.seek(offset) {
+            tracing::debug!(topic = self.topic, offset, "cannot seek now: {error}");
+        }
+    }
+
+    /// Reads one batch. Returns whether there was one.
+    fn read(&mut self) -> bool {
+        let records = self.record_queue.take(BATCH_SIZE);
+        for index in 0..records.len() {
+            match records.get(index) {
+                Some(Ok(raw)) => self.receive(&raw),
+                Some(Err(RDKafkaErrorCode::PartitionEOF)) => self.cursor.end = records.offset(index),
+                Some(Err(code)) => self.errors.push(code),
+                None => {}
+            }
+        }
+        if let Some((offset, attempts)) = self.cursor.seeking.as_mut().filter(|_| records.len() > 0) {
+            *attempts += 1;
+            if *attempts == MAX_SEEKS {
+                self.fault = Some(format!("offset {offset} of `{}` was deleted before it was processed", self.topic));
+            }
+            self.seek_again();
+        }
+        records.len() > 0
+    }
+
+    #[inline]
+    fn receive(&mut self, raw: &RawRecord<'_>) {
+        if !self.follow(raw.offset) {
+            return;
+        }
+        let kind = match Framing::of(raw) {
+            Framing::Unstamped => Kind::Shuffled(None),
+            Framing::Stamped(stamp) => Kind::Shuffled(Some(stamp)),
+            Framing::Marker(marker) => Kind::Marker(marker),
+            Framing::Unknown => Kind::Skipped,
+        };
+        let index = channel::stamp(&kind).map_or(0, |stamp| self.channel(stamp.task));
+        let (is_full, share) = (self.bytes > self.limit, self.limit / self.channels.len());
+        let channel = &mut self.channels[index];
+        channel.seen = channel.seen.max(raw.offset + 1);
+        if channel.gap.is_some() || raw.offset < channel.received.next {
+            return;
+        }
+        if is_full && channel.bytes > share {
+            (channel.gap, self.cursor.has_gaps) = (Some(raw.offset), true);
+            self.cursor.refilling.take_if(|refilling| *refilling == index);
+            return;
+        }
+        channel.received.pass(raw.offset, &kind);
+        let Progress { time, watermark, .. } = channel.received;
+        self.newest = self.newest.max(time);
+        let time = match kind {
+            Kind::Shuffled(None) => raw.timestamp.unwrap_or(UNKNOWN),
+            _ => time,
+        };
+        if kind == Kind::Skipped {
+            watermark::warn_unknown(self.topic, raw);
+        }
+        let record = kind.is_record().then(|| Box::new(raw.to_given(crate::record::headers::STAMP)));
+        let queued = Queued { offset: raw.offset, time, watermark, kind, record };
+        let size = queued.size();
+        (channel.bytes, self.bytes) = (channel.bytes + size, self.bytes + size);
+        channel.queue.push_back(queued);
+    }
+
+    /// Moves the cursor to a record. Returns whether the record continues what was read before.
+    #[inline]
+    fn follow(&mut self, offset: i64) -> bool {
+        if self.cursor.seeking.is_some_and(|(wanted, _)| wanted != offset) {
+            return false;
+        }
+        if offset < self.cursor.committed {
+            tracing::warn!(
+                topic = self.topic,
+                offset,
+                "offsets have gone back: the topic or its group offsets were reset"
+            );
+            self.cursor = Cursor::default();
+            for channel in &mut self.channels {
+                (channel.received.next, channel.seen, channel.gap) = (0, 0, None);
+            }
+        }
+        let cursor = &mut self.cursor;
+        if cursor.has_gaps {
+            self.channels.iter_mut().for_each(|channel| channel.gap = channel.gap.filter(|gap| *gap != offset));
+            cursor.has_gaps = self.channels.iter().any(|channel| channel.gap.is_some());
+        }
+        if Some(offset) >= cursor.furthest {
+            (cursor.furthest, cursor.refilling) = (Some(offset), None);
+        }
+        (cursor.last, cursor.seeking) = (Some(offset), None);
+        true
+    }
+
+    fn summarize(&mut self) {
+        let unknown = if self.has_snapshot { UNBOUNDED } else { UNKNOWN };
+        let mut summary = Summary { head: None, awaited: [unknown; 2], bound: [Bound::at(unknown); 2] };
+        let load = self.moving_at.map(|at| (at, self.newest));
+        for (index, channel) in self.channels.iter().enumerate() {
+            let (watermark, counts) = match channel.queue.front() {
+                Some(first) => {
+                    if summary.head.is_none_or(|head| !head.is_unstamped() && first.time < head.time) {
+                        summary.head = Some(Head { time: first.time, offset: first.offset, channel: index });
+                    }
+                    (first.watermark, 2)
+                }
+                None if channel.upstream.is_none() && channel.is_caught_up() => continue,
+                None => {
+                    let counts = if channel.is_idle(load) { 1 } else { 2 };
+                    for awaited in &mut summary.awaited[..counts] {
+                        *awaited = channel.released.time.min(*awaited);
+                    }
+                    if counts == 1 {
+                        summary.bound[1].hold = summary.bound[1].hold.min(channel.released.hold);
+                    }
+                    (channel.released.watermark, counts)
+                }
+            };
+            for bound in &mut summary.bound[..counts] {
+                bound.active = bound.active.min(watermark);
+            }
+        }
+        // Releasing the first items would send the cursor elsewhere before the seek has paid off.
+        if self.cursor.refilling.is_some() {
+            (summary.head, summary.awaited) = (None, [UNKNOWN; 2]);
+        }
+        self.summary = summary;
+    }
+
+    /// Takes the next item.
+    pub(super) fn pop(&mut self, input: usize) -> Option<Item> {
+        let channel = &mut self.channels[self.summary.head?.channel];
+        let queued = channel.queue.pop_front()?;
+        let size = queued.size();
+        (channel.bytes, self.bytes) = (channel.bytes - size, self.bytes - size);
+        let (Queued { offset, time, kind, record, .. }, is_empty) = (queued, channel.queue.is_empty());
+        channel.released.pass(offset, &kind);
+        let resume = self.position().unwrap_or(offset + 1);
+        self.cursor.committed = resume;
+        if is_empty {
+            self.refill()
+        } else {
+            self.summarize()
+        }
+        Some(Item { input, payload: record.map_or(Payload::None, Payload::Buffered), kind, offset, time, resume })
+    }
+
+    /// The offset of the oldest record that has not been released.
+    pub(super) fn position(&self) -> Option<i64> {
+        let oldest = |channel: &Channel| channel.queue.front().map(|first| first.offset).or(channel.gap);
+        // A later seek can return to the last record, so that must not be deleted.
+        let cursor = if self.cursor.has_gaps { self.cursor.last } else { self.read_up_to() };
+        self.channels.iter().filter_map(oldest).chain(cursor).min()
+    }
+
+    /// The offset after everything that was read.
+    pub(super) fn read_up_to(&self) -> Option<i64> {
+        let is_at_front = self.cursor.last == self.cursor.furthest;
+        self.cursor.last.map(|last| last + 1).max(self.cursor.end.filter(|_| is_at_front))
+    }
+
+    /// Whether every upstream task has processed all its input, and all that they wrote is released.
+    pub(super) fn is_drained(&self) -> bool {
+        self.has_snapshot && self.channels.iter().all(|channel| channel.is_idle(None))
+    }
+
+    /// The upstream task that limits the watermark, if any does.
+    pub(super) fn holder(&self) -> Option<Holder> {
+        let holder = |channel: &Channel| {
+            let (topic, Progress { task, watermark, hold, .. }) = (channel.upstream?.topic, channel.released);
+            let watermark = match channel.queue.front() {
+                Some(first) => first.watermark,
+                None if channel.is_idle(None) => Some(hold).filter(|hold| *hold < self.newest)?,
+                None => watermark,
+            };
+            Some(Holder { watermark, topic, partition: task.partition })
+        };
+        self.channels.iter().filter_map(holder).min()
+    }
+}

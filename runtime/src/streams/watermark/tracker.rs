@@ -1,0 +1,343 @@
+//! Advances the watermarks of one task, fires what they make due, and tells downstream tasks.
+//!
+//! A watermark advances from one due time to the next, never past the due time of an upstream stage. So delayed records are emitted
+//! in the same order, however far a single step of the input jumps.
+
+mod markers;
+mod restore;
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+
+use tokio::sync::watch;
+
+use super::channel::{self, Progress};
+use super::checkpoint::InputProgress;
+use super::ends::{Ends, Snapshot};
+use super::plan::{Plan, Upstream};
+use super::report::Report;
+use super::{UNBOUNDED, UNKNOWN};
+use crate::engine::output::Output;
+use crate::engine::queue::merged::{Bound, Kind};
+use crate::engine::watermark::{Stamp, TaskId};
+use crate::engine::{Failure, RawRecord};
+use crate::record::error::HandlerError;
+use crate::record::time::MaxClockSkew;
+use crate::service::panics;
+use crate::streams::state::store::Store;
+use crate::streams::sub_topology::{State, Tick};
+
+pub(crate) struct Tracker {
+    pub(super) plan: Arc<Plan>,
+    pub(super) ends: Arc<Ends>,
+    pub(super) partition: i32,
+    pub(super) inputs: Vec<InputProgress>,
+    pub(crate) report: Arc<Report>,
+    snapshots: watch::Receiver<Option<Arc<Snapshot>>>,
+    stages: Vec<StageState>,
+    outputs: Vec<OutputState>,
+    /// For each store, the stage that it belongs to, if that follows a watermark.
+    stores: Vec<Option<usize>>,
+    /// For each input, the event time that the idle timeout had reached before the task was restored.
+    idle_floors: Vec<i64>,
+    /// The input and the event time of the item in flight.
+    current: Option<(usize, i64)>,
+    /// That of the last checkpoint.
+    sequence: i64,
+    pub(super) horizon: MaxClockSkew,
+    /// The stage that fired last.
+    fired: &'static str,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct StageState {
+    /// How far the inputs let the watermark advance for the item in flight, before the stage's delay.
+    target: i64,
+    /// The input watermark at which the stage next has something to emit.
+    due: i64,
+    /// The watermark of the stage, with the item in flight and without.
+    next: i64,
+    watermark: i64,
+}
+
+#[derive(Clone, Debug)]
+struct OutputState {
+    target: i64,
+    /// The progress that downstream tasks are told, with the item in flight and without.
+    next: Stamp,
+    stamp: Stamp,
+    sent: Option<markers::Sent>,
+}
+
+impl Tracker {
+    pub(crate) fn new(plan: &Arc<Plan>, ends: &Arc<Ends>, partition: i32, horizon: MaxClockSkew) -> Self {
+        let output = |writer: u32| {
+            let stamp = Stamp { task: TaskId { writer, partition }, time: UNKNOWN, watermark: UNKNOWN };
+            OutputState { target: UNKNOWN, next: stamp, stamp, sent: None }
+        };
+        let stage = StageState { target: UNKNOWN, due: UNBOUNDED, next: UNKNOWN, watermark: UNKNOWN };
+        let stores = plan.stages.iter().filter_map(|stage| stage.store).max().map_or(0, |last| last + 1);
+        Self {
+            plan: Arc::clone(plan),
+            ends: Arc::clone(ends),
+            partition,
+            inputs: vec![InputProgress::default(); plan.inputs.len()],
+            report: Arc::new(Report::new(plan, partition)),
+            snapshots: ends.subscribe(),
+            stages: vec![stage; plan.stages.len()],
+            outputs: plan.outputs.iter().map(|plan| output(plan.writer)).collect(),
+            stores: (0..stores).map(|store| plan.stages.iter().position(|stage| stage.store == Some(store))).collect(),
+            idle_floors: vec![UNKNOWN; plan.inputs.len()],
+            current: None,
+            sequence: 0,
+            horizon,
+            fired: "",
+        }
+    }
+
+    /// Sets the targets for an item. `timestamp` is its event time if no sequencer has found one.
+    #[inline]
+    pub(crate) fn aim(&mut self, raw: &RawRecord<'_>, timestamp: i64) {
+        let own = [Bound::at(timestamp)];
+        let (time, bounds) = match raw.sequence {
+            Some(sequence) => (sequence.item().time, sequence.bounds(self.inputs.len())),
+            None => (timestamp, &own[..]),
+        };
+        // A record without a stamp may be ahead of any number of others.
+        let is_ordered = raw.sequence.is_none_or(|sequence| sequence.item().kind != Kind::Shuffled(None));
+        self.current = is_ordered.then_some((raw.input, time));
+        self.set_targets(|inputs, upstream, _| {
+            let (mut active, mut hold, mut latest) = (UNBOUNDED, UNBOUNDED, UNKNOWN);
+            for input in &upstream.inputs {
+                (active, hold) = (active.min(bounds[*input].active), hold.min(bounds[*input].hold));
+                latest = latest.max(inputs[*input].time);
+            }
+            hold.min(if active == UNBOUNDED { latest } else { active.min(time) })
+        });
+    }
+
+    /// Sets the targets for a task whose inputs are drained: their latest event time plus `elapsed` milliseconds.
+    pub(crate) fn aim_idle(&mut self, elapsed: i64) {
+        let floors = self.idle_floors.clone();
+        self.current = None;
+        self.set_targets(|inputs, upstream, _| {
+            let latest = upstream.inputs.iter().map(|input| inputs[*input].time.max(floors[*input])).max();
+            let latest = latest.filter(|latest| *latest > UNKNOWN);
+            latest.map_or(UNKNOWN, |latest| latest.saturating_add(elapsed)).min(hold(inputs, upstream))
+        });
+    }
+
+    /// Sets the targets to the watermarks that another task has reached, which `of_store` gives by store.
+    pub(crate) fn aim_at(&mut self, of_store: &[Option<i64>]) {
+        let plan = Arc::clone(&self.plan);
+        self.current = None;
+        self.set_targets(|inputs, upstream, stage| {
+            let stage = stage.map(|stage| &plan.stages[stage]);
+            let reached = stage.and_then(|stage| Some((*of_store.get(stage.store?)?)?.saturating_add(stage.delay)));
+            reached.unwrap_or(UNKNOWN).min(hold(inputs, upstream))
+        });
+    }
+
+    #[inline]
+    fn set_targets(&mut self, target: impl Fn(&[InputProgress], &Upstream, Option<usize>) -> i64) {
+        for (index, (state, plan)) in self.stages.iter_mut().zip(&self.plan.stages).enumerate() {
+            (state.target, state.next) = (target(&self.inputs, &plan.upstream, Some(index)), state.watermark);
+        }
+        for (state, plan) in self.outputs.iter_mut().zip(&self.plan.outputs) {
+            (state.target, state.next) = (target(&self.inputs, &plan.upstream, None), state.stamp);
+        }
+    }
+
+    /// A target, held back by what upstream stages still have to emit.
+    #[inline]
+    fn limit(&self, target: i64, upstream: &Upstream) -> i64 {
+        upstream.after.iter().fold(target, |limit, stage| limit.min(self.stages[*stage].due.saturating_sub(1)))
+    }
+
+    /// Advances the stages to their targets. Returns whether anything was emitted.
+    #[inline]
+    pub(crate) fn advance<S: State>(
+        &mut self,
+        fires: &[Option<Tick<S>>],
+        state: &mut S,
+        output: &mut Output,
+    ) -> Result<bool, Failure> {
+        let mut has_fired = false;
+        while let Some(stage) = self.next_due() {
+            self.fired = self.plan.stages[stage].name;
+            let fired = catch_unwind(AssertUnwindSafe(|| self.fire(stage, fires[stage], state, output)));
+            let fired = fired.unwrap_or_else(|payload| Err(HandlerError::reject(panics::message(&*payload))));
+            has_fired |=
+                fired.map_err(|error| Failure::Due { stage: self.fired, cause: Box::new(Failure::Handler(error)) })?;
+        }
+        for (index, plan) in self.plan.stages.iter().enumerate() {
+            let limit = self.limit(self.stages[index].target, &plan.upstream);
+            self.stages[index].next = self.stages[index].next.max(limit.saturating_sub(plan.delay));
+        }
+        self.each_store(state, |tracker, stage, store| store.advance(tracker.stages[stage].next));
+        Ok(has_fired)
+    }
+
+    /// The stage with the earliest due time that its watermark reaches.
+    #[inline]
+    fn next_due(&self) -> Option<usize> {
+        let stages = self.stages.iter().zip(&self.plan.stages).enumerate();
+        let due = stages.filter(|(_, (state, plan))| {
+            // A restored store can have something due already, if its stage waits less than it did.
+            let reached = || self.limit(state.target, &plan.upstream).max(state.next.saturating_add(plan.delay));
+            state.due < UNBOUNDED && state.due <= reached()
+        });
+        due.min_by_key(|(_, (state, _))| state.due).map(|(stage, _)| stage)
+    }
+
+    fn fire<S: State>(
+        &mut self,
+        stage: usize,
+        fire: Option<Tick<S>>,
+        state: &mut S,
+        output: &mut Output,
+    ) -> Result<bool, HandlerError> {
+        let (due, first) = (self.stages[stage].due, output.staged());
+        let watermark = due.saturating_sub(self.plan.stages[stage].delay);
+        self.stages[stage].next = self.stages[stage].next.max(watermark);
+        self.each_store(state, |_, of, store| {
+            if of == stage {
+                store.advance(watermark);
+            }
+        });
+        let has_emitted = fire.map_or(Ok(false), |fire| fire(watermark, state, output))?;
+        // What is due at a time precedes the records of that time.
+        let time = due.saturating_sub(1);
+        self.stamp_from(first, output, |upstream| if upstream.after.contains(&stage) { time } else { UNKNOWN })?;
+        self.each_store(state, Self::note_due);
+        Ok(has_emitted)
+    }
+
+    /// Stamps what the stages have emitted for the item in flight, from its record number `first` on.
+    #[inline]
+    pub(crate) fn stamp(&mut self, first: usize, output: &mut Output) -> Result<(), HandlerError> {
+        let current = self.current;
+        self.stamp_from(first, output, |upstream| {
+            current.filter(|(input, _)| upstream.inputs.contains(input)).map_or(UNKNOWN, |(_, time)| time)
+        })
+    }
+
+    #[inline]
+    fn stamp_from(
+        &mut self,
+        first: usize,
+        output: &mut Output,
+        time: impl Fn(&Upstream) -> i64,
+    ) -> Result<(), HandlerError> {
+        for (index, plan) in self.plan.outputs.iter().enumerate() {
+            let watermark = self.limit(self.outputs[index].target, &plan.upstream);
+            let stamp = &mut self.outputs[index].next;
+            stamp.watermark = stamp.watermark.max(watermark);
+            stamp.time = stamp.time.max(time(&plan.upstream)).max(stamp.watermark);
+            let latest = output.stamp(first, plan.topic, |out| stamp.write(out));
+            if let Some(latest) = latest.filter(|_| plan.is_timed) {
+                self.horizon.check(latest)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// The item in flight has succeeded: commits the changes of all stores, and the progress.
+    #[inline]
+    pub(crate) fn commit<S: State>(&mut self, state: &mut S) {
+        if let Some((input, time)) = self.current {
+            self.inputs[input].time = self.inputs[input].time.max(time);
+        }
+        self.stages.iter_mut().for_each(|stage| stage.watermark = stage.next);
+        self.outputs.iter_mut().for_each(|output| output.stamp = output.next);
+        self.settle(state, |store| store.keep());
+    }
+
+    /// Rolls back the item in flight.
+    pub(crate) fn roll_back<S: State>(&mut self, state: &mut S) {
+        self.current = None;
+        self.stages.iter_mut().for_each(|stage| stage.next = stage.watermark);
+        self.outputs.iter_mut().for_each(|output| output.next = output.stamp);
+        self.settle(state, |store| store.undo());
+    }
+
+    #[inline]
+    fn settle<S: State>(&mut self, state: &mut S, settle: impl Fn(&mut dyn Store)) {
+        let mut index = 0;
+        state.each(&mut |_, store| {
+            settle(store);
+            if let Some(Some(stage)) = self.stores.get(index).copied() {
+                self.note_due(stage, store);
+            }
+            index += 1;
+        });
+    }
+
+    #[inline]
+    fn note_due(&mut self, stage: usize, store: &mut dyn Store) {
+        let plan = &self.plan.stages[stage];
+        if plan.is_delaying {
+            self.stages[stage].due = store.due().map_or(UNBOUNDED, |due| due.saturating_add(plan.delay));
+        }
+    }
+
+    /// Visits the stores that follow a watermark, each with its stage.
+    #[inline]
+    fn each_store<S: State>(&mut self, state: &mut S, mut visit: impl FnMut(&mut Self, usize, &mut dyn Store)) {
+        if self.stores.is_empty() {
+            return;
+        }
+        let mut index = 0;
+        state.each(&mut |_, store| {
+            if let Some(Some(stage)) = self.stores.get(index).copied() {
+                visit(self, stage, store);
+            }
+            index += 1;
+        });
+    }
+
+    /// An item is done with, whether it succeeded or was skipped.
+    #[inline]
+    pub(crate) fn consume(&mut self, raw: &RawRecord<'_>) {
+        let Some(item) = raw.sequence.map(|sequence| sequence.item()) else { return };
+        let input = &mut self.inputs[raw.input];
+        if item.resume < input.position {
+            input.channels.iter_mut().for_each(|channel| channel.next = 0);
+        }
+        input.position = item.resume;
+        if item.kind.is_reordered() {
+            let task = channel::stamp(&item.kind).map_or(TaskId::UNSTAMPED, |stamp| stamp.task);
+            let index = input.channels.iter().position(|channel| channel.task == task).unwrap_or_else(|| {
+                input.channels.push(Progress::new(task));
+                input.channels.len() - 1
+            });
+            input.channels[index].pass(item.offset, &item.kind);
+        }
+    }
+
+    /// The name of the stage that fired last.
+    pub(crate) fn fired(&self) -> &'static str {
+        self.fired
+    }
+
+    /// Fails for a probe until the schema of its record is known.
+    pub(crate) fn probe(&self, raw: &RawRecord<'_>) -> Result<(), Failure> {
+        let is_probe = raw.sequence.is_some_and(|sequence| sequence.item().kind == Kind::Probe);
+        let input = &self.plan.inputs[raw.input];
+        match input.extractor.as_ref().filter(|_| is_probe).map(|extractor| extractor(raw, &input.schemas, 0)) {
+            Some(Err(failure @ Failure::UnknownSchema { .. })) => Err(failure),
+            _ => Ok(()),
+        }
+    }
+
+    /// Updates the report.
+    pub(crate) fn publish(&self) {
+        self.stages.iter().enumerate().for_each(|(index, stage)| self.report.set_watermark(index, stage.watermark));
+    }
+}
+
+/// The latest watermark that is safe while all upstream tasks are idle.
+fn hold(inputs: &[InputProgress], upstream: &Upstream) -> i64 {
+    let channels = upstream.inputs.iter().flat_map(|input| &inputs[*input].channels);
+    channels.map(|channel| channel.hold).min().unwrap_or(UNBOUNDED)
+}

@@ -1,0 +1,80 @@
+//! The markers that a task broadcasts to its downstream tasks.
+
+use super::{Tracker, hold};
+use crate::client::producer::{Broadcast, BroadcastContent};
+use crate::engine::watermark::{MARKER, Marker};
+use crate::streams::sub_topology::State;
+use crate::streams::watermark::UNBOUNDED;
+
+/// How often a marker is repeated, in milliseconds. A downstream task that has lost its checkpoint learns from it that this task is
+/// idle.
+const REPEAT_INTERVAL: i64 = 60_000;
+
+/// The last marker of an output.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Sent {
+    pub(super) marker: Marker,
+    pub(super) partitions: usize,
+    /// When it was written, on the clock of the snapshots; none if it was restored.
+    pub(super) at: Option<i64>,
+}
+
+impl Tracker {
+    /// Whether a marker has to be written although no item was processed.
+    pub(crate) fn owes_markers(&mut self) -> bool {
+        let Some(snapshot) = self.snapshots.borrow().clone() else { return false };
+        self.outputs.iter_mut().zip(&self.plan.outputs).any(|(output, plan)| {
+            let Some(sent) = &mut output.sent else { return !snapshot.is_fixed };
+            let has_grown = snapshot.writable.get(plan.topic).is_some_and(|count| *count > sent.partitions);
+            has_grown || snapshot.at - *sent.at.get_or_insert(snapshot.at) >= REPEAT_INTERVAL
+        })
+    }
+
+    /// The markers that end the next commit: one for each output, or none if nothing has changed.
+    pub(crate) fn markers<S: State>(&mut self, state: &mut S) -> Vec<Broadcast> {
+        let Some(snapshot) = self.snapshots.borrow().clone().filter(|_| !self.outputs.is_empty()) else {
+            return Vec::new();
+        };
+        let mut pending = vec![UNBOUNDED; self.stages.len()];
+        self.each_store(state, |tracker, stage, store| {
+            let delay = tracker.plan.stages[stage].delay;
+            pending[stage] = store.pending().map_or(UNBOUNDED, |due| due.saturating_add(delay).saturating_sub(1));
+        });
+        let (mut markers, mut is_repeat) = (Vec::new(), true);
+        for (output, plan) in self.outputs.iter().zip(&self.plan.outputs) {
+            let upstream = &plan.upstream;
+            let hold =
+                upstream.after.iter().fold(hold(&self.inputs, upstream), |hold, stage| hold.min(pending[*stage]));
+            let position = upstream.inputs.iter().fold(0_i64, |sum, input| sum.wrapping_add(self.position(*input)));
+            let marker = Marker { stamp: output.stamp, hold, position, is_repeat: false };
+            is_repeat &= output.sent.is_some_and(|sent| sent.marker == marker);
+            markers.push(marker);
+        }
+        if is_repeat && !self.owes_markers() {
+            return Vec::new();
+        }
+        let mut broadcasts = Vec::new();
+        let outputs = self.outputs.iter_mut().zip(&self.plan.outputs);
+        for ((output, plan), marker) in outputs.zip(markers) {
+            let (partitions, mut value) = (snapshot.writable.get(plan.topic).copied().unwrap_or_default(), Vec::new());
+            Marker { is_repeat, ..marker }.write(&mut value);
+            output.sent = Some(Sent { marker, partitions, at: Some(snapshot.at) });
+            broadcasts.push(Broadcast {
+                topic: plan.topic,
+                partitions: 0..i32::try_from(partitions).unwrap_or(i32::MAX),
+                sender: (plan.writer, self.partition),
+                content: BroadcastContent::Header { name: MARKER, value },
+            });
+        }
+        broadcasts
+    }
+
+    /// The sum of the source offsets that are processed through an input.
+    fn position(&self, input: usize) -> i64 {
+        let progress = &self.inputs[input];
+        let Some(writers) = self.plan.inputs[input].writers else { return progress.position };
+        let is_current = |writer: u32| writers.iter().any(|current| current.id() == writer);
+        let channels = progress.channels.iter().filter(|channel| is_current(channel.task.writer));
+        channels.fold(0, |sum, channel| sum.wrapping_add(channel.position))
+    }
+}

@@ -1,0 +1,102 @@
+//! A tracker to and from its checkpoints.
+
+use super::Tracker;
+use super::markers::Sent;
+use crate::engine::RawRecord;
+use crate::engine::watermark::{self, Framing, Marker, TaskId};
+use crate::record::time;
+use crate::streams::sub_topology::State;
+use crate::streams::watermark::checkpoint::{Checkpoint, Checkpointed};
+
+impl Tracker {
+    /// Continues from restored state. State without a checkpoint keeps the clocks that its records have set.
+    pub(crate) fn restore<S: State>(&mut self, restored: &mut Checkpointed<S>) {
+        let Checkpointed { state, checkpoints, .. } = restored;
+        if let Some(newest) = checkpoints.iter().flatten().max_by_key(|checkpoint| checkpoint.sequence) {
+            self.adopt(newest);
+        }
+        self.each_store(state, |tracker, stage, store| {
+            let checkpoint = tracker.plan.stages[stage].store.and_then(|store| checkpoints[store].as_ref());
+            // The records in a store can be ahead of its watermark.
+            checkpoint.and_then(|checkpoint| checkpoint.watermark).into_iter().for_each(|time| store.reset_clock(time));
+            tracker.stages[stage].watermark = store.now().unwrap_or(crate::streams::watermark::UNKNOWN);
+            tracker.note_due(stage, store);
+        });
+        self.publish();
+    }
+
+    fn adopt(&mut self, checkpoint: &Checkpoint) {
+        self.sequence = checkpoint.sequence;
+        for (input, plan) in self.inputs.iter_mut().zip(&self.plan.inputs) {
+            let Some((_, restored)) = checkpoint.inputs.iter().find(|(topic, _)| topic == plan.schemas.topic) else {
+                continue;
+            };
+            input.clone_from(restored);
+            // A task that the flow no longer has never lifts its hold.
+            let is_current = |task: TaskId| plan.writers.into_iter().flatten().any(|writer| writer.id() == task.writer);
+            for channel in input.channels.iter_mut().filter(|channel| !is_current(channel.task)) {
+                channel.hold = crate::streams::watermark::UNBOUNDED;
+            }
+        }
+        for (output, plan) in self.outputs.iter_mut().zip(&self.plan.outputs) {
+            let sent = checkpoint.markers.iter().find(|(topic, _)| topic == plan.topic);
+            let sent = sent.and_then(|(_, (bytes, partitions))| {
+                Some(Sent { marker: Marker::read(bytes)?, partitions: (*partitions).try_into().ok()?, at: None })
+            });
+            output.sent = sent.filter(|sent| sent.marker.stamp.task == output.stamp.task);
+            output.stamp = output.sent.map_or(output.stamp, |sent| sent.marker.stamp);
+        }
+    }
+
+    /// Lets the idle timeout count from the restored watermarks, which it may have advanced beyond the last record.
+    pub(crate) fn resume_idle_timeout(&mut self) {
+        for (stage, plan) in self.stages.iter().zip(&self.plan.stages) {
+            for input in &plan.upstream.inputs {
+                self.idle_floors[*input] = self.idle_floors[*input].max(stage.watermark);
+            }
+        }
+    }
+
+    /// Replaces the checkpoints with the current progress.
+    pub(crate) fn checkpoint(&mut self, checkpoints: &mut [Option<Checkpoint>]) {
+        // A replay begins without a checkpoint, and the clock keeps its numbers above those of earlier ones.
+        self.sequence = time::now().max(self.sequence + 1);
+        let inputs = self.plan.inputs.iter().map(|input| input.schemas.topic.to_owned()).zip(self.inputs.clone());
+        let markers = self.outputs.iter().zip(&self.plan.outputs).filter_map(|(output, plan)| {
+            let (sent, mut bytes) = (output.sent?, Vec::new());
+            sent.marker.write(&mut bytes);
+            Some((plan.topic.to_owned(), (bytes, sent.partitions.try_into().ok()?)))
+        });
+        let shared = Checkpoint {
+            watermark: None,
+            sequence: self.sequence,
+            inputs: inputs.collect(),
+            markers: markers.collect(),
+        };
+        for (store, checkpoint) in checkpoints.iter_mut().enumerate() {
+            let watermark = self.stores.get(store).copied().flatten().map(|stage| self.stages[stage].watermark);
+            *checkpoint = Some(Checkpoint { watermark, ..shared.clone() });
+        }
+    }
+
+    /// Whether a record is left over from a version of the flow in which its topic carried watermarks: a marker, or a record that was
+    /// processed ahead of the committed offset.
+    #[inline]
+    pub(crate) fn is_left_over(&self, raw: &RawRecord<'_>) -> bool {
+        let (plan, input) = (&self.plan.inputs[raw.input], &self.inputs[raw.input]);
+        if plan.writers.is_some() || (raw.key.is_some() && input.channels.is_empty()) {
+            return false;
+        }
+        let task = match Framing::of(raw) {
+            Framing::Marker(_) => return true,
+            Framing::Unknown => {
+                watermark::warn_unknown(plan.schemas.topic, raw);
+                return true;
+            }
+            Framing::Stamped(stamp) => stamp.task,
+            Framing::Unstamped => TaskId::UNSTAMPED,
+        };
+        let is_processed = |next: i64| (input.position..next).contains(&raw.offset);
+        input.channels.iter().any(|channel| channel.task == task && is_processed(channel.next))
+    }
+}

@@ -1,0 +1,27 @@
+//! Runs the function of a service with an outbox without a cluster.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::{Written, register, runtime};
+use crate::outbox::{Outbox, OutboxService, Storage};
+use crate::record::error::HandlerError;
+use crate::service::context::Context;
+
+impl<D: Storage> OutboxService<D> {
+    /// Runs the service's function in a test, without Kafka, and gives what it has inserted and committed.
+    ///
+    /// It is asked to end after `limit`, and has 10 seconds for that. The tables are made if they are missing.
+    ///
+    /// # Errors
+    ///
+    /// That of the function, or of the database.
+    pub fn run_in_memory<F, Fut>(self, url: &str, limit: Duration, produce: F) -> Result<Written, HandlerError>
+    where
+        F: FnOnce(Outbox<D>, Context) -> Fut,
+        Fut: Future<Output = Result<(), HandlerError>> + Send,
+    {
+        register(&self.topics, &BTreeMap::new());
+        runtime().block_on(self.run_without_relay(url, limit, produce)).map(Written::new)
+    }
+}

@@ -1,0 +1,90 @@
+//! The state of a stream processor in a test: changelogs in memory, global tables, and the events of an aggregate.
+
+pub(super) mod given;
+
+use std::collections::BTreeMap;
+
+use super::topics::Topics;
+use super::{Harness, Outcome, TestState};
+use crate::client::producer::Producer;
+use crate::engine::RawRecord;
+use crate::engine::reply::RefusedCommand;
+use crate::processor::Processor;
+use crate::processor::stateful::offline::{OfflineConfig, OfflineProcessor, OfflineState};
+use crate::record::owned::OwnedRecord;
+use crate::schema::topic_schemas::TopicSchemas;
+use crate::streams::watermark::ends::Snapshot;
+
+struct StreamState {
+    shared: OfflineState,
+    /// The records that the global tables are made of.
+    global_rows: Vec<(&'static str, OwnedRecord)>,
+}
+
+impl Harness {
+    pub(super) fn of_processor(processor: Processor, ids: &BTreeMap<String, u32>) -> Self {
+        let OfflineProcessor { application, state } = processor.into_offline(Producer::in_memory, OfflineConfig::TEST);
+        Self::new(application, Some(Box::new(StreamState { shared: state, global_rows: Vec::new() })), ids)
+    }
+}
+
+impl TestState for StreamState {
+    fn side_inputs(&self) -> Vec<&TopicSchemas> {
+        self.shared.side_inputs().collect()
+    }
+
+    fn feed(&mut self, topic: &'static str, records: Vec<OwnedRecord>) -> Outcome {
+        let OfflineState { kept, globals, past, .. } = &self.shared;
+        if let Some(table) = globals.get(topic) {
+            // A record that cannot be decoded leaves the table as it was.
+            let put = |record: OwnedRecord| {
+                if table.put(&RawRecord::given(&record)).is_err() {
+                    return Outcome::Skipped;
+                }
+                self.global_rows.push((topic, record));
+                Outcome::Done
+            };
+            return records.into_iter().map(put).fold(Outcome::Done, |_, last| last);
+        }
+        let Some(past) = past else { return Outcome::Done };
+        let applied = records.iter().try_for_each(|record| past.happen_in(kept, &RawRecord::given(record)));
+        applied.map_or_else(|failure| Outcome::Stopped(failure.to_string()), |()| Outcome::Done)
+    }
+
+    fn publish_ends(&self, topics: &Topics, inputs: &mut dyn Iterator<Item = &'static str>) {
+        self.shared.ends.publish(Snapshot::fixed(inputs.map(|topic| (topic, topics.end_offsets(topic))).collect()));
+    }
+
+    fn changelogs(&self) -> &[&'static str] {
+        &self.shared.changelogs
+    }
+
+    fn store(&self, changelog: &'static str, record: OwnedRecord) {
+        let change = (record.value, record.timestamp.unwrap_or_default());
+        self.shared.kept.put(changelog, record.partition, record.key.unwrap_or_default(), change);
+    }
+
+    fn export(&self) -> [Vec<(&'static str, OwnedRecord)>; 2] {
+        [self.shared.kept.all(), self.global_rows.clone()]
+    }
+
+    fn take_refused(&self) -> Vec<RefusedCommand> {
+        self.shared.calls.take_refused()
+    }
+}
+
+#[cfg(test)]
+impl Harness {
+    /// The content of the changelogs.
+    pub(crate) fn changelogs(&self) -> &crate::streams::state::changelog::MemoryChangelogs {
+        let state: &dyn std::any::Any = self.state.as_deref().expect("it is a processor");
+        &state.downcast_ref::<StreamState>().expect("there is no other state").shared.kept
+    }
+
+    /// Starts from the state of another version of the service.
+    pub(crate) fn remember(&mut self, other: &Self) {
+        for (topic, change) in other.changelogs().all() {
+            self.take(topic, change);
+        }
+    }
+}
