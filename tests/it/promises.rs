@@ -16,6 +16,7 @@ mod manifest;
 mod names;
 mod operations;
 mod routes;
+mod runtime_paths;
 mod servers;
 mod services;
 mod surface;

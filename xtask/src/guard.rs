@@ -1,6 +1,8 @@
 //! The directions between crates that the architecture promises, checked against what cargo resolves; and that examples use the
 //! versions of public crates that the project does.
 
+mod layers;
+
 use std::collections::BTreeSet;
 use std::fs;
 
@@ -61,7 +63,7 @@ const RULES: &[(&str, &[&str], &str)] = &[
 const NETWORK: &[&str] = &["tokio", "mio", "rdkafka", "rdkafka-sys", "krafka", "hyper", "ureq", "rustls", "socket2"];
 
 pub(crate) fn run() -> Result<(), String> {
-    let mut broken = Vec::new();
+    let mut broken = layers::violations()?;
     for (name, banned, why) in RULES {
         let arguments = ["tree", "--package", name, "--edges", "normal", "--prefix", "none", "--format", "{p}"];
         let tree = shell::output(shell::cargo().args(arguments))?;

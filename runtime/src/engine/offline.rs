@@ -5,7 +5,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use super::queue::RecordQueue;
-use super::{EngineTask, Failure, RawRecord, Task};
+use super::{EngineTask, Failure, RawRecord};
 use crate::client::producer::AckTracker;
 use crate::service::ServiceError;
 use crate::service::context::Context;

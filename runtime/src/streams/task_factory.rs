@@ -24,7 +24,7 @@ use crate::engine::partition_state::PartitionState;
 use crate::engine::queue::RecordQueue;
 use crate::engine::task::Lifecycle;
 use crate::engine::worker::{TaskContext, Worker};
-use crate::engine::{Failure, RawRecord, Route, Task};
+use crate::engine::{Failure, RawRecord, Route};
 use crate::record::error::HandlerError;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::context::Context;

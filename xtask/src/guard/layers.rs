@@ -62,7 +62,8 @@ fn check(path: &str, text: &str) -> Vec<String> {
     for (line, number) in lines.filter(|(line, _)| !line.trim_start().starts_with("//")) {
         let mut report = |problem: &str| found.push(format!("runtime/src/{path}:{number}: {problem}"));
         for rest in line.split("crate::").skip(1).chain(line.split(&to_root).skip(1)) {
-            let target = rest.split(|letter: char| !letter.is_alphanumeric() && letter != '_').next().unwrap_or_default();
+            let target =
+                rest.split(|letter: char| !letter.is_alphanumeric() && letter != '_').next().unwrap_or_default();
             if target != module && layer(target).is_none_or(|target| target >= own) {
                 report(&format!("`{module}` imports `{target}`, which is not a lower layer"));
             }

@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use super::{Halted, Worker};
 use crate::client::producer::AckTracker;
+use crate::engine::EngineTask;
 use crate::engine::failure::Failure;
 use crate::engine::queue::Records;
 use crate::engine::raw::RawRecord;
-use crate::engine::{EngineTask, Task};
 
 impl<H: EngineTask> Worker<H> {
     /// Hands over up to `count` records at a time. When that fails they are handled one by one, so that the fault of one

@@ -10,9 +10,9 @@ use std::time::{Duration, Instant};
 use tokio::time::sleep_until;
 
 use super::{Halted, Worker};
+use crate::engine::EngineTask;
 use crate::engine::failure::Failure;
 use crate::engine::queue::Records;
-use crate::engine::{EngineTask, Task};
 use crate::service::ServiceError;
 
 /// How often a flow is asked.

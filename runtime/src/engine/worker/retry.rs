@@ -6,11 +6,11 @@ use tokio::time::{sleep, timeout};
 
 use super::{Halted, Worker};
 use crate::client::producer::AckTracker;
+use crate::engine::EngineTask;
 use crate::engine::failure::Failure;
 use crate::engine::failure_router::FailureRouter;
 use crate::engine::policy::OnError;
 use crate::engine::raw::RawRecord;
-use crate::engine::{EngineTask, Task};
 use crate::record::error::Chain;
 use crate::schema::registry::RegistryError;
 use crate::schema::topic_schemas::{Reading, SideSchemas};

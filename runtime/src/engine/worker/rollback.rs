@@ -10,9 +10,9 @@ use std::sync::{Arc, OnceLock};
 use tokio::sync::Notify;
 
 use super::{Halted, IdleTimer, Worker};
+use crate::engine::EngineTask;
 use crate::engine::partition_state::PartitionState;
 use crate::engine::queue::RecordQueue;
-use crate::engine::{EngineTask, Task};
 use crate::record::error::SendError;
 use crate::service::ServiceError;
 

@@ -255,17 +255,7 @@ fn is_server(text: &str) -> bool {
     !host.is_empty() && !host.contains(char::is_whitespace) && port.is_none_or(|port| port.parse::<u16>().is_ok())
 }
 
-/// A time with its unit, as manifests have it. None is not a time to wait for.
+/// Parses a duration as manifests write it. Zero is not a time to wait for.
 pub(crate) fn duration(text: &str) -> Option<Duration> {
-    let (number, unit) = text.split_at(text.find(|character: char| !character.is_ascii_digit())?);
-    let number: u64 = number.parse().ok().filter(|number| *number > 0)?;
-    let millis = match unit {
-        "ms" => 1,
-        "s" => 1000,
-        "m" => 60_000,
-        "h" => 3_600_000,
-        "d" => 86_400_000,
-        _ => return None,
-    };
-    number.checked_mul(millis).map(Duration::from_millis)
+    topology_codec::duration::parse(text).ok().filter(|duration| !duration.is_zero())
 }
