@@ -39,10 +39,7 @@ pub(crate) use self::console::ConsoleArgs;
 pub(crate) use self::cost::CostArgs;
 pub(crate) use self::dlq::{Chosen, DlqArgs, DlqCommand, DlqListArgs, DlqPurgeArgs, DlqReplayArgs, DlqShowArgs};
 pub(crate) use self::export::{AsyncapiFormat, ExportCommand, ExportOutput};
-pub(crate) use self::offsets::{
-    MoveArgs, OffsetsArgs, OffsetsCommand, OffsetsExportArgs, OffsetsImportArgs, OffsetsResetArgs, OffsetsShowArgs,
-    OffsetsSkipArgs,
-};
+pub(crate) use self::offsets::{MoveArgs, OffsetsArgs, OffsetsCommand};
 pub(crate) use self::processors::{
     FlowFormat, ProcessorsArgs, ProcessorsCommand, ProcessorsDescribeArgs, ProcessorsResetArgs,
 };
@@ -397,7 +394,7 @@ fn servers(text: &str) -> Result<String, String> {
 }
 
 /// A number of bytes.
-fn size(text: &str) -> Result<usize, String> {
+pub(crate) fn size(text: &str) -> Result<usize, String> {
     let digits = text.trim_end_matches(|c: char| c.is_ascii_alphabetic());
     let factor = match text[digits.len()..].to_ascii_lowercase().as_str() {
         "" | "b" => 1,

@@ -26,7 +26,6 @@ pub(crate) mod console;
 pub(crate) mod logs;
 pub(crate) mod topic;
 pub(crate) mod offsets;
-pub(crate) mod beside;
 pub(crate) mod replay;
 pub(crate) mod processors;
 pub(crate) mod query;

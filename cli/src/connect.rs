@@ -1,12 +1,12 @@
-//! Which cluster and registry a command talks to.
+//! Selects the cluster and the schema registry that a command connects to.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 
+pub(crate) use operate::program::service_variables;
 use provision::Connection;
 use provision::connection::{RegistryEndpoint, Timeouts};
 use provision::registry::Client;
-use topology::ir::{Cluster, Environment, Registry, SaslMechanism};
+use topology::ir::{Cluster, Environment, Registry};
 
 use crate::args::Endpoints as Overrides;
 use crate::command::Scope;
@@ -40,7 +40,7 @@ pub(crate) fn target(
     Ok((chosen, target.checked_against(&declared, overrides, scope.terminal)))
 }
 
-/// The connection for `plan` and `apply`: the command line's, else the environment's, else that of the running `up`.
+/// The connection from the command line, or else from the environment, or else of the running `up`.
 pub(crate) fn connection(
     project: &Project,
     environment: &Environment,
@@ -78,8 +78,8 @@ pub(crate) fn registry(project: &Project, environment: &Environment) -> Result<C
     let overrides = Overrides { bootstrap_servers: None, registry_url: None };
     let connection = connection(project, environment, &overrides)?;
     let endpoint = connection.registry.as_ref().ok_or_else(|| {
-        Failure::usage(format!("the environment `{}` has no registry", environment.name))
-            .help("name one with `--registry-url`")
+        Failure::usage(format!("environment `{}` has no schema registry", environment.name))
+            .help("pass `--registry-url`")
     })?;
     Client::of(endpoint, &connection).map_err(|error| failed(&error))
 }
@@ -95,7 +95,7 @@ fn endpoint(url: &str) -> RegistryEndpoint {
     RegistryEndpoint::new(url, credentials)
 }
 
-/// The connection to what `up` runs.
+/// The connection to the cluster that `up` runs.
 pub(crate) fn local(endpoints: &Endpoints) -> Connection {
     Connection::local(endpoints.bootstrap_servers.clone(), endpoints.registry_url.clone())
 }
@@ -120,15 +120,15 @@ pub(crate) fn failed(error: &provision::Error) -> Failure {
 fn running_endpoints(project: &Project, environment: &Environment) -> Result<Endpoints, Failure> {
     let name = environment.name.as_str();
     let missing = || {
-        Failure::world(format!("the environment `{name}` does not run"))
-            .help("start it with `topology up`, or name a cluster with `--bootstrap-servers` and `--registry-url`")
+        Failure::world(format!("environment `{name}` is not running"))
+            .help("start it with `topology up`, or select a cluster with `--bootstrap-servers` and `--registry-url`")
     };
     let state = running::state(project)?.ok_or_else(missing)?;
     if state.environment != name {
         let running = &state.environment;
-        return Err(Failure::world(format!("the environment `{name}` does not run, but `{running}` does")).help(
-            format!("add `--env {running}`, or name a cluster with `--bootstrap-servers` and `--registry-url`"),
-        ));
+        return Err(Failure::world(format!("environment `{name}` is not running, but `{running}` is")).help(format!(
+            "add `--env {running}`, or select a cluster with `--bootstrap-servers` and `--registry-url`"
+        )));
     }
     Endpoints::from_record(&state.endpoints).ok_or_else(missing)
 }
@@ -139,37 +139,4 @@ fn split(servers: &str) -> Vec<String> {
 
 fn lookup(name: &str) -> Option<String> {
     std::env::var(name).ok()
-}
-
-/// The variables of a generated service that carry a connection's security and the registry's credentials.
-pub(crate) fn service_variables(connection: &Connection) -> BTreeMap<String, String> {
-    let mut variables = BTreeMap::new();
-    let mut set = |name: &str, value: &str| variables.insert(format!("TOPOLOGY_{name}"), value.to_owned());
-    let security = &connection.security;
-    let protocol = match (&security.tls, &security.sasl) {
-        (None, None) => "PLAINTEXT",
-        (Some(_), None) => "SSL",
-        (None, Some(_)) => "SASL_PLAINTEXT",
-        (Some(_), Some(_)) => "SASL_SSL",
-    };
-    set("SECURITY_PROTOCOL", protocol);
-    if let Some(file) = security.tls.as_ref().and_then(|tls| tls.ca_file.as_ref()) {
-        set("SSL_CA_FILE", file);
-    }
-    if let Some(login) = &security.sasl {
-        let mechanism = match login.mechanism {
-            SaslMechanism::Plain => "PLAIN",
-            SaslMechanism::ScramSha256 => "SCRAM-SHA-256",
-            SaslMechanism::ScramSha512 => "SCRAM-SHA-512",
-        };
-        set("SASL_MECHANISM", mechanism);
-        set("SASL_USERNAME", &login.username);
-        set("SASL_PASSWORD", &login.password);
-    }
-    if let Some((username, password)) = connection.registry.as_ref().and_then(|registry| registry.credentials.as_ref())
-    {
-        set("SCHEMA_REGISTRY_USERNAME", username);
-        set("SCHEMA_REGISTRY_PASSWORD", password);
-    }
-    variables
 }

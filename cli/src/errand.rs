@@ -1,15 +1,15 @@
-//! Says on whose behalf a cluster is changed, for what that remembers.
+//! Identifies the manifest and the user behind a change, for the run history that the cluster stores.
 
 use provision::{Errand, Purpose};
 use topology::Topology;
 
-/// What the manifest of this topology is to do, by whoever runs this.
+/// Describes a run of this manifest by the current user.
 pub(crate) fn errand(topology: &Topology, purpose: Purpose) -> Errand {
-    Errand { manifest: topology.name.value.to_string(), purpose, undoes: None, by: who() }
+    Errand { manifest: topology.name.value.to_string(), purpose, undoes: None, by: current_user() }
 }
 
 /// The user and the machine, such as `ana@laptop`.
-fn who() -> String {
+fn current_user() -> String {
     let named =
         ["USER", "LOGNAME"].into_iter().filter_map(|name| std::env::var(name).ok()).find(|name| !name.is_empty());
     let user = named.unwrap_or_else(|| format!("uid{}", rustix::process::getuid().as_raw()));

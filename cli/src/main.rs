@@ -13,7 +13,8 @@
 //! * [`connect`]: which cluster a command talks to; [`errand`]: on whose behalf; [`passwords`]: what its users get; [`local`]: the
 //!   environment on this machine.
 //! * [`target`]: how that cluster is named, and whether data may be deleted there.
-//! * [`site`]: a cluster whose records and positions are worked on, and what the manifest knows of them.
+//! * [`session`]: the connection of a command that calls `operate`; [`executables`]: the built services;
+//!   [`events`] and [`reports`]: printing what `operate` returns.
 //! * [`command`]: the commands.
 //!
 //! This crate ties the others together and holds no logic of theirs.
@@ -38,7 +39,9 @@ mod target;
 mod passwords;
 mod errand;
 mod local;
-mod site;
+mod session;
+mod executables;
+mod reports;
 mod humanize;
 mod baseline;
 mod scaffold;

@@ -26,7 +26,7 @@ pub fn block_on<T>(future: impl Future<Output = Result<T, Failure>>) -> Result<T
 /// Runs work that must not be aborted midway, and returns the signal that arrived meanwhile, if any. The first signal
 /// sets the flag that the work receives, so that it can clean up. The second exits the process.
 pub fn orderly<T: Send>(
-    observer: &impl Observer,
+    observer: &dyn Observer,
     work: impl FnOnce(&AtomicBool) -> T + Send,
 ) -> Result<(T, Option<&'static str>), Failure> {
     let runtime = runtime()?;

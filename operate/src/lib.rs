@@ -1,7 +1,35 @@
 //! Operations on a running system, shared by the command line and the console.
+//!
+//! Operations return typed reports and print nothing. In reading order:
+//! * [`failure`]: why an operation failed; [`event`]: its progress; [`interrupt`]: signal handling.
+//! * [`context`]: the connection to a cluster, with what the manifest declares about its topics and consumer groups.
+//! * [`local`]: the processes of `topology up`; [`instance`]: the HTTP API of a running service;
+//!   [`program`]: running a service's executable outside its consumer group.
+//! * [`pause`]: stopping a consumer group for the duration of a change.
+//! * [`offsets`]: showing and changing committed offsets; [`dlq`]: dead-letter queues.
+//! * [`replay`]: reprocessing records; [`rebuild`]: rebuilding the state of a processor.
+//! * [`replicas`]: leader elections and partition reassignments.
+//! * [`testing`]: the tests that a manifest declares.
+//! * [`monitor`]: the data that the console shows; [`schema_diff`]: the differences between two schemas.
+//! * [`text`]: making untrusted text safe to print.
 
 pub mod failure;
 pub mod event;
 pub mod interrupt;
+pub mod context;
 pub mod local;
+pub mod instance;
+pub mod program;
+pub mod pause;
+pub mod offsets;
+pub mod dlq;
+pub mod replay;
+pub mod rebuild;
+pub mod replicas;
+pub mod testing;
+pub mod monitor;
 pub mod schema_diff;
+pub mod text;
+
+/// The `format_version` of every JSON report.
+const FORMAT_VERSION: u32 = 1;

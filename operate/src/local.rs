@@ -36,7 +36,7 @@ pub fn control(
     folder: &StateFolder,
     action: Action,
     processes: &[String],
-    observer: &impl Observer,
+    observer: &dyn Observer,
 ) -> Result<Changes, Failure> {
     let exited = || Failure::world("`topology up` is no longer running").help("run `topology up` to start it again");
     let cannot = |error: launch::Error| failed("cannot restart the service", &error);

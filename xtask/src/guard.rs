@@ -51,6 +51,11 @@ const RULES: &[(&str, &[&str], &str)] = &[
         &["topology-codegen", "topology-registry", "topology-records", "topology-broker", "rdkafka"],
         "the console shows what it is told",
     ),
+    (
+        "topology-operate",
+        &["topology-codegen", "topology-registry", "topology-broker", "topology-runtime", "clap", "indicatif"],
+        "operations neither parse arguments nor print, and work on any cluster",
+    ),
     ("topology-runtime", &["topology-broker", "topology-records"], "services talk to any cluster"),
     (
         "topology-records",

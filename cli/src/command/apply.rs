@@ -11,7 +11,7 @@ use crate::args::{ApplyArgs, Global};
 use crate::command::Scope;
 use crate::connect;
 use crate::errand::errand;
-pub(super) use crate::execution::{Consent, Work, carry_out};
+use crate::execution::{Consent, Work, carry_out};
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::passwords;

@@ -1,18 +1,9 @@
-//! `console`: the running system in a browser.
+//! `console`: serves a web interface for a running system, with data from `operate`.
 
 mod actions;
-mod copying;
-mod declared;
-mod door;
-mod follow;
-mod letters;
-mod look;
-mod memory;
-mod pick;
-mod process;
-mod schemas;
-mod subjects;
-mod tried;
+mod listener;
+mod manifest;
+mod reassignment;
 
 use std::ops::ControlFlow;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -20,146 +11,141 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use console::{Actor, Coming, Comparison, Letters, Now, Question, Records, Subject, System, Told, Versions, Wanted};
 use launch::state::State;
 use launch::status::Status;
+use operate::monitor::{self, LagHistory};
 use provision::{BrokerFollower, Follower, Layout, Pulse};
 use serde_json::Value;
 use tikv_jemalloc_ctl::{Access as _, AsName as _};
 use tokio::runtime::{Builder, Runtime};
 use topology::Topology;
 
+use self::manifest::Loaded;
+use self::reassignment::Reassignment;
 use crate::args::{ConsoleArgs, Endpoints, Global};
 use crate::command::Scope;
-use crate::connect;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::interrupt;
-use crate::local::running;
-use crate::site::Site;
-use copying::Copying;
-use declared::Declared;
-use memory::Memory;
+use crate::session::Session;
 
-pub(crate) use door::TOKEN;
-
-const ACTIONS: &str =
-    "whoever sees its pages can move groups and partitions, restart services, replay dead letters and elect leaders";
+const WRITES_NOTICE: &str = "anyone with access can reset offsets, reassign partitions, restart services, replay dead letters and elect leaders";
 
 pub(crate) fn run(args: &ConsoleArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
-    give_room_back_at_once();
-    let access = door::access(args)?;
+    release_memory_eagerly();
+    let access = listener::access(args)?;
     let Endpoints { bootstrap_servers, registry_url } = args.endpoints.clone();
     let is_named = |address: &String| !address.is_empty();
     let endpoints = Endpoints {
         bootstrap_servers: bootstrap_servers.filter(is_named),
         registry_url: registry_url.filter(is_named),
     };
-    let declared = Declared::of(Site::find(scope, &endpoints)?, &scope.global)?;
+    let loaded = Loaded::new(Session::open(scope, &endpoints)?, &scope.global)?;
     let allows_writes = args.allow_writes;
-    let questions = questions()?;
+    let client_runtime = client_runtime()?;
     let served = interrupt::block_on(async {
-        let listener = door::listen(args.listen, args.port).await?;
-        let address = listener.local_addr().map_err(|error| Failure::world("the port is gone").because(&error))?;
+        let listener = listener::listen(args.listen, args.port).await?;
+        let address = listener
+            .local_addr()
+            .map_err(|error| Failure::world("cannot read the listening address").because(&error))?;
         let scheme = if access.tls.is_some() { "https" } else { "http" };
         scope.terminal.result(&format!("{scheme}://{address}\n"));
-        let whom = if access.token.is_some() { "whoever has the token" } else { "this machine only" };
-        scope.terminal.step("Serving", &format!("the console, to {whom}; Ctrl-C ends"));
+        let whom = if access.token.is_some() { "clients with the token" } else { "this machine only" };
+        scope.terminal.step("Serving", &format!("the console to {whom}; press Ctrl-C to stop"));
         if access.tls.is_none() && !args.listen.is_loopback() {
-            scope.terminal.report("attention: without `--tls-cert`, the token can be read on its way");
+            scope.terminal.report("warning: without `--tls-cert`, the token is sent unencrypted");
         }
         if allows_writes {
-            scope.terminal.say(ACTIONS);
+            scope.terminal.say(WRITES_NOTICE);
         }
-        let running = Running {
-            follower: Arc::new(Follower::new(&declared.site.connection)),
-            brokers: Arc::new(tokio::sync::Mutex::new(BrokerFollower::new(&declared.site.connection))),
-            declared: Mutex::new(Arc::new(declared)),
+        let backend = Backend {
+            follower: Arc::new(Follower::new(&loaded.session.context.connection)),
+            brokers: Arc::new(tokio::sync::Mutex::new(BrokerFollower::new(&loaded.session.context.connection))),
+            loaded: Mutex::new(Arc::new(loaded)),
             global: scope.global.clone(),
             endpoints,
             allows_writes,
-            questions,
-            copying: Mutex::default(),
+            client_runtime,
+            reassignment: Mutex::default(),
         };
-        let served = console::serve(listener, access, running).await;
-        served.map_err(|error| Failure::world("the console cannot be served any more").because(&error))
+        let served = console::serve(listener, access, backend).await;
+        served.map_err(|error| Failure::world("the console server failed").because(&error))
     });
     match served {
-        // Ctrl-C is how it ends.
+        // Ctrl-C is the normal way to stop.
         Err(failure) if !failure.is_interrupt() => Err(failure),
         _ => Ok(ExitStatus::Clean),
     }
 }
 
-/// The allocator keeps what was freed for ten seconds, and by then the next look has come: beside 10,000 topics, that is 25 MB.
-///
-/// The first setting is for threads that are not there yet, the second for this one. A console works without them too.
-fn give_room_back_at_once() {
+/// Makes the allocator return freed memory at once. By default it waits ten seconds, by which time the next poll has
+/// allocated again: 25 MB with 10,000 topics. The first setting applies to future threads, the second to this one.
+fn release_memory_eagerly() {
     for setting in ["arenas.dirty_decay_ms\0", "arena.0.dirty_decay_ms\0"] {
         setting.name().write(0_isize).unwrap_or_default();
     }
 }
 
-/// Where the cluster is asked, for as long as the process lasts: connections live there, which outlast single questions.
-///
-/// It has one thread. Answers about thousands of topics are large, and what a thread has once needed for them, it keeps.
-fn questions() -> Result<&'static Runtime, Failure> {
+/// The runtime that owns the cluster connections for the lifetime of the process. It has one thread, because responses
+/// about thousands of topics are large and each thread retains its peak memory.
+fn client_runtime() -> Result<&'static Runtime, Failure> {
     let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build();
-    let runtime = runtime.map_err(|error| Failure::world("no threads can be started").because(&error))?;
+    let runtime = runtime.map_err(|error| Failure::world("cannot start the async runtime").because(&error))?;
     Ok(Box::leak(Box::new(runtime)))
 }
 
-/// Why a process says nothing any more.
-const GONE: &str = "`topology up` has ended";
+/// The reason why a process is unavailable.
+const UP_EXITED: &str = "`topology up` is not running";
 
-/// The system that the console shows.
-struct Running {
-    declared: Mutex<Arc<Declared>>,
-    /// Which manifest and environment were asked for.
+/// The data source of the console.
+struct Backend {
+    loaded: Mutex<Arc<Loaded>>,
+    /// The selected manifest and environment.
     global: Global,
-    /// The cluster and the registry, where they are others than those of the environment.
+    /// The cluster and the registry, if they override those of the environment.
     endpoints: Endpoints,
-    /// Whether pages can do more than show.
+    /// Whether actions are enabled.
     allows_writes: bool,
-    questions: &'static Runtime,
+    client_runtime: &'static Runtime,
     follower: Arc<Follower>,
     brokers: Arc<tokio::sync::Mutex<BrokerFollower>>,
-    copying: Mutex<Copying>,
+    reassignment: Mutex<Reassignment>,
 }
 
-impl Running {
-    fn declared(&self) -> Arc<Declared> {
-        Arc::clone(&lock(&self.declared))
+impl Backend {
+    fn loaded(&self) -> Arc<Loaded> {
+        Arc::clone(&lock(&self.loaded))
     }
 
-    /// Takes the manifest as it is now; or says why the earlier one remains.
-    fn read_again(&self) -> Result<(), Failure> {
-        if let Some(declared) = self.declared().again(&self.global)? {
-            *lock(&self.declared) = Arc::new(declared);
+    /// Reloads the manifest. On failure, the previous version stays in use.
+    fn reload(&self) -> Result<(), Failure> {
+        if let Some(loaded) = self.loaded().reload(&self.global)? {
+            *lock(&self.loaded) = Arc::new(loaded);
         }
         Ok(())
     }
 
-    fn is_elsewhere(&self) -> bool {
+    fn is_overridden(&self) -> bool {
         self.endpoints.bootstrap_servers.is_some()
     }
 
-    /// What `up` runs, if it runs this.
+    /// The state of `topology up`, if it runs this environment.
     fn state(&self) -> Option<State> {
-        let declared = self.declared();
-        let environment = declared.environment.as_ref().filter(|_| !self.is_elsewhere())?;
-        let state = running::state(declared.site.project()?).ok()??;
+        let loaded = self.loaded();
+        let environment = loaded.environment.as_ref().filter(|_| !self.is_overridden())?;
+        let state = operate::local::state(loaded.session.context.folder.as_ref()?).ok()??;
         (state.environment == environment.name.as_str()).then_some(state)
     }
 
-    /// Waits for what is asked on the thread for questions.
-    fn ask<T: Send + 'static>(&self, question: impl Future<Output = T> + Send + 'static) -> T {
-        let answer = self.questions.block_on(self.questions.spawn(question));
-        answer.expect("nobody cancels a question, and one that panics takes this thread with it")
+    /// Runs a request on the client runtime and waits for it.
+    fn request<T: Send + 'static>(&self, question: impl Future<Output = T> + Send + 'static) -> T {
+        let answer = self.client_runtime.block_on(self.client_runtime.spawn(question));
+        answer.expect("the request is not cancelled and does not panic")
     }
 
-    /// What earlier consoles of this environment knew.
-    fn memory(&self) -> Option<Memory> {
-        let declared = self.declared();
-        let environment = declared.environment.as_ref().filter(|_| !self.is_elsewhere())?;
-        Some(Memory::new(running::folder(declared.site.project()?), environment.name.as_str()))
+    /// The lag history of this environment.
+    fn history(&self) -> Option<LagHistory> {
+        let loaded = self.loaded();
+        let environment = loaded.environment.as_ref().filter(|_| !self.is_overridden())?;
+        Some(LagHistory::new(loaded.session.context.folder.clone()?, environment.name.as_str()))
     }
 }
 
@@ -167,18 +153,18 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-impl System for Running {
+impl System for Backend {
     fn topology(&self) -> Option<Arc<Topology>> {
-        self.declared().topology.clone()
+        self.loaded().session.context.topology.clone()
     }
 
     fn place(&self) -> String {
-        let declared = self.declared();
-        match (&declared.topology, &declared.environment) {
-            (Some(topology), Some(environment)) if !self.is_elsewhere() => {
+        let loaded = self.loaded();
+        match (loaded.session.context.topology(), &loaded.environment) {
+            (Some(topology), Some(environment)) if !self.is_overridden() => {
                 format!("{} on {}", topology.name, environment.name)
             }
-            _ => declared.site.connection.bootstrap_servers.join(", "),
+            _ => loaded.session.context.connection.bootstrap_servers.join(", "),
         }
     }
 
@@ -188,39 +174,39 @@ impl System for Running {
 
     fn now(&self) -> Now {
         let (topology, state, follower) = (self.topology(), self.state(), self.follower.clone());
-        let failure = lock(&self.copying).failure();
-        self.ask(async move {
+        let failure = lock(&self.reassignment).failure();
+        self.request(async move {
             let processes = async { Some(Status::observe(state?).await) };
-            let (processes, now) = tokio::join!(processes, look::look(&follower, topology.as_deref()));
+            let (processes, now) = tokio::join!(processes, monitor::observe_lag(&follower, topology.as_deref()));
             Now { processes, failure, ..now }
         })
     }
 
     fn pulse(&self) -> Pulse {
         let brokers = self.brokers.clone();
-        self.ask(async move { brokers.lock().await.look().await })
+        self.request(async move { brokers.lock().await.look().await })
     }
 
     fn remember(&self, line: &str) {
-        if let Some(memory) = self.memory() {
-            memory.remember(line);
+        if let Some(history) = self.history() {
+            history.append(line);
         }
     }
 
     fn recall(&self, each: &mut dyn FnMut(&str)) {
-        if let Some(memory) = self.memory() {
-            memory.recall(each);
+        if let Some(history) = self.history() {
+            history.read(each);
         }
     }
 
     fn compare(&self) -> Result<Comparison, String> {
-        let manifest_problem = self.read_again().err().map(|failure| failure.sentence());
-        let (desired, follower) = (self.declared().desired(), self.follower.clone());
-        let answers = self.ask(async move {
+        let manifest_problem = self.reload().err().map(|failure| failure.sentence());
+        let (desired, follower) = (self.loaded().desired(), self.follower.clone());
+        let answers = self.request(async move {
             let observed = follower.observe(&desired).await?;
             Ok((desired, observed, follower.controllers().await))
         });
-        let sentence = |error| connect::failed(&error).sentence();
+        let sentence = |error: provision::Error| Failure::from(error).sentence();
         let (mut desired, (observed, registry_problem), controllers) = answers.map_err(sentence)?;
         if registry_problem.is_some() {
             desired.subjects.clear();
@@ -230,7 +216,7 @@ impl System for Running {
     }
 
     fn records(&self, topic: &str, wanted: &Wanted) -> Result<Records, String> {
-        pick::records(&self.declared().site, topic, wanted)
+        monitor::search(&self.loaded().session.context, topic, wanted)
     }
 
     fn follow(
@@ -239,37 +225,36 @@ impl System for Running {
         wanted: &Wanted,
         each: &mut dyn FnMut(Coming) -> ControlFlow<()>,
     ) -> Result<(), String> {
-        follow::follow(&self.declared().site, topic, wanted, each)
+        monitor::tail(&self.loaded().session.context, topic, wanted, each)
     }
 
     fn dead_letters(&self) -> Result<Vec<Letters>, String> {
-        letters::letters(&self.declared().site).map_err(|failure| failure.sentence())
+        monitor::dead_letters(&self.loaded().session.context).map_err(|failure| failure.sentence())
     }
 
     fn subjects(&self) -> Result<Vec<Subject>, String> {
-        subjects::subjects(&self.declared().site.connection).map_err(|failure| failure.sentence())
+        monitor::subjects(&self.loaded().session.context.connection).map_err(|failure| failure.sentence())
     }
 
     fn versions(&self, subject: &str, old: Option<u32>, new: Option<u32>) -> Result<Versions, String> {
-        subjects::versions(&self.declared().site.connection, subject, old, new).map_err(|failure| failure.sentence())
+        monitor::versions(&self.loaded().session.context.connection, subject, old, new)
+            .map_err(|failure| failure.sentence())
     }
 
     fn layout(&self) -> Result<Layout, String> {
         let follower = self.follower.clone();
-        let layout = self.ask(async move { follower.layout().await });
-        layout.map_err(|error| connect::failed(&error).sentence())
+        let layout = self.request(async move { follower.layout().await });
+        layout.map_err(|error: provision::Error| Failure::from(error).sentence())
     }
 
     fn told(&self, process: &str) -> Told {
-        match self.state().zip(self.declared().site.project()) {
-            Some((state, project)) => {
-                process::told(&state, &running::folder(project).environment(&state.environment), process)
-            }
-            None => Told { log: Err(GONE.to_owned()), metrics: Err(GONE.to_owned()) },
+        match self.state().zip(self.loaded().session.context.folder.as_ref()) {
+            Some((state, folder)) => monitor::process_details(&state, &folder.environment(&state.environment), process),
+            None => Told { log: Err(UP_EXITED.to_owned()), metrics: Err(UP_EXITED.to_owned()) },
         }
     }
 
     fn kept(&self, service: &str, question: &Question) -> Result<Value, String> {
-        process::kept(&self.state().ok_or(GONE)?, service, question)
+        monitor::query_state(&self.state().ok_or(UP_EXITED)?, service, question)
     }
 }

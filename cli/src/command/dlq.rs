@@ -1,20 +1,139 @@
-//! `dlq`: the records that services have given up: listed, shown, handled again, deleted.
+//! `dlq`: lists, shows, replays and purges dead letters.
 
-pub(super) mod list;
-pub(super) mod post;
-mod purge;
-mod replay;
+use operate::context::VALUE_TYPE;
+use operate::dlq::{DeadLetter, DeadLetterQueue, DlqFilter, DlqReplayOptions};
+use serde_json::json;
 
-use crate::args::DlqCommand;
+use crate::args::{Chosen, DlqCommand, DlqListArgs, DlqPurgeArgs, DlqReplayArgs, DlqShowArgs, Format};
 use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
+use crate::plural::counted;
+use crate::render::record::harmless;
+use crate::reports;
+use crate::session::Session;
+use crate::table::Table;
 
 pub(crate) fn run(command: DlqCommand, scope: &Scope) -> Result<ExitStatus, Failure> {
     match command {
-        DlqCommand::List(args) => list::list(&args, scope),
-        DlqCommand::Show(args) => list::show(&args, scope),
-        DlqCommand::Replay(args) => replay::run(&args, scope),
-        DlqCommand::Purge(args) => purge::run(&args, scope),
+        DlqCommand::List(args) => list(&args, scope)?,
+        DlqCommand::Show(args) => show(&args, scope)?,
+        DlqCommand::Replay(args) => replay(&args, scope)?,
+        DlqCommand::Purge(args) => purge(&args, scope)?,
     }
+    Ok(ExitStatus::Clean)
+}
+
+fn list(args: &DlqListArgs, scope: &Scope) -> Result<(), Failure> {
+    let context = Session::open(scope, &args.endpoints)?.context;
+    let queues = match &args.service {
+        Some(name) => vec![DeadLetterQueue::open(&context, name)?],
+        None => DeadLetterQueue::open_all(&context)?,
+    };
+    let mut table = Table::new(&["SERVICE", "RECORD", "FAILED AT", "KIND", "ATTEMPTS", "REPLAYED", "ERROR"]);
+    let (mut count, mut pending) = (0, 0);
+    for queue in &queues {
+        queue.list(filter(&args.chosen), |letter| {
+            count += 1;
+            pending += usize::from(!letter.replayed);
+            match args.format {
+                Format::Json => scope.terminal.result(&format!("{}\n", json!(letter))),
+                Format::Human => table.row(row(queue.owner.name(), &letter)),
+            }
+        })?;
+    }
+    if args.format == Format::Human {
+        let text = format!("{table}{}, {pending} not replayed\n", counted(count, "dead letter"));
+        scope.terminal.result(if count == 0 { "no dead letters\n" } else { &text });
+    }
+    Ok(())
+}
+
+fn show(args: &DlqShowArgs, scope: &Scope) -> Result<(), Failure> {
+    let (context, name) = (Session::open(scope, &args.endpoints)?.context, &args.service);
+    let mut is_empty = true;
+    DeadLetterQueue::open(&context, name)?.show(filter(&args.chosen), |letter| {
+        is_empty = false;
+        scope.terminal.result(&match args.format {
+            Format::Human => details(&letter),
+            Format::Json => format!("{}\n", json!(letter)),
+        });
+    })?;
+    match args.chosen.records.first() {
+        Some(record) if is_empty => Err(Failure::usage(format!("`{name}` has no dead letter for record {record}"))
+            .help(format!("`topology dlq list {name}` lists its dead letters"))),
+        _ => Ok(()),
+    }
+}
+
+fn replay(args: &DlqReplayArgs, scope: &Scope) -> Result<(), Failure> {
+    let context = Session::open(scope, &args.endpoints)?.context;
+    let options = DlqReplayOptions { filter: filter(&args.chosen), again: args.again, dry_run: args.dry_run };
+    let report = DeadLetterQueue::open(&context, &args.service)?.replay(options, &scope.terminal)?;
+    scope.terminal.result(&reports::dlq_replay(&report));
+    Ok(())
+}
+
+fn purge(args: &DlqPurgeArgs, scope: &Scope) -> Result<(), Failure> {
+    let (session, terminal) = (Session::open(scope, &args.endpoints)?, scope.terminal);
+    let queue = DeadLetterQueue::open(&session.context, &args.service)?;
+    session.permit_deletion(terminal)?;
+    let (name, mut count, mut pending) = (queue.owner.name(), 0, 0);
+    queue.list(DlqFilter::default(), |letter| {
+        count += 1;
+        pending += usize::from(!letter.replayed);
+    })?;
+    let letters = counted(count, "dead letter");
+    let question = format!("Permanently delete {letters} of {name} ({pending} not replayed)?");
+    if count == 0 {
+        terminal.result(&format!("{name} has no dead letters\n"));
+    } else if args.yes || terminal.confirm(&question, "pass `--yes` to delete without a prompt")? {
+        queue.purge()?;
+        terminal.result(&format!("deleted {letters} of {name}\n"));
+    } else {
+        terminal.say("nothing was deleted");
+    }
+    Ok(())
+}
+
+fn filter(args: &Chosen) -> DlqFilter<'_> {
+    DlqFilter { records: &args.records, kinds: &args.kind }
+}
+
+fn origin(letter: &DeadLetter) -> String {
+    format!("{}:{}:{}", letter.topic, letter.partition, letter.offset)
+}
+
+fn row(service: &str, letter: &DeadLetter) -> Vec<String> {
+    vec![
+        service.to_owned(),
+        origin(letter),
+        letter.failed_at.as_deref().unwrap_or("-").to_owned(),
+        harmless(&letter.kind),
+        letter.tries.to_string(),
+        if letter.replayed { "yes" } else { "no" }.to_owned(),
+        harmless(letter.error.lines().next().unwrap_or_default()),
+    ]
+}
+
+fn details(letter: &DeadLetter) -> String {
+    let (attempts, failed_at) = (counted(letter.tries, "attempt"), letter.failed_at.as_deref().unwrap_or("-"));
+    let (content, replayed) = (json!(letter.content), if letter.replayed { " · replayed" } else { "" });
+    let mut text =
+        format!("{} · {} after {attempts} · {failed_at}{replayed}\n", origin(letter), harmless(&letter.kind));
+    text += &format!("  error    {}\n", harmless(&letter.error).replace('\n', "\n           "));
+    if let Some(name) = content[VALUE_TYPE].as_str() {
+        text += &format!("  type     {}\n", harmless(name));
+    }
+    for side in ["key", "value"] {
+        let shown = match content["unreadable"].get(side) {
+            Some(why) => format!("unreadable: {} ({})", why["reason"].as_str().unwrap_or_default(), why["bytes"]),
+            None => format!("{:#}", content[side]).replace('\n', "\n           "),
+        };
+        text += &format!("  {side:<8} {shown}\n");
+    }
+    if content["headers"].as_object().is_some_and(|headers| !headers.is_empty()) {
+        text += &format!("  headers  {}\n", content["headers"]);
+    }
+    text
 }

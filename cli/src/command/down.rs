@@ -27,10 +27,6 @@ pub(crate) fn run(args: &DownArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     Ok(ExitStatus::Clean)
 }
 
-pub(super) fn is_meant(project: &Project, scope: &Scope) -> Result<(), Failure> {
-    running::check_environment(project, &scope.global)
-}
-
 /// The environment to purge: that of `--env`, else the one that is running or was killed, else the first in the
 /// manifest.
 fn environment(project: &Project, scope: &Scope) -> Result<String, Failure> {

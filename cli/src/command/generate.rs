@@ -8,7 +8,6 @@ use crate::disk;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::generation;
-pub(super) use crate::generation::{report, write};
 use crate::project::Project;
 use crate::terminal::Terminal;
 

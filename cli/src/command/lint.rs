@@ -5,7 +5,6 @@ use topology::compatibility::Promise;
 use crate::args::{LintArgs, LintFormat};
 use crate::baseline;
 use crate::command::Scope;
-use crate::command::test::misfits;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::project::{self, Project};
@@ -17,7 +16,7 @@ pub(crate) fn run(args: &LintArgs, scope: &Scope) -> Result<ExitStatus, Failure>
         baseline::add_findings(&mut project, revision, Promise::default())?;
     }
     if let Some(topology) = &project.topology {
-        project.diagnostics.extend(misfits(topology)?);
+        project.diagnostics.extend(operate::testing::validate(topology)?);
         project.diagnostics.sort_by_key(|finding| finding.labels.first().map(|label| label.location));
     }
     let (sources, diagnostics) = (&project.sources, project.diagnostics.as_slice());

@@ -1,23 +1,76 @@
-//! `offsets`: where consumer groups are, and where they go.
+//! `offsets`: shows and changes the committed offsets of consumer groups.
 
-pub(crate) mod moves;
-pub(crate) mod reset;
-pub(crate) mod rest;
-mod show;
-mod skip;
-mod transfer;
+use operate::offsets::{self, GroupOffsets, OffsetBackup, OffsetListing, Selection};
+use operate::pause::describe_members;
+use records::Place;
+use serde_json::json;
 
 use crate::args::OffsetsCommand;
 use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
+use crate::project::read_input;
+use crate::reports::{offset_change, options, print};
+use crate::session::Session;
+use crate::table::Table;
 
 pub(crate) fn run(command: OffsetsCommand, scope: &Scope) -> Result<ExitStatus, Failure> {
+    let terminal = scope.terminal;
+    let connect = |endpoints| Session::open(scope, &endpoints).map(|session| session.context);
     match command {
-        OffsetsCommand::Show(args) => show::run(&args, scope),
-        OffsetsCommand::Reset(args) => reset::run(&args, scope),
-        OffsetsCommand::Skip(args) => skip::run(&args, scope),
-        OffsetsCommand::Export(args) => transfer::export(&args, scope),
-        OffsetsCommand::Import(args) => transfer::import(&args, scope),
+        OffsetsCommand::Show(args) => {
+            print(&offsets::list(&connect(args.endpoints)?, args.service.as_deref())?, listing, args.format, terminal);
+        }
+        OffsetsCommand::Reset(args) => {
+            let selection = Selection { topic: args.topic.as_deref(), partitions: &args.partition };
+            let options = options(args.moving, &terminal);
+            let change = offsets::reset(&connect(args.endpoints)?, &args.service, selection, args.to, options)?;
+            print(&change, offset_change, args.moving.format, terminal);
+        }
+        OffsetsCommand::Skip(args) => {
+            let flags = || Some(Place { topic: args.topic?, partition: args.partition?, offset: args.offset? });
+            let missing = || Failure::usage("no record was specified").help("pass TOPIC:PARTITION:OFFSET");
+            let (record, options) = (args.record.or_else(flags).ok_or_else(missing)?, options(args.moving, &terminal));
+            let change = offsets::skip(&connect(args.endpoints)?, &args.service, &record, options)?;
+            print(&change, offset_change, args.moving.format, terminal);
+        }
+        OffsetsCommand::Export(args) => {
+            let backup = OffsetBackup::export(&connect(args.endpoints)?, args.service.as_deref())?;
+            let text = format!("{:#}\n", json!(backup));
+            match &args.file {
+                None => terminal.result(&text),
+                Some(file) => std::fs::write(file, text)
+                    .map_err(|error| Failure::world(format!("cannot write `{}`", file.display())).because(&error))?,
+            }
+        }
+        OffsetsCommand::Import(args) => {
+            let (source, bytes) = read_input(args.file.as_deref())?;
+            let (backup, options) = (OffsetBackup::parse(&source, &bytes)?, options(args.moving, &terminal));
+            backup.import(&connect(args.endpoints)?, args.service.as_deref(), options, |change| {
+                print(&change, offset_change, args.moving.format, terminal);
+            })?;
+        }
     }
+    Ok(ExitStatus::Clean)
+}
+
+fn listing(listing: &OffsetListing) -> String {
+    listing.groups.iter().map(group).collect::<Vec<_>>().join("\n")
+}
+
+fn group(GroupOffsets { service, group, members, partitions, .. }: &GroupOffsets) -> String {
+    let members = if members.is_empty() { "no active members".to_owned() } else { describe_members(members) };
+    let mut table = Table::new(&["TOPIC", "PARTITION", "START", "COMMITTED", "END", "LAG"]);
+    let mut warnings = String::new();
+    for row in partitions {
+        let (topic, partition, start) = (&row.topic, row.partition, row.log_start_offset);
+        let committed = row.committed_offset.map_or_else(|| "-".to_owned(), |offset| offset.to_string());
+        let (end, lag) = (row.end.to_string(), row.lag.to_string());
+        table.row(vec![topic.clone(), partition.to_string(), start.to_string(), committed, end, lag]);
+        if let Some(committed) = row.committed_offset.filter(|committed| *committed < start) {
+            let lost = format!("offsets {committed} to {} of {topic}:{partition}", start - 1);
+            warnings += &format!("warning: {lost} were deleted before they were read\n");
+        }
+    }
+    format!("{} · group {group} · {members}\n{table}{warnings}", service.as_ref().unwrap_or(group))
 }

@@ -12,7 +12,6 @@ use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::patience;
 use crate::planning;
-pub(super) use crate::planning::{blocked, finish, show};
 use crate::project::{self, Project};
 
 pub(crate) fn run(args: &PlanArgs, scope: &Scope) -> Result<ExitStatus, Failure> {

@@ -1,9 +1,10 @@
-//! `processors`: what stream processors keep, shown and forgotten.
+//! `processors`: inspects or resets the state of a stream processor.
 
 mod describe;
 mod reset;
 mod watermarks;
 
+use operate::context::ClusterContext;
 use topology::Topology;
 use topology::ir::{FlowTopic, Service};
 
@@ -11,7 +12,7 @@ use crate::args::ProcessorsCommand;
 use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::site::Site;
+use crate::session;
 
 pub(crate) fn run(command: ProcessorsCommand, scope: &Scope) -> Result<ExitStatus, Failure> {
     match command {
@@ -20,24 +21,18 @@ pub(crate) fn run(command: ProcessorsCommand, scope: &Scope) -> Result<ExitStatu
     }
 }
 
-/// A processor of the manifest, and the topics that it has for itself.
-struct Keeper<'a> {
+/// A processor of the manifest, and its internal topics.
+struct DeclaredProcessor<'a> {
     topology: &'a Topology,
     service: &'a Service,
     topics: Vec<FlowTopic>,
 }
 
-impl<'a> Keeper<'a> {
-    fn find(site: &'a Site, name: &str) -> Result<Self, Failure> {
-        let unknown = || Failure::usage(format!("the manifest has no processor `{name}`"));
-        let topology = site.topology().ok_or_else(|| {
-            unknown().help("run the command in the project's folder, or name its manifest with `--manifest`")
-        })?;
-        let mut processors = topology.services.iter().filter(|service| service.processor().is_some());
-        let Some(service) = processors.clone().find(|service| service.name.as_str() == name) else {
-            let known: Vec<&str> = processors.by_ref().map(|service| service.name.as_str()).collect();
-            return Err(unknown().help(format!("it has: {}", known.join(", "))));
-        };
+impl<'a> DeclaredProcessor<'a> {
+    fn find(context: &'a ClusterContext, name: &str) -> Result<Self, Failure> {
+        let missing = || Failure::usage(format!("cannot find processor `{name}` without a manifest"));
+        let topology = context.topology().ok_or_else(|| missing().help(session::MANIFEST_HELP))?;
+        let service = session::processor(topology, name)?;
         Ok(Self { topology, service, topics: topology.flow_topics(service) })
     }
 }

@@ -1,149 +1,85 @@
-//! `query`: what a stream processor keeps, asked while it runs.
+//! `query`: reads the state stores of a running processor (interactive queries).
 //!
-//! Any instance answers for all, so that one address is enough: that of a process that `up` runs, or the one that is named.
+//! Any instance answers for all of them, so one address is enough.
 
-use launch::proc::identity::Identity;
-use launch::state::{Phase, State};
-use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
-use records::moment;
-use schema::near::nearest;
+use operate::instance::{self, StateQuery};
+use operate::local;
 use serde_json::{Value, json};
 use topology::ir::Processor;
-use ureq::Agent;
 
 use crate::args::{Format, QueryArgs};
-use crate::command::{Scope, down};
+use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::local::running;
 use crate::project::Project;
 use crate::render::record::{harmless, text};
+use crate::session;
 use crate::table::Table;
 
 pub(crate) fn run(args: &QueryArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let address = match &args.at {
         Some(address) => address.clone(),
-        None => instance(args, scope)?,
+        None => supervised(&args.processor, scope)?,
     };
-    let answer = ask(args, &address)?;
-    if answer["service"] != args.processor.as_str() {
-        let other = harmless(answer["service"].as_str().unwrap_or("another program"));
-        return Err(Failure::usage(format!("`{other}` answers at {address}, and not `{}`", args.processor)));
+    let [stage, key, prefix] = [&args.stage, &args.key, &args.prefix].map(Option::as_deref);
+    let query = StateQuery { stage, key, prefix, limit: args.limit, since: args.since, until: args.until };
+    let response = instance::query(&address, query)?;
+    if response["service"] != args.processor.as_str() {
+        let other = harmless(response["service"].as_str().unwrap_or("another program"));
+        return Err(Failure::usage(format!("the instance at {address} is `{other}`, not `{}`", args.processor)));
     }
     if args.format == Format::Json {
         let mut document = json!({ "format_version": 1 });
-        if let (Some(document), Value::Object(answer)) = (document.as_object_mut(), answer) {
-            document.extend(answer);
+        if let (Some(document), Value::Object(response)) = (document.as_object_mut(), response) {
+            document.extend(response);
         }
         scope.terminal.result(&format!("{document:#}\n"));
         return Ok(ExitStatus::Clean);
     }
     let text = match &args.stage {
-        None => stages(&args.processor, items(&answer, "stages")),
-        Some(stage) => rows(stage, args.key.as_deref(), items(&answer, "rows")),
+        None => stages(&args.processor, items(&response, "stages")),
+        Some(stage) => rows(stage, args.key.as_deref(), items(&response, "rows")),
     };
     scope.terminal.result(&text);
-    if answer["more"] == true {
-        scope.terminal.say("there are more keys: `--limit` shows more, and `--prefix` those that begin with a text");
+    if response["more"] == true {
+        scope.terminal.say("there are more keys: raise `--limit`, or narrow the query with `--prefix`");
     }
     Ok(ExitStatus::Clean)
 }
 
-/// The address of an instance that runs, by preference one that is ready.
-fn instance(args: &QueryArgs, scope: &Scope) -> Result<String, Failure> {
+/// The address of an instance that `up` runs, preferably a ready one.
+fn supervised(name: &str, scope: &Scope) -> Result<String, Failure> {
     let project = Project::load(&scope.global)?;
-    down::is_meant(&project, scope)?;
-    let name = &args.processor;
-    if let Some(topology) = &project.topology {
-        let processors: Vec<(&str, &Processor)> =
-            topology.processors().map(|(service, processor)| (service.name.as_str(), processor)).collect();
-        let Some((_, processor)) = processors.iter().find(|(known, _)| known == name) else {
-            let names: Vec<&str> = processors.iter().map(|(known, _)| *known).collect();
-            let failure = Failure::usage(format!("the manifest has no processor `{name}`"));
-            return Err(match nearest(name, &names) {
-                Some(near) => failure.help(format!("is `{near}` meant?")),
-                None => failure.help(format!("it has: {}", names.join(", "))),
-            });
-        };
-        if !processor.has_state() {
-            return Err(Failure::usage(format!("`{name}` keeps nothing: its stages pass on what comes"))
-                .help("aggregates, tables and joins keep something: see docs/processors.md"));
-        }
+    running::check_environment(&project, &scope.global)?;
+    if let Some(topology) = &project.topology
+        && !session::processor(topology, name)?.processor().is_some_and(Processor::has_state)
+    {
+        return Err(Failure::usage(format!("`{name}` is stateless, so it has no state to query"))
+            .help("only stateful stages, such as aggregations, tables and joins, can be queried"));
     }
     let state = running::state(&project)?.ok_or_else(|| {
-        Failure::world("nothing runs")
-            .help("`topology up` starts the environment, and `--at` names an instance elsewhere")
+        Failure::world("no local environment is running")
+            .help("start it with `topology up`, or pass `--at` to query an instance elsewhere")
     })?;
-    let starts = if state.processes.values().any(|process| process.service.as_deref() == Some(name)) {
-        format!("`topology start {name}` starts it")
+    let help = if state.processes.values().any(|process| process.service.as_deref() == Some(name)) {
+        format!("start it with `topology start {name}`")
     } else {
-        "`topology up` starts what is new in the manifest, once it is built".to_owned()
+        "run `topology up` to build and start the services that are new in the manifest".to_owned()
     };
-    address(&state, name).ok_or_else(|| Failure::world(format!("`{name}` does not run")).help(starts))
+    let address = local::addresses(&state, name).into_iter().next();
+    address.ok_or_else(|| Failure::world(format!("`{name}` is not running")).help(help))
 }
 
-/// Where an instance of a service that `up` runs answers.
-pub(crate) fn address(state: &State, service: &str) -> Option<String> {
-    addresses(state, service).into_iter().next()
-}
-
-/// Where all its instances answer, the ready ones first.
-pub(crate) fn addresses(state: &State, service: &str) -> Vec<String> {
-    let instances = state.processes.values().filter(|process| process.service.as_deref() == Some(service));
-    let mut running: Vec<_> = instances.filter(|process| process.identity.is_some_and(Identity::is_alive)).collect();
-    running.sort_by_key(|process| process.phase != Phase::Ready);
-    let ports = running.iter().filter_map(|process| process.ports.iter().find(|port| port.label == "http"));
-    ports.map(|port| format!("127.0.0.1:{}", port.number)).collect()
-}
-
-pub(super) fn ask(args: &QueryArgs, address: &str) -> Result<Value, Failure> {
-    let time = |moment: Option<i64>| moment.map(moment::text);
-    let parameters = [
-        ("key", args.key.clone()),
-        ("prefix", args.prefix.clone()),
-        ("limit", args.limit.map(|limit| limit.to_string())),
-        ("since", time(args.since)),
-        ("until", time(args.until)),
-    ];
-    let path = args
-        .stage
-        .as_deref()
-        .map_or_else(String::new, |stage| format!("/{}", utf8_percent_encode(stage, NON_ALPHANUMERIC)));
-    let agent: Agent = Agent::config_builder().http_status_as_error(false).proxy(None).build().into();
-    let mut question = agent.get(format!("http://{address}/state{path}"));
-    for (name, value) in parameters {
-        question = question.query_pairs(value.map(|value| (name, value)));
-    }
-    let silent = |error: ureq::Error| {
-        Failure::world(format!("nobody answers at {address}"))
-            .because(&error)
-            .help("`topology status` says what runs, and where")
-    };
-    let mut answer = question.call().map_err(silent)?;
-    let text = answer.body_mut().with_config().limit(u64::MAX).read_to_string().map_err(silent)?;
-    let told: Value = serde_json::from_str(&text).unwrap_or_default();
-    let refused = match answer.status().as_u16() {
-        200 => return Ok(told),
-        400 | 404 => Failure::usage,
-        _ => Failure::world,
-    };
-    let why =
-        told["error"].as_str().map_or_else(|| format!("{address} answers with status {}", answer.status()), harmless);
-    Err(match told["help"].as_str() {
-        Some(help) => refused(why).help(harmless(help)),
-        None => refused(why),
-    })
-}
-
-fn items<'a>(answer: &'a Value, member: &str) -> &'a [Value] {
-    answer[member].as_array().map_or(&[], Vec::as_slice)
+fn items<'a>(response: &'a Value, field: &str) -> &'a [Value] {
+    response[field].as_array().map_or(&[], Vec::as_slice)
 }
 
 /// A row for each stage and instance.
 fn stages(processor: &str, stages: &[Value]) -> String {
     let mut places: Vec<(&str, &str, u64, Vec<String>)> = Vec::new();
     for one in stages {
-        let [stage, instance] = ["stage", "instance"].map(|member| one[member].as_str().unwrap_or("-"));
+        let [stage, instance] = ["stage", "instance"].map(|field| one[field].as_str().unwrap_or("-"));
         let (keys, partition) = (one["keys"].as_u64().unwrap_or_default(), one["partition"].to_string());
         match places.iter_mut().find(|place| (place.0, place.1) == (stage, instance)) {
             Some(place) => {
@@ -154,7 +90,7 @@ fn stages(processor: &str, stages: &[Value]) -> String {
         }
     }
     if places.is_empty() {
-        return format!("{processor} keeps nothing yet\n");
+        return format!("{processor} has no state yet\n");
     }
     let mut table = Table::new(&["STAGE", "KEYS", "INSTANCE", "PARTITIONS"]);
     for (stage, instance, keys, partitions) in places {
@@ -166,8 +102,8 @@ fn stages(processor: &str, stages: &[Value]) -> String {
 fn rows(stage: &str, key: Option<&str>, rows: &[Value]) -> String {
     let Some(first) = rows.first() else {
         return match key {
-            Some(key) => format!("{stage} has nothing for `{key}`\n"),
-            None => format!("{stage} has no such keys\n"),
+            Some(key) => format!("{stage} has no value for key `{key}`\n"),
+            None => format!("{stage} has no matching keys\n"),
         };
     };
     let has_windows = !first["window"].is_null();

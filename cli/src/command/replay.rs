@@ -1,119 +1,96 @@
-//! `replay`: a service handles records again.
-//!
-//! An open end moves the positions of its group back. A range cannot be done so: nothing stops a service at its end. Its
-//! records are copied to the service's retry topic instead, where nobody else sees them.
-//!
-//! * [`projection`]: without a beginning, a processor handles everything again, beside the running one. [`progress`] says how far
-//!   that is, and [`word`] that it may replace what is kept.
+//! `replay`: reprocesses records from a point, or without one rebuilds the state of a processor.
 
 mod progress;
-mod projection;
-mod word;
 
-use std::collections::BTreeMap;
+use operate::offsets::Selection;
+use operate::rebuild::{Rebuild, RebuildReport};
+use operate::replay::{self, RangeReplay};
 
-use records::copy::Copier;
-use records::letters::again;
-use records::partitions::PartitionId;
-use records::read::Range;
-use records::{Point, Reader, Writer};
-use serde_json::json;
-
-use crate::args::{Format, ReplayArgs};
+use self::progress::Progress;
+use crate::args::ReplayArgs;
 use crate::command::Scope;
-use crate::command::offsets::moves::{self, Targets};
-use crate::command::offsets::reset::{chosen, targets};
+use crate::executables::Executables;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::interrupt;
 use crate::plural::counted;
-use crate::site::{Group, Site};
+use crate::reports::{offset_change, options, print};
+use crate::session::Session;
 use crate::table::Table;
 
 pub(crate) fn run(args: &ReplayArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let site = Site::find(scope, &args.endpoints)?;
-    let Some(from) = args.from else { return projection::run(&site, args, scope) };
-    match args.to {
-        None => moves::run(&site, &args.service, args.moving, scope.terminal, |group| back(&site, group, args, from)),
-        Some(to) => {
-            let group = site.group(&args.service)?;
-            let ranges = ranges(&site, &group, args, from..to)?;
-            let count = if args.moving.dry_run { None } else { Some(send_again(&site, &group, ranges.clone())?) };
-            scope.terminal.result(&report(&group, &ranges, count, args.moving.format));
-            Ok(ExitStatus::Clean)
+    let session = Session::open(scope, &args.endpoints)?;
+    let (context, name, terminal) = (&session.context, &args.service, scope.terminal);
+    let selection = Selection { topic: args.topic.as_deref(), partitions: &args.partition };
+    let (options, format) = (options(args.moving, &terminal), args.moving.format);
+    match (args.from, args.to) {
+        (None, _) => rebuild(&session, args, scope)?,
+        (Some(from), None) => {
+            print(&replay::rewind(context, name, selection, from, options)?, offset_change, format, terminal);
+        }
+        (Some(from), Some(to)) => {
+            print(&replay::range(context, name, selection, from..to, options)?, range_text, format, terminal);
         }
     }
+    Ok(ExitStatus::Clean)
 }
 
-/// Where the group goes: back, and never ahead of records that it has not handled.
-fn back(site: &Site, group: &Group, args: &ReplayArgs, from: Point) -> Result<Targets, Failure> {
-    let chosen = chosen(group, args.topic.as_deref(), &args.partition)?;
-    let mut targets = targets(site, group, &chosen, from)?;
-    targets.retain(|partition, target| *target < group.positions[partition].next());
-    Ok(targets)
-}
-
-/// What is handled again. What the service has not handled yet is not: it will be anyway.
-fn ranges(
-    site: &Site,
-    group: &Group,
-    args: &ReplayArgs,
-    points: std::ops::Range<Point>,
-) -> Result<BTreeMap<PartitionId, Range>, Failure> {
-    let retry = group.owner.retry_topic();
-    if site.client.of(&retry)?.is_none() {
-        return Err(Failure::usage(format!(
-            "`{}` cannot handle a range again: it has no topic `{retry}`",
-            group.name()
-        ))
-        .help("give it `on_error: { then: dead_letter }`, or leave out `--to` and replay up to the end"));
+fn rebuild(session: &Session, args: &ReplayArgs, scope: &Scope) -> Result<(), Failure> {
+    let (terminal, options) = (scope.terminal, options(args.moving, &scope.terminal));
+    let (project, topology) = session.checked(terminal)?;
+    let rebuild = Rebuild::plan(&session.context, topology, &args.service)?;
+    for warning in &rebuild.warnings {
+        terminal.say(&format!("warning: {warning}"));
     }
-    let chosen = chosen(group, args.topic.as_deref(), &args.partition)?;
-    let (from, to) = (targets(site, group, &chosen, points.start)?, targets(site, group, &chosen, points.end)?);
-    let ranges = from.into_iter().map(|(partition, from)| {
-        let to = to[&partition].min(group.positions[&partition].next());
-        (partition, Range { from: from.min(to), to: Some(to) })
-    });
-    Ok(ranges.collect())
-}
-
-/// Copies the records of the ranges to the retry topic, and says how many there were.
-fn send_again(site: &Site, group: &Group, ranges: BTreeMap<PartitionId, Range>) -> Result<usize, Failure> {
-    let mut count = 0;
-    let retry = group.owner.retry_topic();
-    interrupt::block_on(async {
-        let mut copier = Copier::new(Reader::open(&site.cluster, ranges)?);
-        let writer = Writer::connect(&site.cluster)?;
-        while let Some(batch) = copier.next(|record| Some(again(record, group.name(), &retry))).await? {
-            writer.write(&batch.copies, |_| {}).await?;
-            count += batch.copies.len();
+    if !options.dry_run {
+        session.permit_deletion(terminal)?;
+        rebuild.check(options)?;
+        let question = format!("Rebuild the state of `{}` anyway?", args.service);
+        if !rebuild.warnings.is_empty()
+            && !args.yes
+            && !terminal.confirm(&question, "pass `--yes` to skip the prompt")?
+        {
+            terminal.say("nothing was changed");
+            return Ok(());
         }
-        Ok(())
-    })?;
-    Ok(count)
+    }
+    let executables = Executables::build(project, scope)?;
+    let (program, mut progress) = (executables.program(rebuild.service)?, Progress::new(terminal));
+    let report = rebuild.run(&program, options, |current| progress.update(current))?;
+    print(&report, rebuild_text, args.moving.format, terminal);
+    Ok(())
 }
 
-fn report(group: &Group, ranges: &BTreeMap<PartitionId, Range>, count: Option<usize>, format: Format) -> String {
-    let ranges =
-        ranges.iter().map(|((topic, partition), range)| (topic, partition, range.from, range.to.unwrap_or(range.from)));
-    if format == Format::Json {
-        let partitions = ranges.map(
-            |(topic, partition, from, to)| json!({ "topic": topic, "partition": partition, "from": from, "to": to }),
-        );
-        let partitions: Vec<_> = partitions.collect();
-        let document = json!({
-            "format_version": 1, "service": group.owner.service, "group": group.id(), "dry_run": count.is_none(),
-            "partitions": partitions, "records": count,
-        });
-        return format!("{document:#}\n");
-    }
+fn range_text(report: &RangeReplay) -> String {
     let mut table = Table::new(&["TOPIC", "PARTITION", "FROM", "TO"]);
-    for (topic, partition, from, to) in ranges {
-        table.row(vec![topic.clone(), partition.to_string(), from.to_string(), to.to_string()]);
+    for range in &report.partitions {
+        table.row(vec![range.topic.clone(), range.partition.to_string(), range.from.to_string(), range.to.to_string()]);
     }
-    let what = match count {
-        Some(count) => format!("{} handles {} again", group.name(), counted(count, "record")),
-        None => format!("{} would handle these records again", group.name()),
+    let name = report.service.as_ref().unwrap_or(&report.group);
+    match report.records {
+        Some(count) => format!("copied {} to the retry topic of {name}\n{table}", counted(count, "record")),
+        None => format!("would copy these records to the retry topic of {name}\n{table}"),
+    }
+}
+
+fn rebuild_text(report: &RebuildReport) -> String {
+    let mut table = Table::new(&["STAGE", "ROLE", "TOPIC", "ROWS", "CHANGED", "ADDED", "REMOVED"]);
+    let (name, mut differing, mut moving) = (&report.processor, 0, 0);
+    for diff in &report.topics {
+        differing += diff.changed + diff.added + diff.removed;
+        moving += diff.moving;
+        let counts = [diff.rows, diff.changed, diff.added, diff.removed].map(|count| count.to_string());
+        table.row([&diff.stage, &diff.role, &diff.topic].into_iter().cloned().chain(counts).collect());
+    }
+    let mut text = match (report.replaced, differing) {
+        (Some(count), _) => format!("replaced {} of {name}\n{table}", counted(count, "row")),
+        (None, 0) => format!("the state of {name} matches its source records\n{table}"),
+        (None, _) => format!("would replace {} of {name}\n{table}", counted(differing, "row")),
     };
-    format!("{what}\n{table}")
+    if moving > 0 && report.dry_run {
+        text += &format!("{} kept changing and could not be compared\n", counted(moving, "row"));
+    }
+    match report.skipped {
+        None | Some(0) => text,
+        Some(count) => text + &format!("skipped {}\n", counted(count, "failed record")),
+    }
 }

@@ -10,7 +10,7 @@ use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::interrupt;
-pub(super) use crate::local::progress::{notices, report_changes};
+use crate::local::progress::{notices, report_changes};
 use crate::local::{failed, names, running};
 use crate::project::Project;
 use crate::terminal::Terminal;

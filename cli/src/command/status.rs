@@ -14,7 +14,7 @@ use crate::command::Scope;
 use crate::connect;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-pub(super) use crate::humanize::duration;
+use crate::humanize::duration;
 use crate::interrupt;
 use crate::local::{Endpoints, running};
 use crate::project::Project;

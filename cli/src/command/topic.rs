@@ -1,4 +1,4 @@
-//! `topic`: records of a topic, read and written by hand.
+//! `topic`: reads and writes the records of a topic, and manages its replicas.
 
 mod produce;
 mod replicas;

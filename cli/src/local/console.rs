@@ -17,6 +17,9 @@ pub(crate) const PROCESS: &str = "console";
 /// Its port where nobody asks for another.
 pub(crate) const PORT: u16 = 8090;
 
+/// The environment variable with the access token. An argument would be visible to every user of the machine.
+pub(crate) const TOKEN: &str = "TOPOLOGY_CONSOLE_TOKEN";
+
 /// The port that it would like to have.
 pub(crate) fn port_request() -> PortRequest {
     PortRequest::optional(PROCESS, PORT)

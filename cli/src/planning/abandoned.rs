@@ -16,7 +16,6 @@ use topology::Topology;
 use topology::ir::{FlowTopic, Service};
 use topology::name::GroupId;
 
-use crate::site;
 
 /// How the names of the internal topics end that carry records from one sub-topology to another.
 const SUFFIXES: [&str; 3] = ["-repartition", "-questions", "-answers"];
@@ -124,7 +123,7 @@ impl<'a> Abandoned<'a> {
         committed: &BTreeMap<i32, i64>,
         connection: &Connection,
     ) -> Result<Option<i64>, records::Error> {
-        let cluster = site::cluster(connection);
+        let cluster = operate::context::cluster(connection);
         let partitions = (0..).take(self.partitions as usize).map(|number| (self.topic.to_owned(), number));
         let partitions: Vec<PartitionId> = partitions.collect();
         let bounds = tokio::task::block_in_place(|| Partitions::connect(&cluster, None)?.bounds(&partitions))?;

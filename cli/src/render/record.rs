@@ -1,12 +1,12 @@
 //! A record as one line for people: where it is, when, its key, its value, its headers.
 
+use operate::context::Decoded;
+pub(crate) use operate::text::harmless;
 use records::Record;
 use records::decode::Part;
 use records::headers::Header;
 use records::moment;
 use serde_json::Value;
-
-use crate::site::Decoded;
 
 /// How many bytes of what cannot be read are shown.
 const SHOWN_BYTES: usize = 16;
@@ -37,16 +37,6 @@ pub(crate) fn text(value: &Value) -> String {
         Value::String(text) if !text.is_empty() && !text.contains(char::is_control) => text.clone(),
         other => other.to_string(),
     }
-}
-
-/// A text of somebody else, without what could command a terminal. Its lines stay.
-pub(crate) fn harmless(text: &str) -> String {
-    let harmless = |letter: char| match letter {
-        '\n' => '\n',
-        letter if letter.is_control() => char::REPLACEMENT_CHARACTER,
-        letter => letter,
-    };
-    text.chars().map(harmless).collect()
 }
 
 fn header_text(header: &Header) -> String {

@@ -1,31 +1,32 @@
-//! `aggregates rebuild`: what is kept of aggregates is made anew from their events.
+//! `aggregates rebuild`: rebuilds the state of every aggregate from its events.
 
+use operate::pause::{ChangeOptions, while_inactive};
 use serde_json::{Value, json};
 
-use super::{find, site};
 use crate::args::AggregatesRebuildArgs;
 use crate::command::Scope;
-use crate::command::beside::{Beside, Errand};
-use crate::command::offsets::rest::at_rest;
+use crate::executables::Executables;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
+use crate::plural::counted;
+use crate::session::{self, Session};
 
 pub(crate) fn run(args: &AggregatesRebuildArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let site = site(scope, &args.endpoints, &args.aggregate)?;
-    site.permit_deletion(scope.terminal)?;
-    if let Some(topology) = site.topology() {
-        // The service would wait for a missing changelog.
-        for topic in topology.flow_topics(find(topology, &args.aggregate)?) {
-            site.partitions(topic.name.as_str()).map_err(|failure| failure.help("run `topology apply` first"))?;
-        }
+    let session = Session::open_for_aggregate(scope, &args.endpoints, &args.aggregate)?;
+    session.permit_deletion(scope.terminal)?;
+    let (context, (project, topology)) = (&session.context, session.checked(scope.terminal)?);
+    let service = session::aggregate(topology, &args.aggregate)?;
+    // The service would wait for a missing changelog.
+    for topic in topology.flow_topics(service) {
+        context.partitions(topic.name.as_str()).map_err(|failure| failure.help("run `topology apply` first"))?;
     }
-    let beside = Beside::of(&site, scope, |topology| find(topology, &args.aggregate))?;
-    let group = site.group(&args.aggregate)?;
-    let sum = at_rest(&site, &group, args.restart, scope.terminal, || {
-        let mut sum = Value::Null;
-        beside.ask(Errand::History, &json!({ "rebuild": true }), scope, |answer| sum = answer)?;
-        Ok(sum)
+    let options = ChangeOptions { dry_run: false, restart: args.restart, observer: &scope.terminal };
+    let mut totals = Value::Null;
+    while_inactive(context, &context.group(&args.aggregate)?, options, || {
+        let executables = Executables::build(project, scope)?;
+        executables.program(service)?.history(&context.connection, &json!({ "rebuild": true }), |line| totals = line)
     })?;
-    scope.terminal.say(&format!("made {} anew from {} events", sum["aggregates"], sum["events"]));
+    let (aggregates, events) = (counted(&totals["aggregates"], "aggregate"), counted(&totals["events"], "event"));
+    scope.terminal.say(&format!("rebuilt {aggregates} from {events}"));
     Ok(ExitStatus::Clean)
 }

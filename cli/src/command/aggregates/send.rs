@@ -1,84 +1,75 @@
-//! `aggregates send`: asks one to do something, through any instance that runs.
+//! `aggregates send`: sends a command to an aggregate through any running instance.
 
+use operate::{instance, local};
 use serde_json::Value;
-use ureq::Agent;
 
 use crate::args::AggregatesSendArgs;
-use crate::command::{Scope, down, query};
+use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::local::running;
 use crate::project::Project;
 use crate::render::record::harmless;
+use crate::session;
 
 pub(crate) fn run(args: &AggregatesSendArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     serde_json::from_str::<Value>(&args.command).map_err(|error| {
-        Failure::usage(format!("the command is no JSON: {error}"))
-            .help("write such as '{\"Deposit\": {\"amount\": 500}}'")
+        Failure::usage(format!("the command is not valid JSON: {error}"))
+            .help("for example: '{\"Deposit\": {\"amount\": 500}}'")
     })?;
     let address = match &args.at {
         Some(address) => address.clone(),
-        None => instance(args, scope)?,
+        None => supervised(args, scope)?,
     };
-    let (status, told) = post(args, &address)?;
-    let version = &told["version"];
-    match (told["accepted"].as_bool(), told["error"].as_str()) {
+    let (status, body) = post(args, &address)?;
+    let version = &body["version"];
+    match (body["accepted"].as_bool(), body["error"].as_str()) {
         (Some(true), _) => {
             let id = harmless(&args.id);
-            // Without an id of the sender's, only the same command can have come before.
+            // Without `--command-id`, a duplicate can only be a retry of this same request.
             scope.terminal.say(&match &args.command_id {
-                Some(command) if told["repeated"] == true => format!(
-                    "accepted before: a command `{}` has brought `{id}` to version {version}, and this one has no effect",
+                Some(command) if body["repeated"] == true => format!(
+                    "already accepted: command `{}` brought `{id}` to version {version}; this duplicate has no effect",
                     harmless(command)
                 ),
                 _ => format!("accepted: `{id}` is at version {version}"),
             });
             Ok(ExitStatus::Clean)
         }
-        (Some(false), Some(reason)) if version.is_null() => Err(Failure::findings(harmless(reason))
-            .help(format!("`topology dlq show {}` has it, if dead letters are kept", args.aggregate))),
-        (Some(false), Some(reason)) => {
-            Err(Failure::findings(format!("refused: {}", harmless(reason))).help(format!("it is at version {version}")))
-        }
-        (_, error) => {
-            let why = error.map_or_else(|| format!("{address} answers with status {status}"), harmless);
-            let failure = if status < 500 { Failure::usage(why) } else { Failure::world(why) };
-            Err(match told["help"].as_str() {
-                Some(help) => failure.help(harmless(help)),
-                None => failure,
-            })
-        }
+        (Some(false), Some(reason)) if version.is_null() => Err(Failure::findings(harmless(reason)).help(format!(
+            "if the aggregate has a dead-letter queue, `topology dlq show {}` shows the command",
+            args.aggregate
+        ))),
+        (Some(false), Some(reason)) => Err(Failure::findings(format!("rejected: {}", harmless(reason)))
+            .help(format!("the aggregate is at version {version}"))),
+        _ if status < 500 => Err(instance::error_response(Failure::usage, &address, status, &body)),
+        _ => Err(instance::error_response(Failure::world, &address, status, &body)),
     }
 }
 
 /// The address of an instance that `up` runs.
-fn instance(args: &AggregatesSendArgs, scope: &Scope) -> Result<String, Failure> {
+fn supervised(args: &AggregatesSendArgs, scope: &Scope) -> Result<String, Failure> {
     let project = Project::load(&scope.global)?;
-    down::is_meant(&project, scope)?;
+    running::check_environment(&project, &scope.global)?;
     if let Some(topology) = &project.topology {
-        super::find(topology, &args.aggregate)?;
+        session::aggregate(topology, &args.aggregate)?;
     }
     let state = running::state(&project)?;
-    state.and_then(|state| query::address(&state, &args.aggregate)).ok_or_else(|| {
-        Failure::world(format!("`{}` does not run", args.aggregate))
-            .help("`topology up` starts it, and `--at` names an instance elsewhere")
+    state.and_then(|state| local::addresses(&state, &args.aggregate).into_iter().next()).ok_or_else(|| {
+        Failure::world(format!("`{}` is not running", args.aggregate))
+            .help("start it with `topology up`, or pass `--at` to use an instance elsewhere")
     })
 }
 
 fn post(args: &AggregatesSendArgs, address: &str) -> Result<(u16, Value), Failure> {
-    let agent: Agent = Agent::config_builder().http_status_as_error(false).proxy(None).build().into();
     let version = args.expect.map(|version| version.to_string());
     let parameters = [("key", Some(&args.id)), ("id", args.command_id.as_ref()), ("version", version.as_ref())];
-    let mut request = agent.post(format!("http://{address}/commands")).content_type("application/json");
+    let mut request = instance::agent().post(format!("http://{address}/commands")).content_type("application/json");
     for (name, value) in parameters {
         request = request.query_pairs(value.map(|value| (name, value.as_str())));
     }
-    let silent = |error: ureq::Error| {
-        Failure::world(format!("nobody answers at {address}"))
-            .because(&error)
-            .help("`topology status` says what runs, and where")
-    };
-    let mut answer = request.send(args.command.as_str()).map_err(silent)?;
-    let text = answer.body_mut().read_to_string().map_err(silent)?;
-    Ok((answer.status().as_u16(), serde_json::from_str(&text).unwrap_or_default()))
+    let silent = |error| instance::unreachable(address, &error);
+    let mut response = request.send(args.command.as_str()).map_err(silent)?;
+    let text = response.body_mut().read_to_string().map_err(silent)?;
+    Ok((response.status().as_u16(), serde_json::from_str(&text).unwrap_or_default()))
 }

@@ -1,58 +1,163 @@
-//! What can be done from the pages: each is a command, which runs as a process of its own, just as it is shown.
+//! Plans and runs the actions of the console through `operate`, and shows the equivalent command line.
 
-use std::process::{Command, Stdio};
-use std::sync::mpsc;
+use std::fmt::Display;
+use std::str::FromStr;
+use std::sync::{Mutex, mpsc};
 use std::thread;
 use std::time::Duration;
 
 use console::{Action, Actor};
+use launch::supervisor;
+use operate::dlq::{DeadLetterQueue, DlqFilter, DlqReplayOptions};
+use operate::event::{Event, Observer};
+use operate::offsets::{self, Selection};
+use operate::pause::ChangeOptions;
+use operate::replicas::{self, ReplicaOperation};
+use records::Place;
 
-use super::copying::Copying;
-use super::{GONE, Running, lock};
-use crate::local::cluster::this_program;
+use super::reassignment::Reassignment;
+use super::{Backend, UP_EXITED, lock};
+use crate::failure::Failure;
 use crate::local::names;
 use crate::shell::quoted;
+use crate::{args, events, interrupt, planning, reports};
 
-/// How long somebody waits for a reassignment, which may be over soon.
-const BEGINNING: Duration = Duration::from_secs(3);
+/// How long a request waits for a reassignment before it continues in the background.
+const REASSIGNMENT_WAIT: Duration = Duration::from_secs(3);
 
-const UNDER_WAY: &str = "Partitions are on their way. The page of brokers shows how far they are, and can cancel it. As long as this \
-                         console runs, a throttle is lifted once they have arrived, and the overview tells if they do not.";
+const IN_PROGRESS: &str = "The reassignment is in progress. The Brokers page shows its progress and can cancel it. While \
+                           this console runs, it removes any throttle on completion and reports a failure on the overview.";
 
-impl Actor for Running {
-    fn command(&self, action: &Action) -> String {
-        let words = self.words(action, &[]);
-        format!("topology {}", words.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" "))
-    }
+/// Whether an action is carried out.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Mode {
+    DryRun,
+    Execute,
+}
 
-    fn plan(&self, action: &Action) -> Result<String, String> {
-        let Action::Restart { process } = action else { return self.run(&self.words(action, &["--dry-run"])) };
-        let processes = names::running(&self.state().ok_or(GONE)?);
-        match names::meant(&processes, process) {
-            meant if meant.is_empty() => Err(format!("`topology up` runs no `{process}`")),
-            meant => Ok(format!("{} would end and begin again", meant.join(", "))),
+/// The output of an action so far.
+#[derive(Debug, Default)]
+struct Transcript(Mutex<String>);
+
+impl Observer for Transcript {
+    fn notify(&self, event: Event<'_>) {
+        for (verb, text) in events::lines(event) {
+            lock(&self.0).push_str(format!("{verb} {text}\n").trim_start_matches(' '));
         }
-    }
-
-    fn act(&self, action: &Action) -> Result<String, String> {
-        let command = self.program(&self.words(action, &[]))?;
-        if matches!(action, Action::Reassign { .. } | Action::Cancel { .. }) {
-            *lock(&self.copying) = Copying::Nothing;
-        }
-        let (done, finished) = mpsc::channel();
-        thread::spawn(move || drop(done.send(said(command))));
-        // Copying may take days, and whoever has confirmed it does not wait for that.
-        let patience = if matches!(action, Action::Reassign { .. }) { BEGINNING } else { Duration::MAX };
-        finished.recv_timeout(patience).unwrap_or_else(|_| {
-            *lock(&self.copying) = Copying::UnderWay(finished);
-            Ok(UNDER_WAY.to_owned())
-        })
     }
 }
 
-impl Running {
-    /// The words of a command. Names are the last ones, so that none is taken for an option.
-    fn words(&self, action: &Action, options: &[&str]) -> Vec<String> {
+impl Actor for Backend {
+    fn command(&self, action: &Action) -> String {
+        format!("topology {}", self.arguments(action).iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" "))
+    }
+
+    fn plan(&self, action: &Action) -> Result<String, String> {
+        self.transcribe(action, Mode::DryRun)
+    }
+
+    fn act(&self, action: &Action) -> Result<String, String> {
+        self.transcribe(action, Mode::Execute)
+    }
+}
+
+impl Backend {
+    /// Runs an action, and returns its events followed by its report or its failure.
+    fn transcribe(&self, action: &Action, mode: Mode) -> Result<String, String> {
+        // If the manifest has errors now, its last valid version stays in use.
+        drop(self.reload());
+        let transcript = Transcript::default();
+        let result = self.run(action, mode, &transcript);
+        let output = |end: &str| format!("{}{end}", lock(&transcript.0)).trim().to_owned();
+        result.map(|report| output(&report)).map_err(|failure| output(&failure.render(false)))
+    }
+
+    fn run(&self, action: &Action, mode: Mode, transcript: &Transcript) -> Result<String, Failure> {
+        let (loaded, dry_run) = (self.loaded(), mode == Mode::DryRun);
+        let context = &loaded.session.context;
+        let (operation, topic) = match action {
+            Action::Move { group, to } => {
+                let options = ChangeOptions { dry_run, restart: true, observer: transcript };
+                let change = offsets::reset(context, group, Selection::default(), parse("position", to)?, options)?;
+                return Ok(reports::offset_change(&change));
+            }
+            Action::Replay { service, letter } => {
+                let record: Option<Place> = letter.as_ref().map(|letter| parse("record", letter)).transpose()?;
+                let filter = DlqFilter { records: record.as_slice(), kinds: &[] };
+                let options = DlqReplayOptions { filter, again: false, dry_run };
+                return Ok(reports::dlq_replay(&DeadLetterQueue::open(context, service)?.replay(options, transcript)?));
+            }
+            Action::Restart { process } => return self.restart(process, mode, transcript),
+            Action::Elect { topic } => (ReplicaOperation::Elect, topic),
+            Action::Cancel { topic } => (ReplicaOperation::Cancel, topic),
+            Action::Reassign { topic, brokers, throttle } => {
+                let brokers = brokers.iter().flat_map(|ids| ids.split(',')).map(|id| parse("broker id", id));
+                let throttle =
+                    throttle.as_ref().map(|size| args::size(size).map_err(|why| invalid("throttle", size, why)));
+                let throttle = throttle.transpose()?.map(|bytes| bytes as u64);
+                (ReplicaOperation::Reassign { brokers: brokers.collect::<Result<_, _>>()?, throttle }, topic)
+            }
+        };
+        self.change_replicas(&operation, topic.as_ref(), mode, transcript)
+    }
+
+    fn restart(&self, name: &str, mode: Mode, transcript: &Transcript) -> Result<String, Failure> {
+        let running = self.state().zip(self.loaded().session.context.folder.clone());
+        let (state, folder) = running.ok_or_else(|| Failure::world(UP_EXITED))?;
+        let processes = names::meant(&names::running(&state), name);
+        if processes.is_empty() {
+            return Err(Failure::usage(format!("`topology up` runs no process named `{name}`")));
+        }
+        if mode == Mode::DryRun {
+            return Ok(format!("would restart {}", processes.join(", ")));
+        }
+        operate::local::control(&folder, supervisor::Action::Restart, &processes, transcript).map(|_| String::new())
+    }
+
+    fn change_replicas(
+        &self,
+        operation: &ReplicaOperation,
+        topic: Option<&String>,
+        mode: Mode,
+        transcript: &Transcript,
+    ) -> Result<String, Failure> {
+        let loaded = self.loaded();
+        let connection = loaded.session.context.connection.clone();
+        if mode == Mode::Execute && !matches!(operation, ReplicaOperation::Elect) {
+            *lock(&self.reassignment) = Reassignment::Idle;
+        }
+        let mut plan = operation.plan(&connection, &topic.into_iter().cloned().collect())?;
+        if plan.is_empty() {
+            let notices: String = plan.notices.iter().map(|notice| format!("{notice}\n")).collect();
+            return Ok(notices + operation.nothing_to_do());
+        }
+        if plan.throttle().is_some() {
+            interrupt::block_on(async { Ok(provision::note_replaced_throttles(&connection, &mut plan).await?) })?;
+        }
+        let plan = loaded.session.target.label(plan);
+        lock(&transcript.0).push_str(&plan.to_text(false));
+        if plan.is_blocked() {
+            return Err(planning::blocked(&plan));
+        }
+        if mode == Mode::DryRun {
+            return Ok(String::new());
+        }
+        let (sender, result) = mpsc::channel();
+        thread::spawn(move || {
+            let applied = replicas::apply(&connection, &plan);
+            drop(sender.send(applied.map(|report| format!("{} of {} steps done", report.done(), report.steps.len()))));
+        });
+        // Copying replicas can take days.
+        let wait =
+            if matches!(operation, ReplicaOperation::Reassign { .. }) { REASSIGNMENT_WAIT } else { Duration::MAX };
+        result.recv_timeout(wait).unwrap_or_else(|_| {
+            *lock(&self.reassignment) = Reassignment::Running(result);
+            Ok(IN_PROGRESS.to_owned())
+        })
+    }
+
+    /// The arguments of the equivalent command. Names come last, so that none is parsed as an option.
+    fn arguments(&self, action: &Action) -> Vec<String> {
         let (command, given, names): (&[&str], Vec<String>, Vec<&str>) = match action {
             Action::Move { group, to } => (&["offsets", "reset", "--restart"], vec![format!("--to={to}")], vec![group]),
             Action::Restart { process } => (&["restart"], Vec::new(), vec![process]),
@@ -74,36 +179,20 @@ impl Running {
                 (command, Vec::new(), topic.iter().map(String::as_str).collect())
             }
         };
-        let mut words: Vec<String> = command.iter().chain(options).map(|word| (*word).to_owned()).collect();
+        let mut words: Vec<String> = command.iter().map(|word| (*word).to_owned()).collect();
         words.extend(given);
-        words.extend(self.declared().environment.iter().map(|environment| format!("--env={}", environment.name)));
+        words.extend(self.loaded().environment.iter().map(|environment| format!("--env={}", environment.name)));
         words.extend(self.endpoints.bootstrap_servers.iter().map(|servers| format!("--bootstrap-servers={servers}")));
         words.extend(names.iter().any(|name| name.starts_with('-')).then(|| "--".to_owned()));
         words.extend(names.into_iter().map(str::to_owned));
         words
     }
-
-    fn run(&self, words: &[String]) -> Result<String, String> {
-        said(self.program(words)?)
-    }
-
-    /// This program with these words.
-    fn program(&self, words: &[String]) -> Result<Command, String> {
-        let program = this_program().map_err(|failure| failure.sentence())?;
-        let mut command = Command::new(program);
-        command.args(words).stdin(Stdio::null()).env("NO_COLOR", "1");
-        // Where the console passes over a cluster and a registry that the shell names, so does the command.
-        command.env_remove("TOPOLOGY_BOOTSTRAP_SERVERS").env_remove("TOPOLOGY_SCHEMA_REGISTRY_URL");
-        command.envs(self.endpoints.registry_url.iter().map(|url| ("TOPOLOGY_SCHEMA_REGISTRY_URL", url)));
-        command.envs(self.global.manifest.iter().map(|manifest| ("TOPOLOGY_MANIFEST", manifest)));
-        Ok(command)
-    }
 }
 
-/// Runs a command and gives what it says; as an error where it fails.
-fn said(mut command: Command) -> Result<String, String> {
-    let output = command.output().map_err(|error| format!("the command could not be started: {error}"))?;
-    let said = [output.stderr, output.stdout].concat();
-    let said = String::from_utf8_lossy(&said).trim().to_owned();
-    if output.status.success() { Ok(said) } else { Err(said) }
+fn parse<T: FromStr<Err: Display>>(kind: &str, text: &str) -> Result<T, Failure> {
+    text.parse().map_err(|error| invalid(kind, text, error))
+}
+
+fn invalid(kind: &str, text: &str, why: impl Display) -> Failure {
+    Failure::usage(format!("`{text}` is not a valid {kind}: {why}"))
 }

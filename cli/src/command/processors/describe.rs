@@ -1,47 +1,48 @@
 //! `processors describe`: the internal topics of a processor, and its watermarks.
 
+use operate::context::ClusterContext;
 use serde_json::json;
 use topology::ir::{FlowRole, FlowTopic};
 
-use super::Keeper;
+use super::DeclaredProcessor;
 use super::watermarks::{self, Watermark};
 use crate::args::{FlowFormat, ProcessorsDescribeArgs};
 use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::site::Site;
+use crate::session::Session;
 use crate::table::Table;
 
-/// A topic that a processor has for itself, as the cluster has it.
-struct Own {
+/// An internal topic of a processor, and its size.
+struct InternalTopic {
     topic: String,
     role: FlowRole,
     stage: String,
-    /// How many partitions it has; none if the cluster does not have it yet.
+    /// The number of partitions; `None` if the topic does not exist yet.
     partitions: Option<usize>,
     records: i64,
 }
 
 pub(crate) fn run(args: &ProcessorsDescribeArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let site = Site::find(scope, &args.endpoints)?;
-    let keeper = Keeper::find(&site, &args.processor)?;
-    let own = own(&site, &keeper)?;
-    let watermarks = || watermarks::observe(&site, &keeper, args, scope);
+    let context = Session::open(scope, &args.endpoints)?.context;
+    let declared = DeclaredProcessor::find(&context, &args.processor)?;
+    let internal = internal(&context, &declared)?;
+    let watermarks = || watermarks::observe(&context, &declared, args, scope);
     scope.terminal.result(&match args.format {
-        FlowFormat::Json => document(&keeper, &own, &watermarks()?),
-        FlowFormat::Human => text(&keeper, &own) + &watermarks::text(&watermarks()?),
-        FlowFormat::Mermaid => picture(&keeper, &own),
+        FlowFormat::Json => document(&declared, &internal, &watermarks()?),
+        FlowFormat::Human => text(&declared, &internal) + &watermarks::text(&watermarks()?),
+        FlowFormat::Mermaid => diagram(&declared, &internal),
     });
     Ok(ExitStatus::Clean)
 }
 
-fn own(site: &Site, keeper: &Keeper<'_>) -> Result<Vec<Own>, Failure> {
-    let Some(processor) = keeper.service.processor() else { return Ok(Vec::new()) };
-    let found = keeper.topics.iter().map(|topic| {
-        let numbers = site.client.of(topic.name.as_str())?;
+fn internal(context: &ClusterContext, declared: &DeclaredProcessor<'_>) -> Result<Vec<InternalTopic>, Failure> {
+    let Some(processor) = declared.service.processor() else { return Ok(Vec::new()) };
+    let found = declared.topics.iter().map(|topic| {
+        let numbers = context.client.of(topic.name.as_str())?;
         let partitions: Vec<_> = numbers.iter().flatten().map(|number| (topic.name.to_string(), *number)).collect();
-        let bounds = site.client.bounds(&partitions)?;
-        Ok(Own {
+        let bounds = context.client.bounds(&partitions)?;
+        Ok(InternalTopic {
             topic: topic.name.to_string(),
             role: topic.role,
             stage: processor.stage(topic.role.stage()).name.to_string(),
@@ -52,17 +53,17 @@ fn own(site: &Site, keeper: &Keeper<'_>) -> Result<Vec<Own>, Failure> {
     found.collect()
 }
 
-fn text(keeper: &Keeper<'_>, own: &[Own]) -> String {
-    let name = &keeper.service.name;
-    if own.is_empty() {
-        return format!("{name} keeps nothing and has no topics for itself\n");
+fn text(declared: &DeclaredProcessor<'_>, internal: &[InternalTopic]) -> String {
+    let name = &declared.service.name;
+    if internal.is_empty() {
+        return format!("{name} is stateless and has no internal topics\n");
     }
-    let mut table = Table::new(&["STAGE", "", "TOPIC", "PARTITIONS", "OFFSETS"]);
-    for one in own {
+    let mut table = Table::new(&["STAGE", "ROLE", "TOPIC", "PARTITIONS", "OFFSETS"]);
+    for one in internal {
         let partitions = one.partitions.map_or_else(|| "missing".to_owned(), |count| count.to_string());
         table.row(vec![
             one.stage.clone(),
-            verb(one.role).to_owned(),
+            role_label(one.role).to_owned(),
             one.topic.clone(),
             partitions,
             one.records.to_string(),
@@ -71,42 +72,42 @@ fn text(keeper: &Keeper<'_>, own: &[Own]) -> String {
     table.to_string()
 }
 
-fn document(keeper: &Keeper<'_>, own: &[Own], watermarks: &[Watermark]) -> String {
-    let topics = own.iter().map(|one| {
+fn document(declared: &DeclaredProcessor<'_>, internal: &[InternalTopic], watermarks: &[Watermark]) -> String {
+    let topics = internal.iter().map(|one| {
         json!({
-            "topic": one.topic, "stage": one.stage, "role": word(one.role),
+            "topic": one.topic, "stage": one.stage, "role": role_name(one.role),
             "partitions": one.partitions, "offsets": one.records,
         })
     });
     let topics: Vec<_> = topics.collect();
-    let document = json!({ "format_version": 1, "processor": keeper.service.name.as_str(), "topics": topics, "watermarks": watermarks });
+    let document = json!({ "format_version": 1, "processor": declared.service.name.as_str(), "topics": topics, "watermarks": watermarks });
     format!("{document:#}\n")
 }
 
-/// The flow with the sizes of its own topics.
-fn picture(keeper: &Keeper<'_>, own: &[Own]) -> String {
+/// A diagram of the flow with the sizes of its internal topics.
+fn diagram(declared: &DeclaredProcessor<'_>, internal: &[InternalTopic]) -> String {
     let about = |topic: &FlowTopic| {
-        let found = own.iter().find(|one| one.topic == topic.name.as_str());
+        let found = internal.iter().find(|one| one.topic == topic.name.as_str());
         match found.and_then(|one| Some((one.partitions?, one.records))) {
             Some((partitions, records)) => format!("{partitions} partitions, {records} offsets"),
             None => "missing".to_owned(),
         }
     };
-    topology::graph::flow(keeper.topology, keeper.service, about).map(|graph| graph.mermaid()).unwrap_or_default()
+    topology::graph::flow(declared.topology, declared.service, about).map(|graph| graph.mermaid()).unwrap_or_default()
 }
 
-/// What a stage does with a topic, for people.
-fn verb(role: FlowRole) -> &'static str {
+/// The role of a topic in text output.
+fn role_label(role: FlowRole) -> &'static str {
     match role {
-        FlowRole::Changelog(_) | FlowRole::References(_) => "keeps",
-        FlowRole::Repartition(_) => "hands on",
-        FlowRole::Questions(_) => "asks",
-        FlowRole::Answers(_) => "answers",
+        FlowRole::Changelog(_) | FlowRole::References(_) => "changelog",
+        FlowRole::Repartition(_) => "repartition",
+        FlowRole::Questions(_) => "subscription",
+        FlowRole::Answers(_) => "response",
     }
 }
 
-/// The same, for scripts.
-fn word(role: FlowRole) -> &'static str {
+/// The role of a topic in JSON output.
+fn role_name(role: FlowRole) -> &'static str {
     match role {
         FlowRole::Changelog(_) | FlowRole::References(_) => "changelog",
         FlowRole::Repartition(_) => "repartition",

@@ -1,78 +1,84 @@
-//! `processors reset`: a processor forgets what it keeps, and begins anew.
+//! `processors reset`: deletes the state of a processor and rewinds its offsets.
 
+use operate::context::{ClusterContext, Group};
+use operate::offsets::{self, OffsetChange, Offsets, Selection};
+use operate::pause::while_inactive;
 use provision::Desired;
-use records::partitions::PartitionId;
-use records::positions::Position;
+use records::Point;
+use serde::Serialize;
 use topology::name::TopicName;
 
-use super::Keeper;
-use crate::args::{Format, ProcessorsResetArgs};
+use super::DeclaredProcessor;
+use crate::args::ProcessorsResetArgs;
 use crate::command::Scope;
-use crate::command::offsets::moves::{self, Targets};
-use crate::command::offsets::reset::{chosen, targets};
-use crate::command::offsets::rest::at_rest;
-use crate::connect;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::interrupt;
-use crate::site::{Group, Site};
+use crate::session::Session;
+use crate::{interrupt, reports};
+
+#[derive(Serialize)]
+struct ResetReport<'a> {
+    #[serde(flatten)]
+    change: OffsetChange,
+    /// The internal topics that were recreated.
+    emptied: Vec<&'a str>,
+}
 
 pub(crate) fn run(args: &ProcessorsResetArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let site = Site::find(scope, &args.endpoints)?;
-    let keeper = Keeper::find(&site, &args.processor)?;
-    if keeper.service.is_aggregate() {
-        let name = &args.processor;
-        return Err(Failure::usage(format!("`{name}` is an aggregate: it would decide about all commands again"))
-            .help(format!("`topology aggregates rebuild {name}` makes what it keeps anew from its events")));
+    let session = Session::open(scope, &args.endpoints)?;
+    let (context, name, terminal) = (&session.context, &args.processor, scope.terminal);
+    let declared = DeclaredProcessor::find(context, name)?;
+    if declared.service.is_aggregate() {
+        return Err(Failure::usage(format!("`{name}` is an aggregate: a reset would execute every command again"))
+            .help(format!("`topology aggregates rebuild {name}` rebuilds its state from its events")));
     }
-    let topics: Vec<TopicName> = keeper.topics.iter().map(|topic| topic.name.clone()).collect();
-    let group = site.group(&args.processor)?;
-    let planned = beginnings(&site, &group, &topics, args)?;
-    if args.moving.dry_run {
-        scope.terminal.result(&report(&group, &planned, &topics, args));
-        return Ok(ExitStatus::Clean);
+    let topics: Vec<TopicName> = declared.topics.iter().map(|topic| topic.name.clone()).collect();
+    let (group, options) = (context.group(name)?, reports::options(args.moving, &terminal));
+    let mut change = OffsetChange::new(&group, &start_offsets(context, &group, &topics, args.to)?, options);
+    if !options.dry_run {
+        session.permit_deletion(terminal)?;
+        let question = format!("Delete the state of `{name}` ({} topics)?", topics.len());
+        if !topics.is_empty() && !args.yes && !terminal.confirm(&question, "pass `--yes` to delete without a prompt")? {
+            terminal.say("nothing was changed");
+            return Ok(ExitStatus::Clean);
+        }
+        let desired = Desired::of(declared.topology);
+        change = while_inactive(context, &group, options, || {
+            let incomplete = |failure: Failure| {
+                failure
+                    .help("run the command again before the processor starts: its state and offsets are inconsistent")
+            };
+            let recreate = async { Ok(provision::make_anew(&context.connection, &desired, &topics).await) };
+            interrupt::block_on(recreate)?.map_err(|error| incomplete(error.into()))?;
+            let group = context.group(name).map_err(incomplete)?;
+            let offsets = start_offsets(context, &group, &topics, args.to).map_err(incomplete)?;
+            offsets::commit(context, &group, &offsets).map_err(incomplete)?;
+            Ok(OffsetChange::new(&group, &offsets, options))
+        })?;
     }
-    site.permit_deletion(scope.terminal)?;
-    let question = format!("Delete all that `{}` keeps ({} topics)?", args.processor, topics.len());
-    if !topics.is_empty() && !args.yes && !scope.terminal.confirm(&question, "`--yes` deletes without asking")? {
-        scope.terminal.say("nothing was changed");
-        return Ok(ExitStatus::Clean);
-    }
-    let desired = Desired::of(keeper.topology);
-    let done = at_rest(&site, &group, args.moving.restart, scope.terminal, || {
-        let half_done = |failure: Failure| {
-            failure.help("run the command again before the processor starts: what it keeps and where it reads do not belong together now")
-        };
-        let made = interrupt::block_on(async { Ok(provision::make_anew(&site.connection, &desired, &topics).await) })?;
-        made.map_err(|error| half_done(connect::failed(&error)))?;
-        let group = site.group(&args.processor).map_err(half_done)?;
-        let targets = beginnings(&site, &group, &topics, args).map_err(half_done)?;
-        moves::commit(&site, &group, &targets).map_err(half_done)?;
-        Ok(report(&group, &targets, &topics, args))
-    })?;
-    scope.terminal.result(&done);
+    let report = ResetReport { change, emptied: topics.iter().map(TopicName::as_str).collect() };
+    reports::print(&report, text, args.moving.format, terminal);
     Ok(ExitStatus::Clean)
 }
 
-/// Where it begins: in its sources as it is told, and in what it hands on to itself at the first record.
-fn beginnings(site: &Site, group: &Group, own: &[TopicName], args: &ProcessorsResetArgs) -> Result<Targets, Failure> {
-    let mut beginnings = targets(site, group, &chosen(group, None, &[])?, args.to)?;
-    let is_own = |(topic, _): &PartitionId| own.iter().any(|name| name.as_str() == topic);
-    // Without a commit it begins at the first record anyway.
-    let of_own =
-        group.positions.iter().filter(|(partition, position)| is_own(partition) && position.committed.is_some());
-    let first = |position: &Position| position.bounds.first;
-    beginnings.extend(of_own.map(|(partition, position)| (partition.clone(), first(position))));
-    Ok(beginnings)
+/// The offsets to start from: `to` in the source topics, and the log start offset in the internal topics.
+fn start_offsets(
+    context: &ClusterContext,
+    group: &Group,
+    internal: &[TopicName],
+    to: Point,
+) -> Result<Offsets, Failure> {
+    let mut offsets = Selection::default().resolve(context, group, to)?;
+    for (partition @ (topic, _), position) in &group.positions {
+        // Without a committed offset, the processor starts at the first record anyway.
+        if position.committed.is_some() && internal.iter().any(|name| name.as_str() == topic) {
+            offsets.insert(partition.clone(), position.bounds.first);
+        }
+    }
+    Ok(offsets)
 }
 
-fn report(group: &Group, targets: &Targets, topics: &[TopicName], args: &ProcessorsResetArgs) -> String {
-    if args.moving.format == Format::Json {
-        let mut document = moves::document(group, targets, args.moving.dry_run);
-        document["emptied"] = topics.iter().map(TopicName::as_str).collect();
-        return format!("{document:#}\n");
-    }
-    let verb = if args.moving.dry_run { "would be emptied" } else { "emptied" };
-    let emptied = topics.iter().map(|topic| format!("{verb}: {topic}\n"));
-    emptied.collect::<String>() + &moves::text(group, targets, args.moving.dry_run)
+fn text(ResetReport { change, emptied }: &ResetReport<'_>) -> String {
+    let verb = if change.dry_run { "would be emptied" } else { "emptied" };
+    emptied.iter().map(|topic| format!("{verb}: {topic}\n")).collect::<String>() + &reports::offset_change(change)
 }

@@ -4,18 +4,18 @@
 
 use std::time::Duration;
 
+use operate::context::ClusterContext;
+use operate::local;
 use records::moment;
 use serde::{Deserialize, Serialize};
 use ureq::Agent;
 
-use super::Keeper;
+use super::DeclaredProcessor;
 use crate::args::ProcessorsDescribeArgs;
-use crate::command::{Scope, query};
+use crate::command::Scope;
 use crate::failure::Failure;
-use crate::local::running;
 use crate::project;
 use crate::render::record::harmless;
-use crate::site::Site;
 use crate::table::Table;
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
@@ -52,15 +52,17 @@ struct Readiness {
 
 /// The watermarks that instances report, in the order of the flow. Says on stderr why any may be missing.
 pub(super) fn observe(
-    site: &Site,
-    keeper: &Keeper<'_>,
+    context: &ClusterContext,
+    declared: &DeclaredProcessor<'_>,
     args: &ProcessorsDescribeArgs,
     scope: &Scope,
 ) -> Result<Vec<Watermark>, Failure> {
-    let Some(processor) = keeper.service.processor() else { return Ok(Vec::new()) };
-    let addresses = if args.at.is_empty() { supervised(site, keeper, args, scope)? } else { args.at.clone() };
+    let Some(processor) = declared.service.processor() else { return Ok(Vec::new()) };
+    let addresses = if args.at.is_empty() { supervised(context, declared, args, scope)? } else { args.at.clone() };
     if addresses.is_empty() && processor.has_state() {
-        scope.terminal.say("no watermarks: `up` runs no instance on this cluster; `--at HOST:PORT` asks one elsewhere");
+        scope.terminal.say(
+            "no watermarks: `up` runs no instance on this cluster; pass `--at HOST:PORT` to query another instance",
+        );
     }
     let mut watermarks = Vec::new();
     for address in addresses {
@@ -82,7 +84,7 @@ pub(super) fn observe(
             Err(error) => {
                 return Err(Failure::world(format!("no instance of `{}` answers at {address}", args.processor))
                     .because(&error)
-                    .help("name the HTTP port of an instance, which its TOPOLOGY_HTTP_LISTEN sets"));
+                    .help("pass the address that the instance has in TOPOLOGY_HTTP_LISTEN"));
             }
         }
     }
@@ -93,18 +95,18 @@ pub(super) fn observe(
 
 /// The instances that `up` runs, unless the command is about another cluster than theirs.
 fn supervised(
-    site: &Site,
-    keeper: &Keeper<'_>,
+    context: &ClusterContext,
+    declared: &DeclaredProcessor<'_>,
     args: &ProcessorsDescribeArgs,
     scope: &Scope,
 ) -> Result<Vec<String>, Failure> {
-    let Some(project) = site.project().filter(|_| args.endpoints.bootstrap_servers.is_none()) else {
+    let Some(folder) = context.folder.as_ref().filter(|_| args.endpoints.bootstrap_servers.is_none()) else {
         return Ok(Vec::new());
     };
-    let environment = project::environment(keeper.topology, &scope.global)?;
-    let state = running::state(project)?;
+    let environment = project::environment(declared.topology, &scope.global)?;
+    let state = local::state(folder)?;
     let state = state.filter(|state| state.environment == environment.name.as_str());
-    Ok(state.map(|state| query::addresses(&state, &args.processor)).unwrap_or_default())
+    Ok(state.map(|state| local::addresses(&state, &args.processor)).unwrap_or_default())
 }
 
 fn ask(address: &str) -> Result<Readiness, ureq::Error> {

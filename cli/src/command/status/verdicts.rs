@@ -8,7 +8,7 @@ use launch::status::Status;
 use serde::Deserialize;
 use ureq::Agent;
 
-use crate::command::console::TOKEN;
+use crate::local::console::TOKEN;
 use crate::local::console::PROCESS;
 
 /// `status` omits the column rather than wait longer.

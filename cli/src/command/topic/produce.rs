@@ -1,38 +1,41 @@
-//! `topic produce`: records written by hand, checked before the first one leaves.
+//! `topic produce`: writes records, after validating all of them.
 
 mod draft;
 
+use operate::context::{ClusterContext, no_partition};
 use records::{NewRecord, Place, Writer};
 use serde_json::json;
 
-use self::draft::{Sides, drafts};
+use self::draft::{RecordEncoders, drafts};
 use crate::args::{Format, ProduceArgs};
 use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::interrupt;
-use crate::site::{Site, no_partition};
+use crate::session::Session;
 use crate::terminal::Terminal;
 
 pub(crate) fn run(args: &ProduceArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let site = Site::find(scope, &args.endpoints)?;
-    let partitions = site.partitions(&args.topic)?;
+    let context = Session::open(scope, &args.endpoints)?.context;
+    let partitions = context.partitions(&args.topic)?;
     if let Some(unknown) = args.partition.filter(|wanted| !partitions.contains(wanted)) {
         return Err(no_partition(&args.topic, unknown, partitions.len()));
     }
-    let sides = Sides::of(&site, &args.topic)?;
-    let drafts = drafts(args, &sides)?;
-    let records: Vec<NewRecord> = drafts.iter().map(|draft| draft.encoded(args, &sides)).collect::<Result<_, _>>()?;
-    let takes_null = site.declared(&args.topic).is_none_or(|topic| topic.tombstones);
+    let encoders = RecordEncoders::of(&context, &args.topic)?;
+    let drafts = drafts(args, &encoders)?;
+    let records: Vec<NewRecord> =
+        drafts.iter().map(|draft| draft.encoded(args, &encoders)).collect::<Result<_, _>>()?;
+    let takes_null = context.declared(&args.topic).is_none_or(|topic| topic.tombstones);
     if !takes_null && records.iter().any(|record| record.value.is_none()) {
         let topic = &args.topic;
-        let what = "is not compacted, so that services take a null value for a poison record";
-        scope.terminal.say(&format!("attention: `{topic}` {what}"));
+        scope
+            .terminal
+            .say(&format!("warning: `{topic}` is not compacted, so services treat a null value as a poison record"));
     }
-    if let Some(aggregate) = site.aggregate_of(&args.topic) {
+    if let Some(aggregate) = context.aggregate_of(&args.topic) {
         scope.terminal.say(&format!(
-            "attention: `{}` has what happened to `{aggregate}`, which does not learn of other events; `topology aggregates send` \
-             asks it to do something",
+            "warning: `{}` is the event log of aggregate `{aggregate}`, which does not see events from other producers; \
+             send it a command with `topology aggregates send`",
             args.topic
         ));
     }
@@ -42,32 +45,32 @@ pub(crate) fn run(args: &ProduceArgs, scope: &Scope) -> Result<ExitStatus, Failu
         }
         return Ok(ExitStatus::Clean);
     }
-    write(&site, &records, args.format, scope.terminal)?;
+    write(&context, &records, args.format, scope.terminal)?;
     Ok(ExitStatus::Clean)
 }
 
-fn write(site: &Site, records: &[NewRecord], format: Format, terminal: Terminal) -> Result<(), Failure> {
-    let writer = Writer::connect(&site.cluster)?;
+fn write(context: &ClusterContext, records: &[NewRecord], format: Format, terminal: Terminal) -> Result<(), Failure> {
+    let writer = Writer::connect(&context.cluster)?;
     let mut count = 0;
     let written = interrupt::block_on(async {
-        let landed = |place: Place| {
+        let acknowledged = |place: Place| {
             count += 1;
-            terminal.result(&landed(&place, format));
+            terminal.result(&acknowledged(&place, format));
         };
-        Ok(writer.write(records, landed).await)
+        Ok(writer.write(records, acknowledged).await)
     })?;
     written.map_err(|error| {
-        let failure = Failure::world(format!("{count} of {} records were written, and the next one was refused", records.len()));
+        let failure = Failure::world(format!("{count} of {} records were written; the next one was rejected", records.len()));
         failure.because(&error).help(if error.is_invalid_record() {
-            "the brokers hold this topic to its schemas (`validate` in the manifest): name the registry, so that records \
-             are written by them"
+            "the brokers validate this topic against its schemas (`validate` in the manifest); pass `--registry-url` so \
+             that the records are encoded with them"
         } else {
-            "mend the cause above and write the rest again"
+            "fix the cause above and write the remaining records again"
         })
     })
 }
 
-fn landed(place: &Place, format: Format) -> String {
+fn acknowledged(place: &Place, format: Format) -> String {
     match format {
         Format::Human => format!("{place}\n"),
         Format::Json => {

@@ -1,62 +1,36 @@
-//! `topic elect`, `topic reassign` and `topic reassignments`: who leads partitions, who has them, and where they are on their way to.
+//! `topic elect`, `topic reassign` and `topic reassignments`: leader elections and partition reassignments.
 
+use operate::replicas::ReplicaOperation;
 use provision::render::ids;
-use provision::{Connection, Observed, Plan};
 use serde_json::json;
 
 use crate::args::{ElectArgs, Execution, Format, ReassignArgs, ReassignmentsArgs};
-use crate::command::apply::{self, Consent, Work};
-use crate::command::{Scope, plan};
-use crate::connect;
+use crate::command::Scope;
+use crate::execution::{self, Consent, Work};
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::interrupt;
-use crate::site::Site;
+use crate::session::Session;
 use crate::table::Table;
-use crate::target::Target;
+use crate::{interrupt, planning};
 
 pub(super) fn elect(args: ElectArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let ElectArgs { topics, dry_run, execution } = args;
-    let Site { connection, target, .. } = Site::find(scope, &execution.endpoints)?;
-    let request = Request {
-        plan: provision::plan::elect(&observed(&connection)?, &topics.into_iter().collect()),
-        connection,
-        target,
-        consent: Consent::Asked("Let these brokers lead?", "topology topic elect"),
-        nothing: "every preferred leader that can lead does",
-        dry_run,
-    };
-    request.carry_out(&execution, scope)
+    Request { operation: ReplicaOperation::Elect, topics, dry_run, execution }.run(scope)
 }
 
 pub(super) fn reassign(args: ReassignArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let ReassignArgs { topics, brokers, pace, dry_run, execution } = args;
-    let (topics, brokers) = (topics.into_iter().collect(), brokers.into_iter().collect());
-    let Site { connection, target, .. } = Site::find(scope, &execution.endpoints)?;
-    let observed = interrupt::block_on(async {
-        provision::observe::placement(&connection, &topics).await.map_err(|error| connect::failed(&error))
-    })?;
-    let request = Request {
-        plan: provision::plan::reassign(&observed, &topics, &brokers).throttled(pace.rate()),
-        connection,
-        target,
-        consent: Consent::Asked("Let these partitions move?", "topology topic reassign"),
-        nothing: "these brokers have about as much as each other already",
-        dry_run,
-    };
-    request.carry_out(&execution, scope)
+    let operation = ReplicaOperation::Reassign { brokers: brokers.into_iter().collect(), throttle: pace.rate() };
+    Request { operation, topics, dry_run, execution }.run(scope)
 }
 
 pub(super) fn reassignments(args: ReassignmentsArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let ReassignmentsArgs { topics, cancel, dry_run, execution } = args;
-    let nothing = "nothing is being reassigned";
     if cancel {
-        let Site { connection, target, .. } = Site::find(scope, &execution.endpoints)?;
-        let plan = provision::plan::cancel(&observed(&connection)?, &topics.into_iter().collect());
-        let consent = Consent::Asked("Give these reassignments up?", "topology topic reassignments --cancel");
-        return Request { plan, connection, target, consent, nothing, dry_run }.carry_out(&execution, scope);
+        return Request { operation: ReplicaOperation::Cancel, topics, dry_run, execution }.run(scope);
     }
-    let observed = observed(&Site::find(scope, &execution.endpoints)?.connection)?;
+    let connection = Session::open(scope, &execution.endpoints)?.context.connection;
+    let observed = interrupt::block_on(async { Ok(provision::observe::replicas(&connection).await?) })?;
     let partitions = observed
         .placement
         .topics
@@ -73,7 +47,7 @@ pub(super) fn reassignments(args: ReassignmentsArgs, scope: &Scope) -> Result<Ex
             .collect();
         scope.terminal.result(&format!("{:#}\n", json!({ "format_version": 1, "reassignments": rows })));
     } else if rows.is_empty() {
-        scope.terminal.say(nothing);
+        scope.terminal.say(ReplicaOperation::Cancel.nothing_to_do());
     } else {
         let mut table = Table::new(&["TOPIC", "PARTITION", "FROM BROKERS", "TO BROKERS"]);
         for (topic, partition, from, to) in rows {
@@ -84,40 +58,37 @@ pub(super) fn reassignments(args: ReassignmentsArgs, scope: &Scope) -> Result<Ex
     Ok(ExitStatus::Clean)
 }
 
-/// The topics about whose replicas there is something to say.
-fn observed(connection: &Connection) -> Result<Observed, Failure> {
-    interrupt::block_on(async {
-        provision::observe::replicas(connection).await.map_err(|error| connect::failed(&error))
-    })
-}
-
-/// What somebody wants to be done.
+/// An operation with the arguments that all three commands share.
 struct Request {
-    plan: Plan,
-    connection: Connection,
-    target: Target,
-    consent: Consent,
-    /// What to say where there is nothing to do.
-    nothing: &'static str,
+    operation: ReplicaOperation,
+    topics: Vec<String>,
     dry_run: bool,
+    execution: Execution,
 }
 
 impl Request {
-    fn carry_out(self, execution: &Execution, scope: &Scope) -> Result<ExitStatus, Failure> {
-        let Self { plan, connection, target, consent, nothing, dry_run } = self;
+    fn run(self, scope: &Scope) -> Result<ExitStatus, Failure> {
+        let Self { operation, topics, dry_run, execution } = self;
+        let Session { context, target, .. } = Session::open(scope, &execution.endpoints)?;
+        let plan = operation.plan(&context.connection, &topics.into_iter().collect())?;
         if plan.is_empty() && execution.format == Format::Human {
             for notice in &plan.notices {
                 scope.terminal.result(&format!("{notice}\n"));
             }
-            scope.terminal.say(nothing);
+            scope.terminal.say(operation.nothing_to_do());
             return Ok(ExitStatus::Clean);
         }
-        let plan = plan::finish(plan, &connection, &target, scope.terminal)?;
-        if !dry_run {
-            let work = Work { plan: &plan, connection: &connection, errand: None };
-            return apply::carry_out(&work, &target, consent, execution, scope.terminal);
+        let plan = planning::finish(plan, &context.connection, &target, scope.terminal)?;
+        if dry_run {
+            planning::show(&plan, execution.format, scope.terminal);
+            return if plan.is_blocked() { Err(planning::blocked(&plan)) } else { Ok(ExitStatus::Clean) };
         }
-        plan::show(&plan, execution.format, scope.terminal);
-        if plan.is_blocked() { Err(plan::blocked(&plan)) } else { Ok(ExitStatus::Clean) }
+        let (question, command) = match operation {
+            ReplicaOperation::Elect => ("Elect these leaders?", "topology topic elect"),
+            ReplicaOperation::Reassign { .. } => ("Reassign these partitions?", "topology topic reassign"),
+            ReplicaOperation::Cancel => ("Cancel these reassignments?", "topology topic reassignments --cancel"),
+        };
+        let work = Work { plan: &plan, connection: &context.connection, errand: None };
+        execution::carry_out(&work, &target, Consent::Asked(question, command), &execution, scope.terminal)
     }
 }

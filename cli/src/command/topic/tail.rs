@@ -1,7 +1,8 @@
-//! `topic tail`: records as they come.
+//! `topic tail`: prints the records of a topic as they arrive.
 
 use std::collections::BTreeMap;
 
+use operate::context::{ClusterContext, Decoded, no_partition};
 use records::decode::Decoder;
 use records::filter::{Filter, Part};
 use records::partitions::PartitionId;
@@ -13,41 +14,42 @@ use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::interrupt;
+use crate::plural::counted;
 use crate::render::record;
-use crate::site::{Decoded, Site, no_partition};
+use crate::session::Session;
 use crate::terminal::{self, Terminal};
 
 pub(crate) fn run(args: &TailArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let site = Site::find(scope, &args.endpoints)?;
-    let ranges = ranges(args, &site)?;
+    let context = Session::open(scope, &args.endpoints)?.context;
+    let ranges = ranges(args, &context)?;
     if !args.until_end {
-        let count = if ranges.len() == 1 { "1 partition".to_owned() } else { format!("{} partitions", ranges.len()) };
-        scope.terminal.step("Following", &format!("{} ({count}); Ctrl-C ends", args.topic));
+        let count = counted(ranges.len(), "partition");
+        scope.terminal.step("Following", &format!("{} ({count}); press Ctrl-C to stop", args.topic));
     }
-    match interrupt::block_on(follow(args, &site, ranges, scope.terminal)) {
-        // Ctrl-C is how following ends.
+    match interrupt::block_on(follow(args, &context, ranges, scope.terminal)) {
+        // Ctrl-C is the normal way to stop.
         Err(failure) if failure.is_interrupt() => Ok(ExitStatus::Clean),
         Err(failure) => Err(failure),
         Ok(seen) => {
             if let (Some(_), Seen { read, shown: 0, unmet }) = (&args.filter, seen) {
-                let parts: Vec<String> = unmet.iter().map(|part| format!("; none has `{part}`")).collect();
-                scope.terminal.say(&format!("none of {read} records meets the condition{}", parts.concat()));
+                let parts: Vec<String> = unmet.iter().map(|part| format!("; no record has `{part}`")).collect();
+                scope.terminal.say(&format!("none of the {read} records matches the filter{}", parts.concat()));
             }
             Ok(ExitStatus::Clean)
         }
     }
 }
 
-/// What is read of each partition.
-fn ranges(args: &TailArgs, site: &Site) -> Result<BTreeMap<PartitionId, Range>, Failure> {
-    let known = site.partitions(&args.topic)?;
+/// The offset range to read in each partition.
+fn ranges(args: &TailArgs, context: &ClusterContext) -> Result<BTreeMap<PartitionId, Range>, Failure> {
+    let known = context.partitions(&args.topic)?;
     if let Some(unknown) = args.partition.iter().find(|wanted| !known.contains(wanted)) {
         return Err(no_partition(&args.topic, *unknown, known.len()));
     }
     let wanted = known.into_iter().filter(|number| args.partition.is_empty() || args.partition.contains(number));
     let wanted: Vec<PartitionId> = wanted.map(|number| (args.topic.clone(), number)).collect();
     let from = args.from.unwrap_or(if args.until_end { Point::Earliest } else { Point::Latest });
-    let mut ranges = site.ranges(&wanted, from)?;
+    let mut ranges = context.ranges(&wanted, from)?;
     if !args.until_end {
         for range in ranges.values_mut() {
             range.to = None;
@@ -56,31 +58,31 @@ fn ranges(args: &TailArgs, site: &Site) -> Result<BTreeMap<PartitionId, Range>, 
     Ok(ranges)
 }
 
-/// How many records there were, and how many of them met the condition.
+/// How many records were read, and how many matched the filter.
 #[derive(Debug)]
 struct Seen {
     read: u64,
     shown: u64,
-    /// What the condition asks for and no record had.
+    /// The fields in the filter that no record had.
     unmet: Vec<Part>,
 }
 
 async fn follow(
     args: &TailArgs,
-    site: &Site,
+    context: &ClusterContext,
     ranges: BTreeMap<PartitionId, Range>,
     terminal: Terminal,
 ) -> Result<Seen, Failure> {
-    let mut reader = Reader::open(&site.cluster, ranges)?;
+    let mut reader = Reader::open(&context.cluster, ranges)?;
     if !args.until_end && args.partition.is_empty() {
-        reader = reader.with_new_partitions(&site.cluster, &args.topic)?;
+        reader = reader.with_new_partitions(&context.cluster, &args.topic)?;
     }
-    let mut decoder = Decoder::new(site.schemas()?);
+    let mut decoder = Decoder::new(context.schemas()?);
     let mut seen = Seen { read: 0, shown: 0, unmet: args.filter.as_ref().map(Filter::parts).unwrap_or_default() };
     while args.limit.is_none_or(|limit| seen.shown < limit) && !terminal::is_unread() {
         let Some(found) = reader.next().await? else { break };
         seen.read += 1;
-        let decoded = Decoded::of(site, &mut decoder, &found)?;
+        let decoded = Decoded::of(context, &mut decoder, &found)?;
         let document = decoded.document(&found);
         seen.unmet.retain(|part| !part.is_in(&document));
         if args.filter.as_ref().is_none_or(|filter| filter.admits(&document)) {

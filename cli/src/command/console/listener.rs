@@ -1,0 +1,58 @@
+//! Opens the port of the console, and configures its token and TLS.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use console::Access;
+use registry::{Tls, TlsFiles};
+use tokio::net::TcpListener;
+
+use crate::args::ConsoleArgs;
+use crate::failure::Failure;
+use crate::local::console::{PORT, TOKEN};
+
+/// Shorter tokens could be guessed.
+const MIN_TOKEN_LENGTH: usize = 16;
+
+/// The access token and the TLS configuration.
+pub(super) fn access(args: &ConsoleArgs) -> Result<Access, Failure> {
+    let token = std::env::var(TOKEN).ok().filter(|token| !token.is_empty());
+    let help = || format!("generate one: export {TOKEN}=$(openssl rand -hex 32)");
+    if token.as_ref().is_some_and(|token| token.len() < MIN_TOKEN_LENGTH) {
+        return Err(
+            Failure::usage(format!("the token in {TOKEN} has fewer than {MIN_TOKEN_LENGTH} characters")).help(help())
+        );
+    }
+    if token.is_none() && !args.listen.is_loopback() {
+        return Err(Failure::usage(format!(
+            "listening on {} admits other machines, so it requires a token",
+            args.listen
+        ))
+        .help(help()));
+    }
+    let files = args.tls_cert.clone().zip(args.tls_key.clone());
+    let tls = files.map(|(certificate, key)| Tls::load(TlsFiles { certificate, key })).transpose();
+    let tls = tls.map_err(|error| Failure::usage("cannot load the TLS certificate").because(&error))?;
+    let acceptors = tls.map(|tls| -> Arc<dyn Fn() -> _ + Send + Sync> {
+        Arc::new(move || {
+            // If the new files are unusable, the previous certificate stays in use.
+            drop(tls.reload());
+            tls.acceptor()
+        })
+    });
+    Ok(Access { token, tls: acceptors })
+}
+
+pub(super) async fn listen(address: IpAddr, port: Option<u16>) -> Result<TcpListener, Failure> {
+    let first = TcpListener::bind((address, port.unwrap_or(PORT))).await;
+    let listener = match (first, port) {
+        (Err(_), None) => TcpListener::bind((address, 0)).await,
+        (first, _) => first,
+    };
+    listener.map_err(|error| {
+        let port = port.unwrap_or(PORT);
+        Failure::world(format!("cannot listen on port {port} of {address}"))
+            .because(&error)
+            .help("omit `--port` to use a free port")
+    })
+}

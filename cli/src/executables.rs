@@ -1,0 +1,47 @@
+//! Builds the services for commands that run one outside its consumer group.
+
+use codegen::crates::service_crates;
+use launch::proc::identity::RunId;
+use operate::program::ServiceProgram;
+use topology::Topology;
+use topology::ir::{Environment, Service};
+
+use crate::cargo::{self, Built, Profile};
+use crate::command::Scope;
+use crate::failure::Failure;
+use crate::project::{self, Project};
+use crate::{generation, interrupt};
+
+/// The debug executables of a project.
+pub(crate) struct Executables<'p> {
+    project: &'p Project,
+    topology: &'p Topology,
+    environment: &'p Environment,
+    run: RunId,
+    built: Built,
+}
+
+impl<'p> Executables<'p> {
+    /// Generates the code and builds every service.
+    pub(crate) fn build(project: &'p Project, scope: &Scope) -> Result<Self, Failure> {
+        let topology = project.checked(scope.terminal)?;
+        generation::report(&generation::write(project, topology)?, scope.terminal);
+        let run = RunId::new().map_err(|error| Failure::world("cannot start a build").because(&error))?;
+        let built = interrupt::block_on(cargo::build(project, topology, Profile::Dev, &run, scope.terminal))?;
+        Ok(Self { project, topology, environment: project::environment(topology, &scope.global)?, run, built })
+    }
+
+    /// The executable of a service.
+    pub(crate) fn program<'a>(&'a self, service: &'a Service) -> Result<ServiceProgram<'a>, Failure> {
+        let Self { project, topology, environment, run, built } = self;
+        let crates = service_crates(topology).into_iter().find(|crates| crates.service == service.name);
+        let binary = crates.map(|crates| crates.binary).unwrap_or_default();
+        let executable = built.executables.get(&binary).ok_or_else(|| {
+            Failure::findings(format!("the workspace builds no executable `{binary}`")).help(format!(
+                "keep the package in services/{}, or delete that directory and run `topology generate`",
+                service.name
+            ))
+        })?;
+        Ok(ServiceProgram { executable, root: &project.root, topology, service, environment, run })
+    }
+}

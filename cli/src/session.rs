@@ -1,0 +1,101 @@
+//! Connects a command to its cluster: loads the project, selects the environment, and opens a [`ClusterContext`].
+
+use std::sync::Arc;
+
+use operate::context::ClusterContext;
+use schema::near::nearest;
+use topology::Topology;
+use topology::ir::Service;
+
+use crate::args::Endpoints;
+use crate::command::Scope;
+use crate::connect;
+use crate::failure::Failure;
+use crate::local::running;
+use crate::project::{self, Project};
+use crate::target::Target;
+use crate::terminal::Terminal;
+
+/// The remedy for a command that needs a manifest and has none.
+pub(crate) const MANIFEST_HELP: &str = "run the command in the project directory, or pass `--manifest`";
+
+/// The project and the cluster of a command.
+#[derive(Debug)]
+pub(crate) struct Session {
+    /// `None` if the command line names a cluster and there is no manifest.
+    pub(crate) project: Option<Project>,
+    pub(crate) target: Target,
+    pub(crate) context: ClusterContext,
+}
+
+impl Session {
+    /// Connects to the cluster that `endpoints` names, or else to that of the environment.
+    pub(crate) fn open(scope: &Scope, endpoints: &Endpoints) -> Result<Self, Failure> {
+        Self::open_checked(scope, endpoints, |_| Ok(()))
+    }
+
+    /// Connects once the manifest is known to have an aggregate, so that a typo is reported without a cluster.
+    pub(crate) fn open_for_aggregate(scope: &Scope, endpoints: &Endpoints, name: &str) -> Result<Self, Failure> {
+        Self::open_checked(scope, endpoints, |project| aggregate(project.checked(scope.terminal)?, name).map(drop))
+    }
+
+    fn open_checked(
+        scope: &Scope,
+        endpoints: &Endpoints,
+        check: impl FnOnce(&Project) -> Result<(), Failure>,
+    ) -> Result<Self, Failure> {
+        let has_manifest = scope.global.manifest.is_some() || project::root(&scope.global).is_some();
+        if let Some(servers) = endpoints.bootstrap_servers.as_ref().filter(|_| !has_manifest) {
+            let context = ClusterContext::connect(connect::named(servers, endpoints))?;
+            return Ok(Self { project: None, target: Target::new(None, &context.connection), context });
+        }
+        let project = Project::load(&scope.global)?;
+        check(&project)?;
+        // Lint errors are tolerated: the user may be fixing the manifest while investigating failed records.
+        let topology = project.topology.as_ref().map_or_else(|| project.checked(scope.terminal), Ok)?;
+        let environment = project::environment(topology, &scope.global)?;
+        let (connection, target) = connect::target(&project, environment, endpoints, scope)?;
+        Ok(Self::new(project, target, ClusterContext::connect(connection)?))
+    }
+
+    /// Attaches a project to a connected cluster.
+    pub(crate) fn new(project: Project, target: Target, mut context: ClusterContext) -> Self {
+        context.topology = project.topology.clone().map(Arc::new);
+        context.folder = Some(running::folder(&project));
+        Self { project: Some(project), target, context }
+    }
+
+    /// The project and its topology, for a command that needs a manifest without errors.
+    pub(crate) fn checked(&self, terminal: Terminal) -> Result<(&Project, &Topology), Failure> {
+        let missing = || Failure::usage("this command needs a manifest").help(MANIFEST_HELP);
+        let project = self.project.as_ref().ok_or_else(missing)?;
+        Ok((project, project.checked(terminal)?))
+    }
+
+    /// Prints the target of a command that deletes data, and fails if a variable contradicts `--env`.
+    pub(crate) fn permit_deletion(&self, terminal: Terminal) -> Result<(), Failure> {
+        terminal.report(&format!("Target: {}", self.target.describe(&self.context.cluster_id)));
+        self.target.permit_deletion()
+    }
+}
+
+/// Finds an aggregate in the manifest.
+pub(crate) fn aggregate<'t>(topology: &'t Topology, name: &str) -> Result<&'t Service, Failure> {
+    find("aggregate", topology.services.iter().filter(|service| service.is_aggregate()).collect(), name)
+}
+
+/// Finds a processor or an aggregate in the manifest.
+pub(crate) fn processor<'t>(topology: &'t Topology, name: &str) -> Result<&'t Service, Failure> {
+    find("processor", topology.processors().map(|(service, _)| service).collect(), name)
+}
+
+fn find<'t>(kind: &str, services: Vec<&'t Service>, name: &str) -> Result<&'t Service, Failure> {
+    let names: Vec<&str> = services.iter().map(|service| service.name.as_str()).collect();
+    services.into_iter().find(|service| service.name.as_str() == name).ok_or_else(|| {
+        Failure::usage(format!("the manifest has no {kind} `{name}`")).help(match nearest(name, &names) {
+            Some(near) => format!("did you mean `{near}`?"),
+            None if names.is_empty() => format!("declare one under `{kind}s`"),
+            None => format!("it has: {}", names.join(", ")),
+        })
+    })
+}

@@ -1,0 +1,199 @@
+//! Connects to a cluster, and combines what it reports with what the manifest declares.
+//!
+//! Operations work on any topic or consumer group of the cluster. The manifest is optional: it names the services, and
+//! gives the types of keys and values that have no schema.
+
+mod group;
+mod schemas;
+mod decoded;
+mod encoders;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use launch::folder::Project as StateFolder;
+use provision::Connection;
+use records::partitions::{Bounds, PartitionId};
+use records::read::Range;
+use records::{Cluster, Partitions, Payload, Point, Reader, Record};
+use schema::near::nearest;
+use topology::Topology;
+use topology::ir::{self, SaslMechanism};
+
+use crate::failure::Failure;
+use crate::interrupt;
+
+pub use self::decoded::{Decoded, VALUE_TYPE};
+pub use self::encoders::Encoders;
+pub(crate) use self::encoders::simple_name;
+pub use self::group::{Group, Owner};
+pub use self::schemas::RegistrySchemas;
+pub(crate) use self::schemas::document;
+
+/// A connected cluster, and the project that uses it.
+#[derive(Debug)]
+pub struct ClusterContext {
+    /// The manifest, if there is one.
+    pub topology: Option<Arc<Topology>>,
+    /// The project's local state directory, if there is a project.
+    pub folder: Option<StateFolder>,
+    /// The addresses and credentials of the cluster and the schema registry.
+    pub connection: Connection,
+    /// The id that the cluster reports.
+    pub cluster_id: String,
+    /// The client configuration for readers and writers.
+    pub cluster: Cluster,
+    /// The client for topic metadata and offsets.
+    pub client: Partitions,
+}
+
+impl ClusterContext {
+    /// Connects to a cluster, without a project.
+    pub fn connect(connection: Connection) -> Result<Self, Failure> {
+        // Probe first: librdkafka retries until its timeout and does not report why it cannot connect.
+        let cluster_id = interrupt::block_on(async { Ok(provision::cluster_id(&connection).await?) })?;
+        Self::open(connection, cluster_id)
+    }
+
+    /// A second context for the same cluster, without a project.
+    pub fn reopen(&self) -> Result<Self, Failure> {
+        Self::open(self.connection.clone(), self.cluster_id.clone())
+    }
+
+    fn open(connection: Connection, cluster_id: String) -> Result<Self, Failure> {
+        let cluster = cluster(&connection);
+        let client = Partitions::connect(&cluster, None)?;
+        Ok(Self { topology: None, folder: None, connection, cluster_id, cluster, client })
+    }
+
+    /// Borrows the manifest, if there is one.
+    pub fn topology(&self) -> Option<&Topology> {
+        self.topology.as_deref()
+    }
+
+    /// The declaration of a topic in the manifest.
+    pub fn declared(&self, topic: &str) -> Option<&ir::Topic> {
+        self.topology()?.topics.iter().find(|declared| declared.name.as_str() == topic)
+    }
+
+    /// The aggregate that writes its events to a topic.
+    pub fn aggregate_of(&self, topic: &str) -> Option<&str> {
+        let topology = self.topology()?;
+        let found = topology
+            .services
+            .iter()
+            .filter(|service| service.is_aggregate())
+            .find(|service| service.writes().any(|id| topology[id.value].name.as_str() == topic));
+        found.map(|service| service.name.as_str())
+    }
+
+    /// The types of the key and the value of a record. For a dead letter, these are the types of its original topic.
+    pub(crate) fn payloads(&self, record: &Record) -> (Payload, Payload) {
+        self.origin(record).map_or((Payload::Unknown, Payload::Unknown), |topic| {
+            (payload(topic.key.value), payload(topic.value.value))
+        })
+    }
+
+    /// The declared topic that a record, or the original of a dead letter, was written to.
+    fn origin(&self, record: &Record) -> Option<&ir::Topic> {
+        let origin = record.headers.iter().find(|header| header.name == b"topology-topic");
+        let origin = origin.and_then(|header| std::str::from_utf8(header.value.as_deref()?).ok());
+        origin.and_then(|topic| self.declared(topic)).or_else(|| self.declared(&record.place.topic))
+    }
+
+    /// A client that fetches schemas by id.
+    pub fn schemas(&self) -> Result<RegistrySchemas, Failure> {
+        RegistrySchemas::of(&self.connection)
+    }
+
+    /// The first record in an offset range, or `None` if the range has only gaps.
+    pub(crate) fn first_record(&self, partition: &PartitionId, range: Range) -> Result<Option<Record>, Failure> {
+        let ranges = BTreeMap::from([(partition.clone(), range)]);
+        interrupt::block_on(async { Ok(Reader::open(&self.cluster, ranges)?.next().await?) })
+    }
+
+    /// The offset range of each partition from a point to the current log end.
+    pub fn ranges(&self, partitions: &[PartitionId], from: Point) -> Result<BTreeMap<PartitionId, Range>, Failure> {
+        let bounds = self.client.bounds(partitions)?;
+        let begins = self.client.resolve(from, &bounds)?;
+        let range = |(partition, Bounds { end, .. }): (PartitionId, Bounds)| {
+            let from = begins.get(&partition).copied().unwrap_or(end);
+            (partition, Range { from, to: Some(end) })
+        };
+        Ok(bounds.into_iter().map(range).collect())
+    }
+
+    /// The partitions of a topic.
+    pub fn partitions(&self, topic: &str) -> Result<Vec<i32>, Failure> {
+        if let Some(partitions) = self.client.of(topic)? {
+            return Ok(partitions);
+        }
+        let failure = Failure::usage(format!("the cluster has no topic `{topic}`"));
+        let topics = self.client.topics().unwrap_or_default();
+        Err(match nearest(topic, &topics) {
+            Some(near) => failure.help(format!("did you mean `{near}`?")),
+            None if self.declared(topic).is_some() => {
+                failure.help("the manifest declares it; run `topology apply` to create it")
+            }
+            None => failure.help("check the name; `topology plan` lists the topics that are missing"),
+        })
+    }
+}
+
+/// The failure for a partition number that a topic of `count` partitions does not have.
+pub fn no_partition(topic: &str, number: i32, count: usize) -> Failure {
+    let failure = Failure::usage(format!("`{topic}` has no partition {number}"));
+    match count {
+        1 => failure.help("its only partition is 0"),
+        _ => failure.help(format!("its partitions are 0 to {}", count.saturating_sub(1))),
+    }
+}
+
+/// Converts a payload type of the manifest to that of `records`.
+pub(crate) fn payload(payload: ir::Payload) -> Payload {
+    match payload {
+        ir::Payload::Nothing => Payload::Nothing,
+        ir::Payload::Bytes => Payload::Bytes,
+        ir::Payload::String => Payload::String,
+        ir::Payload::Int => Payload::Int,
+        ir::Payload::Long => Payload::Long,
+        ir::Payload::Schema(_) | ir::Payload::OneOf(_) => Payload::Schema,
+    }
+}
+
+/// The client configuration for a connection.
+pub fn cluster(connection: &Connection) -> Cluster {
+    Cluster::new(properties(connection))
+}
+
+/// A connection as librdkafka's properties.
+fn properties(connection: &Connection) -> BTreeMap<String, String> {
+    let security = &connection.security;
+    let protocol = match (&security.tls, &security.sasl) {
+        (None, None) => "plaintext",
+        (Some(_), None) => "ssl",
+        (None, Some(_)) => "sasl_plaintext",
+        (Some(_), Some(_)) => "sasl_ssl",
+    };
+    let mut properties = BTreeMap::new();
+    let mut set = |name: &str, value: &str| properties.insert(name.to_owned(), value.to_owned());
+    set("bootstrap.servers", &connection.bootstrap_servers.join(","));
+    set("security.protocol", protocol);
+    if let Some(file) = security.tls.as_ref().and_then(|tls| tls.ca_file.as_ref()) {
+        set("ssl.ca.location", file);
+    }
+    if let Some(login) = &security.sasl {
+        set("sasl.mechanism", mechanism(login.mechanism));
+        set("sasl.username", &login.username);
+        set("sasl.password", &login.password);
+    }
+    properties
+}
+
+fn mechanism(mechanism: SaslMechanism) -> &'static str {
+    match mechanism {
+        SaslMechanism::Plain => "PLAIN",
+        SaslMechanism::ScramSha256 => "SCRAM-SHA-256",
+        SaslMechanism::ScramSha512 => "SCRAM-SHA-512",
+    }
+}

@@ -1,0 +1,50 @@
+//! Decodes the key and the value of a record with the types that the manifest declares.
+
+use records::Record;
+use records::decode::{Decoder, Part, Schemas};
+use records::document::document;
+use serde_json::Value;
+use topology::ir::Side;
+
+use super::ClusterContext;
+use crate::failure::Failure;
+
+/// The field of a record's JSON that names the type of its value.
+pub const VALUE_TYPE: &str = "value_type";
+
+/// The key and the value of a record.
+#[derive(Debug)]
+pub struct Decoded {
+    /// The key.
+    pub key: Part,
+    /// The value.
+    pub value: Part,
+    /// The type of the value, in a topic with several. Two types can have the same fields.
+    pub value_type: Option<String>,
+}
+
+impl Decoded {
+    /// Decodes a record. Bytes that cannot be decoded are not an error; an unreachable registry is.
+    pub fn of(
+        context: &ClusterContext,
+        decoder: &mut Decoder<impl Schemas<Error = Failure>>,
+        record: &Record,
+    ) -> Result<Self, Failure> {
+        let (key, value) = context.payloads(record);
+        let key = decoder.read(key, record.key.as_deref())?;
+        let value = decoder.read(value, record.value.as_deref())?;
+        let topic = context.topology().zip(context.origin(record));
+        let has_several = topic.is_some_and(|(topology, topic)| topology.named(topic, Side::Value).len() > 1);
+        let value_type = record.value.as_deref().filter(|_| has_several).and_then(|bytes| decoder.type_name(bytes));
+        Ok(Self { key, value, value_type })
+    }
+
+    /// The record as JSON.
+    pub fn document(&self, record: &Record) -> Value {
+        let mut document = document(record, &self.key, &self.value);
+        if let Some(name) = &self.value_type {
+            document[VALUE_TYPE] = name.as_str().into();
+        }
+        document
+    }
+}

@@ -1,0 +1,200 @@
+//! Encodes JSON as the keys or values of a topic, with the latest registered schemas.
+
+use std::collections::BTreeMap;
+
+use provision::registry::{Client, Refusal};
+use records::Payload;
+use records::encode::Encoder;
+use records::misfit::Misfit;
+use records::sample::Dice;
+use schema::Document;
+use serde_json::Value;
+use topology::Topology;
+use topology::ir::{SchemaId, SchemaKind, Side, Topic};
+
+use super::{ClusterContext, payload, schemas};
+use crate::failure::Failure;
+
+/// The encoders for the keys or the values of a topic: one for each type that the topic allows.
+#[derive(Debug)]
+pub struct Encoders {
+    /// Never empty.
+    choices: Vec<Choice>,
+}
+
+/// One allowed type.
+#[derive(Debug)]
+struct Choice {
+    subject: String,
+    /// The record name, without its namespace.
+    name: Option<String>,
+    encoder: Encoder,
+}
+
+impl Choice {
+    fn plain(payload: Payload) -> Self {
+        Self { subject: String::new(), name: None, encoder: Encoder::plain(payload) }
+    }
+}
+
+impl Encoders {
+    /// Looks up the encoders in the registry. An undeclared topic uses the default subject name, or plain strings if
+    /// that subject does not exist.
+    pub fn find(context: &ClusterContext, topic: &str, side: Side) -> Result<Self, Failure> {
+        let default_subject = || format!("{topic}-{}", side.as_str());
+        let Some(declared) = context.declared(topic) else {
+            let choice = registered(context, &default_subject(), None)?.map(|(subject, encoder)| Choice {
+                subject,
+                name: None,
+                encoder,
+            });
+            let choice = choice.unwrap_or_else(|| Choice::plain(Payload::Unknown));
+            return Ok(Self { choices: vec![choice] });
+        };
+        let subjects = context.topology().map(|topology| subjects(topology, declared, side)).unwrap_or_default();
+        if subjects.is_empty() {
+            return Ok(Self { choices: vec![Choice::plain(payload(declared.payload(side).value))] });
+        }
+        let mut choices = Vec::new();
+        for (subject, message, name) in subjects {
+            let unregistered = || {
+                Failure::findings(format!("the registry has no schema for the {}s of `{topic}`", side.as_str()))
+                    .help(format!("run `topology apply` to register it under `{subject}`"))
+            };
+            let (subject, encoder) = registered(context, &subject, message)?.ok_or_else(unregistered)?;
+            choices.push(Choice { subject, name, encoder });
+        }
+        Ok(Self { choices })
+    }
+
+    /// Builds the encoders from the manifest alone. `ids` has the schema id of each subject.
+    pub(crate) fn declared(
+        topology: &Topology,
+        topic: &Topic,
+        side: Side,
+        ids: &BTreeMap<String, u32>,
+    ) -> Result<Self, Misfit> {
+        let named = topology.named(topic, side).into_iter().map(|(schema, _)| schema);
+        let choice = |schema: SchemaId| {
+            let subject = topology.subject_name(topic, side, schema).unwrap_or_default();
+            let document = Document::clone(&topology[schema].document);
+            let encoder =
+                Encoder::of(document, ids.get(&subject).copied().unwrap_or_default(), message(topology, schema))?;
+            Ok(Choice { subject, name: simple_name(topology, schema), encoder })
+        };
+        let mut choices: Vec<_> = named.map(choice).collect::<Result<_, Misfit>>()?;
+        if choices.is_empty() {
+            choices.push(Choice::plain(payload(topic.payload(side).value)));
+        }
+        Ok(Self { choices })
+    }
+
+    /// Parses a command-line argument or a line of a file.
+    pub fn parse(&self, text: &str) -> Result<Value, Misfit> {
+        match self.payload() {
+            Some(Payload::String | Payload::Unknown | Payload::Bytes) => Ok(text.into()),
+            _ => serde_json::from_str(text).map_err(|error| Misfit::new(format!("not valid JSON: {error}"))),
+        }
+    }
+
+    /// Splits a value of the form `{"Deposit": {...}}` into its type name and content, if the topic has several types.
+    pub fn named<'v>(&self, value: &'v Value) -> Option<(&str, &'v Value)> {
+        let (choice, value) = self.chosen(value)?;
+        Some((choice.name.as_deref()?, value))
+    }
+
+    fn chosen<'v>(&self, value: &'v Value) -> Option<(&Choice, &'v Value)> {
+        let (name, inner) = value.as_object().filter(|fields| fields.len() == 1)?.iter().next()?;
+        let choice = self.choices.iter().find(|choice| choice.name.as_ref() == Some(name))?;
+        (self.choices.len() > 1 && inner.is_object()).then_some((choice, inner))
+    }
+
+    /// Encodes a value with the schema that it names, or else the first that it matches. Null has no bytes.
+    pub fn write(&self, value: &Value) -> Result<Option<Vec<u8>>, Misfit> {
+        if value.is_null() {
+            return Ok(None);
+        }
+        self.first(value, Encoder::write).map(Some)
+    }
+
+    /// Checks a partial value: its fields must exist and have the right types.
+    pub fn check_part(&self, part: &Value) -> Result<(), Misfit> {
+        self.first(part, Encoder::check_part)
+    }
+
+    /// Applies `fit` to the schema that the value names, or else to each schema until one succeeds.
+    fn first<T>(&self, value: &Value, fit: impl Fn(&Encoder, &Value) -> Result<T, Misfit>) -> Result<T, Misfit> {
+        if let Some((choice, value)) = self.chosen(value) {
+            return fit(&choice.encoder, value);
+        }
+        let mut errors = Vec::new();
+        for Choice { subject, encoder, .. } in &self.choices {
+            match fit(encoder, value) {
+                Ok(found) => return Ok(found),
+                Err(error) => errors.push((subject, error)),
+            }
+        }
+        match errors.as_slice() {
+            [(_, only)] => Err(only.clone()),
+            several => {
+                let each = several.iter().map(|(subject, error)| format!("\n{subject}: {error}"));
+                Err(Misfit::new(format!("it matches none of the schemas{}", each.collect::<String>())))
+            }
+        }
+    }
+
+    /// Generates a sample value.
+    pub fn sample(&self, name: &str, dice: &mut Dice) -> Result<Value, Misfit> {
+        dice.one_of(&self.choices).encoder.sample(name, dice)
+    }
+
+    /// Whether the type is a plain string.
+    pub fn is_text(&self) -> bool {
+        matches!(self.payload(), Some(Payload::String | Payload::Unknown))
+    }
+
+    fn payload(&self) -> Option<Payload> {
+        self.choices.first()?.encoder.payload()
+    }
+}
+
+/// The record name of a schema, without its namespace.
+pub(crate) fn simple_name(topology: &Topology, schema: SchemaId) -> Option<String> {
+    let name = topology.record_name(schema)?;
+    Some(name.rsplit('.').next().unwrap_or(&name).to_owned())
+}
+
+/// The subject, the Protobuf message and the record name of each schema that the manifest declares for a side.
+fn subjects(topology: &Topology, topic: &Topic, side: Side) -> Vec<(String, Option<String>, Option<String>)> {
+    let named = topology.named(topic, side).into_iter();
+    let subject = |(schema, _): (SchemaId, _)| {
+        let subject = topology.subject_name(topic, side, schema)?;
+        Some((subject, message(topology, schema), simple_name(topology, schema)))
+    };
+    named.filter_map(subject).collect()
+}
+
+/// The message type of a Protobuf schema.
+fn message(topology: &Topology, schema: SchemaId) -> Option<String> {
+    match &topology[schema].kind {
+        SchemaKind::Protobuf { message, .. } => Some(message.clone()),
+        SchemaKind::Avro { .. } | SchemaKind::Json { .. } => None,
+    }
+}
+
+/// The encoder for the latest version of a subject, if the subject exists.
+fn registered(
+    context: &ClusterContext,
+    subject: &str,
+    message: Option<String>,
+) -> Result<Option<(String, Encoder)>, Failure> {
+    let Some(endpoint) = &context.connection.registry else { return Ok(None) };
+    let client = Client::of(endpoint, &context.connection)?;
+    let refused = |refusal: Refusal| Failure::from(client.error(&format!("return subject `{subject}`"), refusal));
+    let Some(version) = client.latest(subject).map_err(refused)? else { return Ok(None) };
+    let document = schemas::document(&client, &version).map_err(refused)?.map_err(Failure::findings)?;
+    let encoder = Encoder::of(document, version.id, message);
+    let encoder = encoder
+        .map_err(|error| Failure::findings(format!("cannot encode records of subject `{subject}`")).because(&error))?;
+    Ok(Some((subject.to_owned(), encoder)))
+}

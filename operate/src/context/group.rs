@@ -1,0 +1,207 @@
+//! Resolves names to consumer groups, and fetches their members and committed offsets.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use provision::GroupStatus;
+use records::partitions::PartitionId;
+use records::positions::Position;
+use schema::near::nearest;
+use topology::ir::{FailureRole, Processor, Service, Start};
+use topology::name::GroupId;
+
+use super::ClusterContext;
+use crate::failure::Failure;
+use crate::interrupt;
+
+/// The current state of a consumer group.
+#[derive(Debug)]
+pub struct Group {
+    /// The service that uses the group.
+    pub owner: Owner,
+    /// The state and the members.
+    pub status: GroupStatus,
+    /// The offsets in every partition that the service reads, including internal topics, and in any other partition
+    /// with a committed offset.
+    pub positions: BTreeMap<PartitionId, Position>,
+    /// The source topics of the service; empty for a group that is not in the manifest.
+    topics: BTreeSet<String>,
+}
+
+impl Group {
+    /// The group's id.
+    pub fn id(&self) -> &str {
+        self.owner.group.as_str()
+    }
+
+    /// The display name: that of the service, or else the group id.
+    pub fn name(&self) -> &str {
+        self.owner.name()
+    }
+
+    /// Whether a topic is a source topic of the service, rather than an internal one.
+    pub fn reads(&self, topic: &str) -> bool {
+        self.topics.is_empty() || self.topics.contains(topic)
+    }
+
+    /// The positions, without internal partitions that have neither records nor a committed offset.
+    pub fn relevant(&self) -> impl Iterator<Item = (&PartitionId, &Position)> {
+        self.positions.iter().filter(|((topic, _), position)| {
+            self.reads(topic) || position.committed.is_some() || position.bounds.first < position.bounds.end
+        })
+    }
+}
+
+/// A consumer group id and the service that uses it.
+#[derive(Clone, Debug)]
+pub struct Owner {
+    /// The service; `None` for a group that is not in the manifest.
+    pub service: Option<String>,
+    /// The group id.
+    pub group: GroupId,
+}
+
+impl Owner {
+    /// The display name: that of the service, or else the group id.
+    pub fn name(&self) -> &str {
+        self.service.as_deref().unwrap_or(self.group.as_str())
+    }
+
+    /// The dead-letter topic of the group.
+    pub fn dead_letter_topic(&self) -> String {
+        format!("{}{}", self.group, FailureRole::DeadLetters.suffix())
+    }
+
+    /// The retry topic without a delay, which receives replayed records.
+    pub fn retry_topic(&self) -> String {
+        format!("{}{}", self.group, FailureRole::Retry(Duration::ZERO).suffix())
+    }
+}
+
+impl ClusterContext {
+    /// Every service that has a consumer group.
+    pub fn owners(&self) -> Vec<Owner> {
+        let services = self.services().iter();
+        let owner = |service: &Service| {
+            Some(Owner { service: Some(service.name.to_string()), group: service.group()?.clone() })
+        };
+        services.filter_map(owner).collect()
+    }
+
+    /// Resolves a service name or a group id, without checking that the group exists.
+    pub fn owner(&self, name: &str) -> Result<Owner, Failure> {
+        let owners = self.owners();
+        let named = owners.iter().find(|owner| owner.name() == name);
+        if let Some(owner) = named.or_else(|| owners.iter().find(|owner| owner.group.as_str() == name)) {
+            return Ok(owner.clone());
+        }
+        if self.services().iter().any(|service| service.name.as_str() == name) {
+            return Err(Failure::usage(format!("`{name}` is a producer, so it has no consumer group")));
+        }
+        let group = name.parse().map_err(|_| self.unknown(name))?;
+        Ok(Owner { service: None, group })
+    }
+
+    /// Fetches a group by service name or group id.
+    pub fn group(&self, name: &str) -> Result<Group, Failure> {
+        let owner = self.owner(name)?;
+        let status = self.group_status(&owner.group)?;
+        let group = self.observed(owner, status)?;
+        let exists = group.owner.service.is_some() || group.status.state != "Absent" || !group.positions.is_empty();
+        if exists { Ok(group) } else { Err(self.unknown(name)) }
+    }
+
+    /// Fetches the named group, or else the groups of all services.
+    pub fn groups(&self, name: Option<&str>) -> Result<Vec<Group>, Failure> {
+        if let Some(name) = name {
+            return Ok(vec![self.group(name)?]);
+        }
+        let owners = self.owners();
+        if owners.is_empty() {
+            return Err(Failure::usage("no service in the manifest has a consumer group").help("name a consumer group"));
+        }
+        let ids: Vec<GroupId> = owners.iter().map(|owner| owner.group.clone()).collect();
+        let statuses = self.group_statuses(&ids)?;
+        owners.into_iter().zip(statuses).map(|(owner, status)| self.observed(owner, status)).collect()
+    }
+
+    fn services(&self) -> &[Service] {
+        self.topology().map_or(&[], |topology| &topology.services)
+    }
+
+    fn unknown(&self, name: &str) -> Failure {
+        let owners = self.owners();
+        let known: Vec<&str> = owners.iter().map(Owner::name).collect();
+        let failure = Failure::usage(format!("no service or consumer group is named `{name}`"));
+        match nearest(name, &known) {
+            Some(near) => failure.help(format!("did you mean `{near}`?")),
+            None if known.is_empty() => failure.help("pass the id of a consumer group"),
+            None => failure.help(format!("services with a consumer group: {}", known.join(", "))),
+        }
+    }
+
+    /// Whether a group belongs to a stateful processor.
+    pub fn is_stateful(&self, group: &Group) -> bool {
+        let service =
+            self.services().iter().find(|service| Some(service.name.as_str()) == group.owner.service.as_deref());
+        service.and_then(Service::processor).is_some_and(Processor::has_state)
+    }
+
+    /// Fetches the state and the members of a group.
+    pub fn group_status(&self, group: &GroupId) -> Result<GroupStatus, Failure> {
+        let status = self.group_statuses(std::slice::from_ref(group))?.pop();
+        status.ok_or_else(|| Failure::world(format!("the cluster returned no description of group `{group}`")))
+    }
+
+    /// Fetches the state and the members of several groups, in the given order.
+    fn group_statuses(&self, groups: &[GroupId]) -> Result<Vec<GroupStatus>, Failure> {
+        let statuses = interrupt::block_on(async { Ok(provision::groups(&self.connection, groups).await?) })?;
+        match statuses.iter().find_map(|status| Some((&status.group, status.problem.as_ref()?))) {
+            None => Ok(statuses),
+            Some((group, problem)) => {
+                Err(Failure::world(format!("cannot fetch the offsets of group `{group}`: {problem}")))
+            }
+        }
+    }
+
+    fn observed(&self, owner: Owner, status: GroupStatus) -> Result<Group, Failure> {
+        let service = self.services().iter().find(|service| Some(service.name.as_str()) == owner.service.as_deref());
+        let committed = status.partitions.iter().map(|one| ((one.topic.clone(), one.partition), one.committed));
+        let committed: BTreeMap<PartitionId, Option<i64>> = committed.collect();
+        let topics = self.source_topics(service);
+        let known: BTreeSet<String> = topics.iter().cloned().chain(self.internal_topics(service)).collect();
+        let committed_topics = committed.keys().map(|(topic, _)| topic);
+        let mut partitions = Vec::new();
+        for topic in known.iter().chain(committed_topics).collect::<BTreeSet<_>>() {
+            // Commits outlive their topic.
+            let numbers = self.client.of(topic)?.unwrap_or_default();
+            let of_topic = numbers.into_iter().map(|number| (topic.clone(), number));
+            let is_included = |partition: &PartitionId| known.contains(topic) || committed.contains_key(partition);
+            partitions.extend(of_topic.filter(is_included));
+        }
+        let starts_late = service.and_then(Service::reading).is_some_and(|reading| reading.start == Start::Latest);
+        let bounds = self.client.bounds(&partitions)?;
+        let positions = bounds.into_iter().map(|(partition, bounds)| {
+            let committed = committed.get(&partition).copied().flatten();
+            let begins = if starts_late && topics.contains(&partition.0) { bounds.end } else { bounds.first };
+            (partition, Position { bounds, committed, begins })
+        });
+        let positions = positions.collect();
+        Ok(Group { owner, status, positions, topics })
+    }
+
+    /// The source topics of a service.
+    fn source_topics(&self, service: Option<&Service>) -> BTreeSet<String> {
+        let topics = service.into_iter().flat_map(Service::reads_as_group).zip(std::iter::repeat(self.topology()));
+        topics.filter_map(|(topic, topology)| Some(topology?[topic.value].name.to_string())).collect()
+    }
+
+    /// The retry and repartition topics that a service reads.
+    fn internal_topics(&self, service: Option<&Service>) -> Vec<String> {
+        let Some((service, topology)) = service.zip(self.topology()) else { return Vec::new() };
+        let failed =
+            topology.failure_topics(service).into_iter().filter(|topic| topic.role != FailureRole::DeadLetters);
+        let repartition = topology.flow_topics(service).into_iter().filter(|topic| !topic.role.is_changelog());
+        failed.map(|topic| topic.name).chain(repartition.map(|topic| topic.name)).map(|name| name.to_string()).collect()
+    }
+}

@@ -1,0 +1,170 @@
+//! Reads, replays and purges the dead-letter queue of a service.
+
+mod replay;
+
+use records::decode::{Decoder, Schemas};
+use records::letters::Letter;
+use records::mailbox::{Mailbox, delete_before};
+use records::{Place, Reader, Record, moment};
+use serde::Serialize;
+use serde_json::{Map, Value};
+
+use crate::context::{ClusterContext, Decoded, Owner, VALUE_TYPE};
+use crate::failure::Failure;
+use crate::interrupt;
+
+pub use self::replay::{DlqReplay, DlqReplayOptions};
+
+const ENABLE_HELP: &str = "set `on_error: { then: dead_letter }` on a service to dead-letter the records that fail";
+
+/// The dead-letter topic of a consumer group, up to the log end at the time it was opened.
+#[derive(Debug)]
+pub struct DeadLetterQueue<'c> {
+    context: &'c ClusterContext,
+    /// The group and its service.
+    pub owner: Owner,
+    mailbox: Mailbox,
+}
+
+/// Selects dead letters. An empty list matches all.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct DlqFilter<'a> {
+    /// The locations of the original records.
+    pub records: &'a [Place],
+    /// The kinds of failure.
+    pub kinds: &'a [String],
+}
+
+/// A dead letter, as `topology dlq list` and `topology dlq show` report it.
+#[derive(Debug, Serialize)]
+pub struct DeadLetter {
+    service: Option<String>,
+    group: String,
+    /// The topic of the original record.
+    pub topic: String,
+    /// The partition of the original record.
+    pub partition: i32,
+    /// The offset of the original record.
+    pub offset: i64,
+    timestamp: Option<String>,
+    /// The time of the last attempt, in RFC 3339 format.
+    pub failed_at: Option<String>,
+    /// The kind of failure, such as `poison`.
+    pub kind: String,
+    /// The number of attempts.
+    pub tries: u32,
+    /// The error of the last attempt.
+    pub error: String,
+    /// Whether it has been replayed.
+    pub replayed: bool,
+    /// The decoded key, value and headers. Empty in a listing.
+    #[serde(flatten)]
+    pub content: Map<String, Value>,
+}
+
+impl<'c> DeadLetterQueue<'c> {
+    /// Opens the queue of a service or consumer group.
+    pub fn open(context: &'c ClusterContext, name: &str) -> Result<Self, Failure> {
+        let owner = context.owner(name)?;
+        let topic = owner.dead_letter_topic();
+        Self::find(context, owner)?.ok_or_else(|| {
+            Failure::usage(format!("`{name}` has no dead-letter queue: topic `{topic}` does not exist"))
+                .help(ENABLE_HELP)
+        })
+    }
+
+    /// Opens the queues of all services, and fails if there is none.
+    pub fn open_all(context: &'c ClusterContext) -> Result<Vec<Self>, Failure> {
+        let queues = Some(Self::existing(context)?).filter(|queues| !queues.is_empty());
+        queues.ok_or_else(|| Failure::usage("no service has a dead-letter queue").help(ENABLE_HELP))
+    }
+
+    pub(crate) fn existing(context: &'c ClusterContext) -> Result<Vec<Self>, Failure> {
+        context.owners().into_iter().filter_map(|owner| Self::find(context, owner).transpose()).collect()
+    }
+
+    fn find(context: &'c ClusterContext, owner: Owner) -> Result<Option<Self>, Failure> {
+        let mailbox = Mailbox::open(&context.cluster, &owner.dead_letter_topic(), &owner.retry_topic())?;
+        Ok(mailbox.map(|mailbox| Self { context, owner, mailbox }))
+    }
+
+    /// Calls `each` with every matching dead letter, without its content.
+    pub fn list(&self, filter: DlqFilter<'_>, mut each: impl FnMut(DeadLetter)) -> Result<(), Failure> {
+        interrupt::block_on(self.read(filter, |record, letter| {
+            each(self.summary(&record, letter));
+            Ok(())
+        }))
+    }
+
+    /// Calls `each` with every matching dead letter, including its content.
+    pub fn show(&self, filter: DlqFilter<'_>, mut each: impl FnMut(DeadLetter)) -> Result<(), Failure> {
+        let mut decoder = Decoder::new(self.context.schemas()?);
+        interrupt::block_on(
+            self.read(filter, |record, letter| self.decode(&mut decoder, &record, letter).map(&mut each)),
+        )
+    }
+
+    /// Deletes the dead letters permanently. Those that arrived after the queue was opened are kept.
+    pub fn purge(&self) -> Result<(), Failure> {
+        let ends = self.mailbox.bounds.iter().map(|(partition, bounds)| (partition.clone(), bounds.end)).collect();
+        interrupt::block_on(async { Ok(delete_before(&self.context.cluster, &ends).await?) })
+    }
+
+    /// Calls `each` with every matching record, in offset order within each partition.
+    pub(crate) async fn read(
+        &self,
+        filter: DlqFilter<'_>,
+        mut each: impl FnMut(Record, Letter) -> Result<(), Failure>,
+    ) -> Result<(), Failure> {
+        let mut reader = Reader::open(&self.context.cluster, self.mailbox.ranges())?;
+        while let Some(record) = reader.next().await? {
+            if let Some(letter) = Letter::of(&record).filter(|letter| filter.matches(letter)) {
+                each(record, letter)?;
+            }
+        }
+        Ok(())
+    }
+
+    pub(crate) fn is_replayed(&self, Record { place, .. }: &Record) -> bool {
+        self.mailbox.is_replayed(&(place.topic.clone(), place.partition), place.offset)
+    }
+
+    /// Decodes a dead letter, with the headers that its record had before it failed.
+    pub(crate) fn decode(
+        &self,
+        decoder: &mut Decoder<impl Schemas<Error = Failure>>,
+        record: &Record,
+        letter: Letter,
+    ) -> Result<DeadLetter, Failure> {
+        let mut original = record.clone();
+        original.headers.retain(|header| !header.name.starts_with(b"topology-"));
+        let document = Decoded::of(self.context, decoder, record)?.document(&original);
+        let fields = ["key", "value", "headers", "key_schema", "value_schema", VALUE_TYPE, "unreadable"];
+        let content = fields.into_iter().filter_map(|field| Some((field.to_owned(), document.get(field)?.clone())));
+        Ok(DeadLetter { content: content.collect(), ..self.summary(record, letter) })
+    }
+
+    fn summary(&self, record: &Record, letter: Letter) -> DeadLetter {
+        DeadLetter {
+            service: self.owner.service.clone(),
+            group: self.owner.group.to_string(),
+            topic: letter.origin.topic,
+            partition: letter.origin.partition,
+            offset: letter.origin.offset,
+            timestamp: letter.timestamp.map(moment::text),
+            failed_at: letter.failed_at.map(moment::text),
+            kind: letter.kind,
+            tries: letter.tries,
+            error: letter.error,
+            replayed: self.is_replayed(record),
+            content: Map::new(),
+        }
+    }
+}
+
+impl DlqFilter<'_> {
+    fn matches(self, letter: &Letter) -> bool {
+        (self.records.is_empty() || self.records.contains(&letter.origin))
+            && (self.kinds.is_empty() || self.kinds.contains(&letter.kind))
+    }
+}

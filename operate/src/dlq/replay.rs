@@ -1,0 +1,114 @@
+//! Replays dead letters by copying them to the service's retry topic, where no other consumer sees them.
+//!
+//! Progress is recorded after each batch, so an interrupt duplicates at most one batch. A dead letter is not sent if its
+//! replay cannot be recorded.
+
+use records::copy::Copier;
+use records::letters::{Letter, again};
+use records::{Place, Reader, Record, Writer};
+use serde::Serialize;
+
+use super::{DeadLetterQueue, DlqFilter};
+use crate::event::{Event, Observer};
+use crate::failure::Failure;
+use crate::interrupt;
+
+/// Which dead letters to replay, and how.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct DlqReplayOptions<'a> {
+    /// The dead letters to replay.
+    pub filter: DlqFilter<'a>,
+    /// Include those that were replayed before.
+    pub again: bool,
+    /// Only count them.
+    pub dry_run: bool,
+}
+
+/// The report of `topology dlq replay`.
+#[derive(Debug, Serialize)]
+pub struct DlqReplay {
+    /// The service, or else the group id.
+    pub name: String,
+    /// Whether the dead letters were only counted.
+    pub dry_run: bool,
+    /// The number of dead letters that were, or would be, sent to the retry topic.
+    pub replayed: usize,
+    /// The number of matching dead letters that were skipped because they had been replayed before.
+    pub skipped: usize,
+}
+
+impl DeadLetterQueue<'_> {
+    /// Sends dead letters to the retry topic.
+    pub fn replay(mut self, options: DlqReplayOptions<'_>, observer: &dyn Observer) -> Result<DlqReplay, Failure> {
+        self.check_replayable()?;
+        let (name, mut replayed, mut skipped) = (self.owner.name().to_owned(), 0, 0);
+        interrupt::block_on(self.read(options.filter, |record, letter| {
+            if letter.lacks_value() {
+                let text = format!("not replayed: the value of {} was too large to be dead-lettered", letter.origin);
+                observer.notify(Event::Warning(&text));
+            } else if self.is_replayed(&record) && !options.again {
+                skipped += 1;
+            } else {
+                replayed += 1;
+            }
+            Ok(())
+        }))?;
+        if replayed > 0 && !options.dry_run {
+            let sent = interrupt::block_on(self.send(options))?;
+            if sent < replayed {
+                return Err(Failure::world(format!(
+                    "replayed only {sent} of {replayed} dead letters of `{name}`: the offset metadata that tracks \
+                     individually replayed records is full, so the others could be replayed twice"
+                ))
+                .help(format!(
+                    "run `topology dlq replay {name}` without a filter, which needs no such tracking, or delete the \
+                     dead letters with `topology dlq purge {name}`"
+                )));
+            }
+        }
+        Ok(DlqReplay { name, dry_run: options.dry_run, replayed, skipped })
+    }
+
+    fn check_replayable(&self) -> Result<(), Failure> {
+        let name = self.owner.name();
+        let refusal = |why: &str| Failure::usage(format!("cannot replay the dead letters of `{name}`: {why}"));
+        if !self.mailbox.has_retry_topic {
+            let why = format!("retry topic `{}` does not exist", self.owner.retry_topic());
+            return Err(refusal(&why).help("run `topology apply` to create it"));
+        }
+        let mut services = self.context.topology().into_iter().flat_map(|topology| &topology.services);
+        if services.any(|service| service.is_aggregate() && service.name.as_str() == name) {
+            return Err(refusal("an aggregate processes its commands in order").help(format!(
+                "inspect them with `topology dlq show {name}`, and resend those that still apply with `topology \
+                 aggregates send {name} ID COMMAND`"
+            )));
+        }
+        Ok(())
+    }
+
+    /// Copies the matching dead letters, and returns how many were sent.
+    async fn send(&mut self, options: DlqReplayOptions<'_>) -> Result<usize, Failure> {
+        let Self { context, owner, mailbox } = self;
+        let mut copier = Copier::new(Reader::open(&context.cluster, mailbox.ranges())?);
+        let writer = Writer::connect(&context.cluster)?;
+        let (retry_topic, before) = (owner.retry_topic(), mailbox.replayed.clone());
+        let is_replayed = |place: &Place| {
+            before.get(&(place.topic.clone(), place.partition)).is_some_and(|replayed| replayed.contains(place.offset))
+        };
+        let copy = |record: Record| {
+            Letter::of(&record).filter(|letter| options.filter.matches(letter) && !letter.lacks_value())?;
+            (options.again || !is_replayed(&record.place)).then(|| again(record, owner.name(), &retry_topic))
+        };
+        let mut sent = 0;
+        while let Some(batch) = copier.next(copy).await? {
+            let trackable = mailbox.room(&batch.originals)?;
+            writer.write(&batch.copies[..trackable], |_| {}).await?;
+            mailbox.remember(&batch.originals[..trackable])?;
+            sent += trackable;
+            if trackable < batch.copies.len() {
+                break;
+            }
+        }
+        Ok(sent)
+    }
+}

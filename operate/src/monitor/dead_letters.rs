@@ -1,0 +1,51 @@
+//! Summarises the dead-letter queue of every service.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use console::Letters;
+use records::decode::Decoder;
+use serde_json::json;
+use tokio::time::timeout;
+
+use super::decoding::{self, LenientSchemas};
+use crate::context::ClusterContext;
+use crate::dlq::{DeadLetterQueue, DlqFilter};
+use crate::failure::Failure;
+use crate::interrupt;
+
+/// How many of the latest dead letters of each service are decoded.
+const MAX_SHOWN: usize = 20;
+
+/// How long the dead letters of one service are counted.
+const COUNT_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// The number of dead letters of each service, and the latest ones.
+pub fn dead_letters(context: &ClusterContext) -> Result<Vec<Letters>, Failure> {
+    let mut decoder = decoding::decoder(context)?;
+    DeadLetterQueue::existing(context)?.iter().map(|queue| summary(context, &mut decoder, queue)).collect()
+}
+
+fn summary(
+    context: &ClusterContext,
+    decoder: &mut Decoder<LenientSchemas>,
+    queue: &DeadLetterQueue<'_>,
+) -> Result<Letters, Failure> {
+    let (mut last, mut count, mut waiting) = (VecDeque::new(), 0, 0);
+    let reading = queue.read(DlqFilter::default(), |record, letter| {
+        count += 1;
+        waiting += usize::from(!queue.is_replayed(&record));
+        last.push_front((record, letter));
+        last.truncate(MAX_SHOWN);
+        Ok(())
+    });
+    let read = interrupt::runtime()?.block_on(async { timeout(COUNT_TIMEOUT, reading).await });
+    let is_whole = read.ok().transpose()?.is_some();
+    let last = last.into_iter().map(|(record, letter)| {
+        let mut document = json!(queue.decode(decoder, &record, letter)?);
+        decoding::add_attempts(context, &record, &mut document);
+        Ok(document)
+    });
+    let last = last.collect::<Result<_, Failure>>()?;
+    Ok(Letters { service: queue.owner.name().to_owned(), count, waiting, is_whole, last })
+}

@@ -1,0 +1,36 @@
+//! Samples the lag of consumer groups and the size of topics.
+
+use std::collections::BTreeSet;
+use std::time::Instant;
+
+use console::Now;
+use provision::{Follower, GroupStatus};
+use topology::Topology;
+use topology::ir::{FailureRole, Service};
+
+/// Takes one sample. The caller adds the processes and any failed action.
+pub async fn observe_lag(follower: &Follower, topology: Option<&Topology>) -> Now {
+    let readings = topology.into_iter().flat_map(|topology| &topology.services).filter_map(Service::reading);
+    let declared: Vec<_> = readings.map(|reading| (reading.group.clone(), reading.start)).collect();
+    let start = Instant::now();
+    let groups = follower.look(&declared).await.map_err(|error| error.to_string());
+    let unread = groups.as_ref().map(|groups| unread(topology, groups)).unwrap_or_default();
+    let written = follower.written(&unread).await;
+    let (took, delayed) = (start.elapsed(), topology.map(delayed).unwrap_or_default());
+    Now { processes: None, groups, written, delayed, took, failure: None }
+}
+
+/// The declared topics whose end offsets no consumer group reports.
+fn unread(topology: Option<&Topology>, groups: &[GroupStatus]) -> Vec<String> {
+    let partitions = groups.iter().flat_map(|group| &group.partitions).filter(|partition| partition.lag.is_some());
+    let read: BTreeSet<&str> = partitions.map(|partition| partition.topic.as_str()).collect();
+    let declared = topology.into_iter().flat_map(|topology| &topology.topics).map(|topic| topic.name.as_str());
+    declared.filter(|name| !read.contains(name)).map(str::to_owned).collect()
+}
+
+/// The retry topics with a delay, where lag is expected.
+fn delayed(topology: &Topology) -> BTreeSet<String> {
+    let topics = topology.services.iter().flat_map(|service| topology.failure_topics(service));
+    let delayed = topics.filter(|topic| matches!(topic.role, FailureRole::Retry(delay) if !delay.is_zero()));
+    delayed.map(|topic| topic.name.to_string()).collect()
+}

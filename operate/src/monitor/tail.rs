@@ -1,0 +1,91 @@
+//! Streams the records of a topic as they arrive.
+
+use std::ops::ControlFlow;
+use std::time::{Duration, Instant};
+
+use console::{Coming, Wanted};
+use records::partitions::PartitionId;
+use records::{Point, Reader};
+use tokio::time::timeout;
+
+use super::decoding;
+use super::search::{filter, point};
+use crate::context::ClusterContext;
+use crate::failure::Failure;
+use crate::interrupt;
+
+/// Where to resume after skipping records, relative to the end of each partition.
+const RESUME_AT: i64 = -10;
+
+/// The rate limit. Beyond it, records are skipped and the viewer is told so.
+const MAX_RECORDS_PER_SECOND: usize = 2_000;
+
+/// The window of the rate limit, and the interval at which the viewer is polled.
+const INTERVAL: Duration = Duration::from_secs(1);
+
+/// How long schemas and registry errors are cached.
+const SCHEMA_CACHE_TTL: Duration = Duration::from_secs(30);
+
+/// Calls `each` with every matching record, and at least once a second, until it breaks.
+pub fn tail(
+    context: &ClusterContext,
+    topic: &str,
+    wanted: &Wanted,
+    each: &mut dyn FnMut(Coming) -> ControlFlow<()>,
+) -> Result<(), String> {
+    let (from, filter) = (point(wanted)?, filter(wanted)?);
+    let mut from = Some(from);
+    while let Some(point) = from {
+        let mut each = |coming: Coming| match &coming {
+            Coming::Record { record, .. } if filter.as_ref().is_some_and(|filter| !filter.admits(record)) => {
+                ControlFlow::Continue(())
+            }
+            _ => each(coming),
+        };
+        from = read(context, topic, point, &mut each).map_err(|failure| failure.sentence())?;
+    }
+    Ok(())
+}
+
+/// Reads from a point. Returns the point to resume at if the rate limit was reached.
+fn read(
+    context: &ClusterContext,
+    topic: &str,
+    from: Point,
+    each: &mut dyn FnMut(Coming) -> ControlFlow<()>,
+) -> Result<Option<Point>, Failure> {
+    let partitions: Vec<PartitionId> =
+        context.partitions(topic)?.into_iter().map(|number| (topic.to_owned(), number)).collect();
+    let mut ranges = context.ranges(&partitions, from)?;
+    for range in ranges.values_mut() {
+        range.to = None;
+    }
+    interrupt::runtime()?.block_on(async {
+        let mut reader = Reader::open(&context.cluster, ranges)?.with_new_partitions(&context.cluster, topic)?;
+        let (mut decoder, mut created) = (decoding::decoder(context)?, Instant::now());
+        let (mut count, mut since) = (0, Instant::now());
+        loop {
+            let next = timeout(INTERVAL.saturating_sub(since.elapsed()), reader.next()).await;
+            if since.elapsed() >= INTERVAL {
+                (count, since) = (0, Instant::now());
+                if each(Coming::Nothing).is_break() {
+                    return Ok(None);
+                }
+            }
+            let Ok(next) = next else { continue };
+            let Some(record) = next? else { return Ok(None) };
+            if created.elapsed() >= SCHEMA_CACHE_TTL {
+                (decoder, created) = (decoding::decoder(context)?, Instant::now());
+            }
+            count += 1;
+            let (bytes, record) = decoding::decode(context, &mut decoder, &record)?;
+            if each(Coming::Record { record, bytes }).is_break() {
+                return Ok(None);
+            }
+            if count == MAX_RECORDS_PER_SECOND {
+                tokio::time::sleep(INTERVAL.saturating_sub(since.elapsed())).await;
+                return Ok(each(Coming::Skipped).is_continue().then_some(Point::Relative(RESUME_AT)));
+            }
+        }
+    })
+}

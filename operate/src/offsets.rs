@@ -1,0 +1,75 @@
+//! Shows and changes the committed offsets of consumer groups.
+//!
+//! * `listing`: the current offsets and lag.
+//! * `selection`: the partitions that a change applies to, and the offsets that a point means in them.
+//! * `change`: validating and committing new offsets.
+//! * `backup`: offsets as a file.
+
+mod listing;
+mod selection;
+mod change;
+mod backup;
+
+use std::collections::BTreeMap;
+
+use records::partitions::PartitionId;
+use records::read::Range;
+use records::{Place, Point};
+
+use crate::context::{ClusterContext, Group};
+use crate::failure::Failure;
+use crate::pause::ChangeOptions;
+
+pub use self::backup::OffsetBackup;
+pub(crate) use self::change::change;
+pub use self::change::{OffsetChange, PartitionChange, commit};
+pub use self::listing::{GroupOffsets, OffsetListing, PartitionOffsets, list};
+pub use self::selection::Selection;
+
+/// An offset for each of several partitions.
+pub type Offsets = BTreeMap<PartitionId, i64>;
+
+/// Resets the offsets of a service or consumer group to a point.
+pub fn reset(
+    context: &ClusterContext,
+    name: &str,
+    selection: Selection<'_>,
+    to: Point,
+    options: ChangeOptions<'_>,
+) -> Result<OffsetChange, Failure> {
+    change(context, name, options, |group| selection.resolve(context, group, to))
+}
+
+/// Skips a record, which must be the next one that the group would process. Does nothing if the group is past it.
+pub fn skip(
+    context: &ClusterContext,
+    name: &str,
+    record: &Place,
+    options: ChangeOptions<'_>,
+) -> Result<OffsetChange, Failure> {
+    change(context, name, options, |group| after(context, group, record))
+}
+
+fn after(context: &ClusterContext, group: &Group, record: &Place) -> Result<Offsets, Failure> {
+    let Place { topic, partition: number, offset } = record;
+    let selected = Selection { topic: Some(topic), partitions: &[*number] }.positions(group)?;
+    let Some((partition, position)) = selected.into_iter().next() else { return Ok(Offsets::new()) };
+    let (name, next, end, to) = (group.name(), position.next(), position.bounds.end, offset.saturating_add(1));
+    if *offset >= end {
+        return Err(Failure::usage(format!("record {record} does not exist: the log end offset is {end}")));
+    }
+    if *offset < next {
+        return Ok(Offsets::new());
+    }
+    // Compaction and transactions leave gaps, so the next record need not be at the next offset.
+    match context.first_record(&partition, Range { from: next, to: Some(to) })?.map(|first| first.place) {
+        Some(first) if first == *record => Ok(Offsets::from([(partition, to)])),
+        Some(first) => Err(Failure::usage(format!("`{name}` has not reached {record}: its next record is {first}"))
+            .help(format!(
+                "to skip all records up to and including it, run `topology offsets reset {name} --topic {topic} \
+                 --partition {number} --to {to}`"
+            ))),
+        None => Err(Failure::usage(format!("record {record} does not exist: compaction or a transaction left a gap"))
+            .help(format!("`topology topic tail {topic} --from {offset} --until-end` shows the following records"))),
+    }
+}

@@ -1,0 +1,128 @@
+//! Validates new offsets, commits them while the group is inactive, and reports the change.
+
+use records::Partitions;
+use records::partitions::PartitionId;
+use records::positions::Commit;
+use serde::Serialize;
+
+use super::Offsets;
+use crate::FORMAT_VERSION;
+use crate::context::{ClusterContext, Group};
+use crate::failure::Failure;
+use crate::pause::{ChangeOptions, while_inactive};
+
+/// The report of a change to the committed offsets of a consumer group.
+#[derive(Debug, Serialize)]
+pub struct OffsetChange {
+    format_version: u32,
+    /// The service, if the manifest declares the group.
+    pub service: Option<String>,
+    /// The group id.
+    pub group: String,
+    /// Whether the change was only planned.
+    pub dry_run: bool,
+    /// The selected partitions, including those whose offset stays the same.
+    pub partitions: Vec<PartitionChange>,
+}
+
+/// The change in one partition.
+#[derive(Debug, Serialize)]
+pub struct PartitionChange {
+    /// The topic.
+    pub topic: String,
+    /// The partition number.
+    pub partition: i32,
+    /// The previous committed offset, if there was one.
+    pub before: Option<i64>,
+    /// The new committed offset.
+    pub after: i64,
+    /// The log end offset.
+    pub end: i64,
+    /// The offset at which the group starts without a committed offset.
+    #[serde(skip)]
+    pub default_start: i64,
+}
+
+impl OffsetChange {
+    /// Describes the change from the committed offsets of `group` to `offsets`.
+    pub fn new(group: &Group, offsets: &Offsets, options: ChangeOptions<'_>) -> Self {
+        let partitions = offsets.iter().map(|(id @ (topic, partition), after)| PartitionChange {
+            topic: topic.clone(),
+            partition: *partition,
+            before: group.positions[id].committed,
+            after: *after,
+            end: group.positions[id].bounds.end,
+            default_start: group.positions[id].begins,
+        });
+        Self {
+            format_version: FORMAT_VERSION,
+            service: group.owner.service.clone(),
+            group: group.id().to_owned(),
+            dry_run: options.dry_run,
+            partitions: partitions.collect(),
+        }
+    }
+}
+
+/// Commits the offsets that `plan` returns. It is called again once the group is inactive, because the service may have
+/// advanced in the meantime.
+pub(crate) fn change(
+    context: &ClusterContext,
+    name: &str,
+    options: ChangeOptions<'_>,
+    plan: impl Fn(&Group) -> Result<Offsets, Failure> + Sync,
+) -> Result<OffsetChange, Failure> {
+    let group = context.group(name)?;
+    let planned = plan(&group)?;
+    refuse_stateful_rewind(context, &group, &planned)?;
+    if options.dry_run || changed(&group, &planned).is_empty() {
+        return Ok(OffsetChange::new(&group, &planned, options));
+    }
+    while_inactive(context, &group, options, || {
+        let group = context.group(name)?;
+        let offsets = plan(&group)?;
+        let write = if context.is_stateful(&group) { Partitions::commit_with_metadata } else { Partitions::commit };
+        commit_with(write, context, &group, &changed(&group, &offsets))?;
+        Ok(OffsetChange::new(&group, &offsets, options))
+    })
+}
+
+/// Commits offsets without metadata, which detaches them from any earlier changelog.
+pub fn commit(context: &ClusterContext, group: &Group, offsets: &Offsets) -> Result<(), Failure> {
+    commit_with(Partitions::commit, context, group, offsets)
+}
+
+fn commit_with(
+    write: fn(&Partitions, &Offsets) -> Result<Commit, records::Error>,
+    context: &ClusterContext,
+    group: &Group,
+    offsets: &Offsets,
+) -> Result<(), Failure> {
+    if offsets.is_empty() {
+        return Ok(());
+    }
+    match write(&Partitions::connect(&context.cluster, Some(group.id()))?, offsets)? {
+        Commit::Done => Ok(()),
+        Commit::Refused => Err(Failure::world(format!("a consumer joined group `{}` before the commit", group.id()))
+            .help("stop it and run the command again; nothing was changed")),
+    }
+}
+
+fn refuse_stateful_rewind(context: &ClusterContext, group: &Group, offsets: &Offsets) -> Result<(), Failure> {
+    let rewinds = |(partition, offset): (&PartitionId, &i64)| {
+        group.positions[partition].committed.is_some_and(|committed| *offset < committed)
+    };
+    if !context.is_stateful(group) || !offsets.iter().any(rewinds) {
+        return Ok(());
+    }
+    let name = group.name();
+    Err(Failure::usage(format!("cannot rewind `{name}`: it is stateful, so reprocessed records would count twice"))
+        .help(format!("`topology processors reset {name}` clears its state and rewinds it; nothing was changed")))
+}
+
+/// The offsets that differ from the committed ones.
+fn changed(group: &Group, offsets: &Offsets) -> Offsets {
+    let mut changed = offsets.clone();
+    changed.retain(|partition, offset| group.positions[partition].committed != Some(*offset));
+    changed
+}

@@ -1,0 +1,151 @@
+//! Stops a consumer group for the duration of a change: Kafka accepts new offsets only while a group has no members.
+//!
+//! Instances that `topology up` runs on this machine can be stopped and started again. The user must stop any others.
+
+use std::net::IpAddr;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use launch::state::{Phase, ProcessRecord};
+use launch::supervisor::Action;
+use provision::GroupMember;
+
+use crate::context::{ClusterContext, Group};
+use crate::event::{Event, Observer};
+use crate::failure::Failure;
+use crate::{interrupt, local};
+
+/// How long the group coordinator may take to notice that the members have left.
+const LEAVE_TIMEOUT: Duration = Duration::from_secs(50);
+
+/// How long the user may take to stop external instances.
+const MANUAL_STOP_TIMEOUT: Duration = Duration::from_mins(15);
+
+/// How to carry out a change that needs an inactive consumer group.
+#[derive(Clone, Copy, Debug)]
+pub struct ChangeOptions<'a> {
+    /// Report the change without making it.
+    pub dry_run: bool,
+    /// Stop the instances that `topology up` runs, and start them again afterwards.
+    pub restart: bool,
+    /// The receiver of progress events.
+    pub observer: &'a dyn Observer,
+}
+
+/// Runs `work` while the group has no members.
+///
+/// With `restart`, the supervised instances, including crashed ones, are stopped first and started again even if the
+/// work fails. Without it, or if the group has external members, an active group is an error.
+pub fn while_inactive<T: Send>(
+    context: &ClusterContext,
+    group: &Group,
+    ChangeOptions { restart, observer, .. }: ChangeOptions<'_>,
+    work: impl FnOnce() -> Result<T, Failure> + Send,
+) -> Result<T, Failure> {
+    let supervised = supervised(context, group)?;
+    if group.status.consumers.is_empty() && (!restart || supervised.is_empty()) {
+        return work();
+    }
+    let external = external(group, &supervised);
+    let Some(folder) = context.folder.as_ref().filter(|_| restart && external.is_empty()) else {
+        return Err(active(group, &external));
+    };
+    let names: Vec<String> = supervised.into_iter().map(|process| process.name).collect();
+    // An interrupt must not leave the service stopped.
+    let (result, _) = interrupt::orderly(observer, |_| {
+        local::control(folder, Action::Stop, &names, observer)?;
+        let result = wait_until_empty(context, group).and_then(|()| work());
+        let started = local::control(folder, Action::Start, &names, observer);
+        result.and_then(|value| started.map(|_| value))
+    })?;
+    result
+}
+
+/// Fails if supervised instances are in the group, so that a long operation that may not stop them fails early.
+pub(crate) fn require_no_supervised_members(context: &ClusterContext, group: &Group) -> Result<(), Failure> {
+    let external = external(group, &supervised(context, group)?);
+    if external.len() < group.status.consumers.len() { Err(active(group, &[])) } else { Ok(()) }
+}
+
+/// Asks the user to stop the external members of a group, and waits until they have left. `None` if cancelled.
+pub(crate) fn wait_for_external_members(
+    context: &ClusterContext,
+    name: &str,
+    observer: &dyn Observer,
+    is_cancelled: impl Fn() -> bool,
+) -> Result<Option<Group>, Failure> {
+    let (start, mut reported) = (Instant::now(), Vec::new());
+    while !is_cancelled() {
+        let group = context.group(name)?;
+        let external = external(&group, &supervised(context, &group)?);
+        if external.is_empty() {
+            return Ok(Some(group));
+        }
+        if start.elapsed() > MANUAL_STOP_TIMEOUT {
+            return Err(active(&group, &external));
+        }
+        if external != reported {
+            let members = describe_members(&external);
+            observer
+                .notify(Event::Notice(&format!("stop these now, and start them again when this is done: {members}")));
+            reported = external;
+        }
+        thread::sleep(Duration::from_secs(1));
+    }
+    Ok(None)
+}
+
+/// Lists group members as `billing-0 on 127.0.0.1`.
+pub fn describe_members(members: &[GroupMember]) -> String {
+    let members = members.iter().map(|member| format!("{} on {}", member.client_id, member.host));
+    members.collect::<Vec<_>>().join(", ")
+}
+
+/// The processes of the service under this project's `up`, except those that the user has stopped.
+fn supervised(context: &ClusterContext, group: &Group) -> Result<Vec<ProcessRecord>, Failure> {
+    let state = context.folder.as_ref().map(local::state).transpose()?.flatten();
+    let processes = state.into_iter().flat_map(|state| state.processes.into_values());
+    let is_instance = |process: &ProcessRecord| process.service.is_some() && process.service == group.owner.service;
+    Ok(processes.filter(|process| is_instance(process) && process.phase != Phase::Stopped).collect())
+}
+
+/// The members of a group that are not among the supervised processes.
+fn external(group: &Group, supervised: &[ProcessRecord]) -> Vec<GroupMember> {
+    let client_ids: Vec<String> = supervised.iter().filter_map(client_id).collect();
+    let is_supervised = |member: &GroupMember| {
+        let is_local = member.host.parse::<IpAddr>().is_ok_and(|host| host.to_canonical().is_loopback());
+        is_local && client_ids.contains(&member.client_id)
+    };
+    group.status.consumers.iter().filter(|member| !is_supervised(member)).cloned().collect()
+}
+
+/// The client id of an instance: the service name and the instance number, starting at 0.
+fn client_id(process: &ProcessRecord) -> Option<String> {
+    let service = process.service.as_ref()?;
+    Some(format!("{service}-{}", local::number_of(&process.name, service)? - 1))
+}
+
+fn wait_until_empty(context: &ClusterContext, group: &Group) -> Result<(), Failure> {
+    let deadline = Instant::now() + LEAVE_TIMEOUT;
+    loop {
+        let members = context.group_status(&group.owner.group)?.consumers;
+        if members.is_empty() {
+            return Ok(());
+        }
+        if Instant::now() > deadline {
+            let message = format!("group `{}` still has members: {}", group.id(), describe_members(&members));
+            return Err(Failure::world(message).help("stop them first; nothing was changed"));
+        }
+        thread::sleep(Duration::from_millis(100));
+    }
+}
+
+fn active(group: &Group, external: &[GroupMember]) -> Failure {
+    let (name, id, members) = (group.name(), group.id(), describe_members(&group.status.consumers));
+    let failure = Failure::world(format!("cannot change `{name}` while group `{id}` has active members: {members}"));
+    if external.is_empty() {
+        return failure.help("pass `--restart` to stop the service and start it again afterwards; nothing was changed");
+    }
+    let external = describe_members(external);
+    failure.help(format!("stop these members first, which `topology up` does not run: {external}; nothing was changed"))
+}

@@ -1,0 +1,311 @@
+//! Rebuilds the state of a processor from its source topics, while its instances keep running.
+//!
+//! A separate process reprocesses every record and compares the result with the current state. Once it has caught up,
+//! the instances are stopped briefly, and the process replaces the rows that differ.
+
+mod handshake;
+
+use std::collections::BTreeSet;
+use std::panic::resume_unwind;
+use std::sync::mpsc;
+use std::thread;
+
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use tokio::sync::mpsc::unbounded_channel;
+use topology::Topology;
+use topology::ir::{Operation, Service, Stage, Start, TopicId};
+
+use self::handshake::Handshake;
+use crate::context::{ClusterContext, Group};
+use crate::failure::Failure;
+use crate::pause::{self, ChangeOptions};
+use crate::program::{AdminMode, ServiceProgram};
+use crate::{FORMAT_VERSION, interrupt};
+
+/// A rebuild that has not started yet.
+#[derive(Debug)]
+pub struct Rebuild<'a> {
+    context: &'a ClusterContext,
+    group: Group,
+    /// The processor.
+    pub service: &'a Service,
+    /// The reasons why the rebuilt state may differ from the current one.
+    pub warnings: Vec<String>,
+}
+
+/// The progress of a rebuild, reported every second.
+#[derive(Clone, Copy, Debug, Deserialize)]
+#[serde(untagged)]
+pub enum RebuildProgress {
+    /// The source topics are being reprocessed.
+    Replaying {
+        /// The number of records so far.
+        read: u64,
+        /// The total number of records.
+        of: u64,
+    },
+    /// The result is being compared with the current state.
+    Comparing {
+        /// The number of records so far.
+        compared: u64,
+        /// The total number of records.
+        of: u64,
+    },
+}
+
+/// The report of a rebuild.
+#[derive(Debug, Default, Serialize)]
+pub struct RebuildReport {
+    format_version: u32,
+    /// The processor.
+    pub processor: String,
+    /// Whether the state was only compared.
+    pub dry_run: bool,
+    cautions: Vec<String>,
+    /// The differences in each changelog and output table.
+    pub topics: Vec<TopicDiff>,
+    /// An alias of `skipped`.
+    left_out: Option<u64>,
+    /// The number of replaced rows, if the state was replaced.
+    pub replaced: Option<u64>,
+    /// The number of records that failed and were skipped.
+    pub skipped: Option<u64>,
+}
+
+/// How the rebuilt rows of a topic differ from the current ones.
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct TopicDiff {
+    /// The topic.
+    pub topic: String,
+    /// The number of rows.
+    pub rows: u64,
+    /// The rows with a different value.
+    pub changed: u64,
+    /// The rows that only the rebuilt state has.
+    pub added: u64,
+    /// The rows that only the current state has.
+    pub removed: u64,
+    /// The rows that were updated too often to be compared.
+    pub moving: u64,
+    /// The stage that writes the topic.
+    pub stage: String,
+    /// `changelog` or `table`.
+    pub role: String,
+}
+
+/// A line on the stdout of the rebuild process.
+#[derive(Deserialize)]
+#[serde(untagged)]
+enum Message {
+    Progress(RebuildProgress),
+    Ready { ready: bool },
+    Replaced { replaced: u64 },
+    Compared { topics: Vec<TopicDiff>, left_out: Option<u64> },
+}
+
+impl<'a> Rebuild<'a> {
+    /// Prepares the rebuild of a stateful processor.
+    pub fn plan(context: &'a ClusterContext, topology: &'a Topology, name: &str) -> Result<Self, Failure> {
+        let (service, group) = (stateful_processor(topology, name)?, context.group(name)?);
+        Ok(Self { context, service, warnings: warnings(topology, service, &truncated(&group)), group })
+    }
+
+    /// Fails if the final swap would have to stop instances of `topology up`, and `options` does not allow that.
+    pub fn check(&self, options: ChangeOptions<'_>) -> Result<(), Failure> {
+        if options.restart { Ok(()) } else { pause::require_no_supervised_members(self.context, &self.group) }
+    }
+
+    /// Runs the rebuild. `progress` receives `None` whenever the process pauses or exits.
+    pub fn run(
+        self,
+        program: &ServiceProgram<'_>,
+        options: ChangeOptions<'_>,
+        mut progress: impl FnMut(Option<RebuildProgress>) + Send,
+    ) -> Result<RebuildReport, Failure> {
+        let (context, topology, name) = (self.context, program.topology, self.service.name.as_str());
+        let tables: Vec<&str> = tables(topology, self.service).map(|topic| topology[topic].name.as_str()).collect();
+        let request = json!({ "tables": tables, "swap": !options.dry_run });
+        let (stdin, input) = unbounded_channel();
+        let process = program.admin_process(&context.connection, AdminMode::Replay, &request).words(input);
+        let (handshake, (sender, messages), runtime) = (Handshake::new(stdin), mpsc::channel(), interrupt::runtime()?);
+        let mut report = RebuildReport {
+            format_version: FORMAT_VERSION,
+            processor: name.to_owned(),
+            dry_run: options.dry_run,
+            cautions: self.warnings,
+            ..RebuildReport::default()
+        };
+        thread::scope(|threads| {
+            let run = program.wait(process, move |line| drop(Message::deserialize(line).map(|it| sender.send(it))));
+            let running = threads.spawn(|| runtime.block_on(handshake.supervise(run)));
+            let report = &mut report;
+            let mut receive = move || {
+                let is_ready = messages.iter().any(|message| report.update(message, &mut progress));
+                progress(None);
+                is_ready
+            };
+            let mut swap = || {
+                if !receive() {
+                    return Ok(());
+                }
+                let group = pause::wait_for_external_members(context, name, options.observer, || handshake.is_closed());
+                let Some(group) = group? else { return Ok(()) };
+                pause::while_inactive(context, &group, options, || Ok(handshake.confirm() && receive())).map(drop)
+            };
+            let swapped = swap();
+            handshake.close();
+            swapped.and(running.join().unwrap_or_else(|panic| resume_unwind(panic)))
+        })?;
+        for diff in &mut report.topics {
+            let (stage, role) = writer(topology, self.service, &diff.topic).unwrap_or(("", "table"));
+            (diff.stage, diff.role) = (stage.to_owned(), role.to_owned());
+        }
+        Ok(report)
+    }
+}
+
+impl RebuildReport {
+    /// Applies a message, and returns whether the process now waits for the instances to stop.
+    fn update(&mut self, message: Message, progress: &mut impl FnMut(Option<RebuildProgress>)) -> bool {
+        match message {
+            Message::Ready { ready } => return ready,
+            Message::Progress(current) => progress(Some(current)),
+            Message::Replaced { replaced } => self.replaced = Some(replaced),
+            Message::Compared { topics, left_out } => {
+                (self.topics, self.left_out, self.skipped) = (topics, left_out, left_out);
+            }
+        }
+        false
+    }
+}
+
+/// The stage that writes a topic, and whether the topic is its `changelog` or an output `table`.
+fn writer<'t>(topology: &Topology, service: &'t Service, topic: &str) -> Option<(&'t str, &'static str)> {
+    let processor = service.processor()?;
+    if let Some(internal) = topology.flow_topics(service).iter().find(|internal| internal.name.as_str() == topic) {
+        return Some((processor.stage(internal.role.stage()).name.as_str(), "changelog"));
+    }
+    let writes = |stage: &&Stage| stage.operation.sinks().iter().any(|id| topology[id.value].name.as_str() == topic);
+    Some((processor.flow.iter().find(writes)?.name.as_str(), "table"))
+}
+
+/// Finds a processor whose state can be rebuilt.
+fn stateful_processor<'t>(topology: &'t Topology, name: &str) -> Result<&'t Service, Failure> {
+    let Some(service) = topology.services.iter().find(|service| service.name.as_str() == name) else {
+        return Err(Failure::usage(format!("the manifest has no service `{name}`"))
+            .help("to rewind any consumer group, pass `--from`, such as `--from 1h`"));
+    };
+    if service.is_aggregate() {
+        return Err(Failure::usage(format!("`{name}` is an aggregate: replaying would execute every command again"))
+            .help(format!("`topology aggregates verify {name}` compares its state with its events")));
+    }
+    if !service.processor().is_some_and(topology::ir::Processor::has_state) {
+        return Err(Failure::usage(format!("`{name}` is stateless, so it has no state to rebuild"))
+            .help("to reprocess records, pass `--from`, such as `--from 1h`"));
+    }
+    Ok(service)
+}
+
+/// The compacted output topics of a processor, except those that another service also writes.
+fn tables<'t>(topology: &'t Topology, service: &'t Service) -> impl Iterator<Item = TopicId> + 't {
+    let written: BTreeSet<TopicId> = service.writes().map(|topic| topic.value).collect();
+    written.into_iter().filter(|topic| topology[*topic].tombstones && !is_shared(topology, service, *topic))
+}
+
+fn is_shared(topology: &Topology, service: &Service, topic: TopicId) -> bool {
+    let others = topology.services.iter().filter(|other| other.name != service.name);
+    others.flat_map(Service::writes).any(|written| written.value == topic)
+}
+
+/// The topics whose earliest records have been deleted.
+fn truncated(group: &Group) -> BTreeSet<&str> {
+    let partitions = group.positions.iter().filter(|(_, position)| position.bounds.first > 0);
+    partitions.map(|((topic, _), _)| topic.as_str()).collect()
+}
+
+/// The reasons why the rebuilt state may differ. `truncated` are the topics whose earliest records have been deleted.
+fn warnings(topology: &Topology, service: &Service, truncated: &BTreeSet<&str>) -> Vec<String> {
+    let mut warnings = BTreeSet::new();
+    for stage in service.processor().iter().flat_map(|processor| &processor.flow) {
+        let Some(topic) = stage.operation.source() else { continue };
+        let topic = &topology[topic.value];
+        let name = topic.name.as_str();
+        match stage.operation {
+            Operation::Global { .. } => {
+                warnings.insert(format!(
+                    "`{name}` is a global table: lookups use its current rows, not the historical ones"
+                ));
+            }
+            Operation::Source { .. } if topic.tombstones => {
+                warnings.insert(format!("`{name}` is compacted: records removed by compaction are not replayed"));
+            }
+            _ => {}
+        }
+        if truncated.contains(name) {
+            warnings.insert(format!(
+                "the earliest records of `{name}` were deleted: the rebuilt state will not include them"
+            ));
+        }
+    }
+    for topic in service.writes().filter(|topic| topology[topic.value].tombstones) {
+        if is_shared(topology, service, topic.value) {
+            let name = &topology[topic.value].name;
+            warnings.insert(format!("`{name}` is not rebuilt, because another service also writes it"));
+        }
+    }
+    if service.reading().is_some_and(|reading| reading.start == Start::Latest) {
+        let name = &service.name;
+        warnings.insert(format!("`{name}` has `start: latest`: the rebuilt state will also include earlier records"));
+    }
+    warnings.into_iter().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn warns_where_the_rebuilt_state_may_differ() {
+        let manifest = "\
+topology: shop
+version: 1
+topics:
+  sales:  { key: string, value: long }
+  prices: { key: string, value: long, cleanup: compact }
+  names:  { key: string, value: string, cleanup: compact }
+  counts: { key: string, value: long, cleanup: compact }
+  totals: { key: string, value: long, cleanup: compact }
+producers: { checkout: { topics: [sales, prices, names, totals] } }
+processors:
+  report:
+    start: latest
+    flow:
+      sales:  { source: sales }
+      prices: { source: prices }
+      all:    { merge: [sales, prices] }
+      names:  { global: names }
+      named:  { from: all, join: names, map: event, into: long }
+      count:  { from: named, aggregate: count(), into: long }
+      out:    { from: count, sink: counts }
+      more:   { from: count, sink: totals }
+";
+        let read = |_: &str| Err(std::io::Error::other("there are no other files"));
+        let topology = topology::load("topology.yaml", manifest, &read).topology.expect("the manifest is valid");
+        let report = stateful_processor(&topology, "report").expect("it is stateful");
+        let found = warnings(&topology, report, &BTreeSet::from(["sales", "counts"]));
+        assert_eq!(
+            found,
+            [
+                "`names` is a global table: lookups use its current rows, not the historical ones",
+                "`prices` is compacted: records removed by compaction are not replayed",
+                "`report` has `start: latest`: the rebuilt state will also include earlier records",
+                "`totals` is not rebuilt, because another service also writes it",
+                "the earliest records of `sales` were deleted: the rebuilt state will not include them",
+            ]
+        );
+        let own: Vec<&str> = tables(&topology, report).map(|topic| topology[topic].name.as_str()).collect();
+        assert_eq!(own, ["counts"]);
+    }
+}

@@ -1,0 +1,100 @@
+//! Makes a service process records again.
+//!
+//! An open-ended replay rewinds the committed offsets. A bounded range cannot be replayed that way, because nothing
+//! would stop the service at its end, so its records are copied to the service's retry topic instead.
+
+use std::collections::BTreeMap;
+
+use records::copy::Copier;
+use records::letters::again;
+use records::read::Range;
+use records::{Point, Reader, Writer};
+use serde::Serialize;
+
+use crate::context::{ClusterContext, Group};
+use crate::failure::Failure;
+use crate::offsets::{self, OffsetChange, Selection};
+use crate::pause::ChangeOptions;
+use crate::{FORMAT_VERSION, interrupt};
+
+/// The report of replaying a bounded range.
+#[derive(Debug, Serialize)]
+pub struct RangeReplay {
+    format_version: u32,
+    /// The service, if the manifest declares the group.
+    pub service: Option<String>,
+    /// The group id.
+    pub group: String,
+    dry_run: bool,
+    /// The range in each selected partition.
+    pub partitions: Vec<PartitionRange>,
+    /// The number of copied records; `None` in a dry run.
+    pub records: Option<usize>,
+}
+
+/// A range of offsets in one partition.
+#[derive(Debug, Serialize)]
+pub struct PartitionRange {
+    /// The topic.
+    pub topic: String,
+    /// The partition number.
+    pub partition: i32,
+    /// The first offset.
+    pub from: i64,
+    /// The offset after the last one.
+    pub to: i64,
+}
+
+/// Rewinds a group to a point. An offset never moves forward, which would skip records.
+pub fn rewind(
+    context: &ClusterContext,
+    name: &str,
+    selection: Selection<'_>,
+    from: Point,
+    options: ChangeOptions<'_>,
+) -> Result<OffsetChange, Failure> {
+    offsets::change(context, name, options, |group| {
+        let mut offsets = selection.resolve(context, group, from)?;
+        offsets.retain(|partition, offset| *offset < group.positions[partition].next());
+        Ok(offsets)
+    })
+}
+
+/// Copies a range of records to the retry topic, except those that the group has yet to process anyway.
+pub fn range(
+    context: &ClusterContext,
+    name: &str,
+    selection: Selection<'_>,
+    points: std::ops::Range<Point>,
+    ChangeOptions { dry_run, .. }: ChangeOptions<'_>,
+) -> Result<RangeReplay, Failure> {
+    let group = context.group(name)?;
+    let (name, retry) = (group.name(), group.owner.retry_topic());
+    if context.client.of(&retry)?.is_none() {
+        return Err(Failure::usage(format!(
+            "cannot replay a range for `{name}`: retry topic `{retry}` does not exist"
+        ))
+        .help("set `on_error: { then: dead_letter }` on the service, or omit `--to` to replay up to the end"));
+    }
+    let from = selection.resolve(context, &group, points.start)?;
+    let to = selection.resolve(context, &group, points.end)?;
+    let partitions = from.into_iter().map(|(id, from)| {
+        let to = to[&id].min(group.positions[&id].next());
+        PartitionRange { topic: id.0, partition: id.1, from: from.min(to), to }
+    });
+    let partitions: Vec<_> = partitions.collect();
+    let records = if dry_run { None } else { Some(interrupt::block_on(copy(context, &group, &partitions))?) };
+    let (service, group) = (group.owner.service, group.owner.group.to_string());
+    Ok(RangeReplay { format_version: FORMAT_VERSION, service, group, dry_run, partitions, records })
+}
+
+async fn copy(context: &ClusterContext, group: &Group, ranges: &[PartitionRange]) -> Result<usize, Failure> {
+    let ranges = ranges.iter().map(|it| ((it.topic.clone(), it.partition), Range { from: it.from, to: Some(it.to) }));
+    let mut copier = Copier::new(Reader::open(&context.cluster, ranges.collect::<BTreeMap<_, _>>())?);
+    let (writer, retry, mut count) = (Writer::connect(&context.cluster)?, group.owner.retry_topic(), 0);
+    while let Some(batch) = copier.next(|record| Some(again(record, group.name(), &retry))).await? {
+        writer.write(&batch.copies, |_| {}).await?;
+        count += batch.copies.len();
+    }
+    Ok(count)
+}

@@ -1,0 +1,66 @@
+//! Plans and applies preferred leader elections and partition reassignments.
+
+use std::collections::BTreeSet;
+
+use provision::{Connection, Outcome, Parallelism, Plan, Report, observe, plan};
+
+use crate::failure::Failure;
+use crate::interrupt;
+
+/// How many requests [`apply`] has in flight; the default of `--parallelism`.
+const PARALLELISM: usize = 8;
+
+/// A change to the leaders or the replicas of partitions.
+#[derive(Clone, Debug)]
+pub enum ReplicaOperation {
+    /// Elect the preferred leaders.
+    Elect,
+    /// Spread the replicas evenly over brokers.
+    Reassign {
+        /// The target brokers; all if empty.
+        brokers: BTreeSet<i32>,
+        /// The replication throttle of each broker, in bytes per second.
+        throttle: Option<u64>,
+    },
+    /// Cancel the reassignments in progress.
+    Cancel,
+}
+
+impl ReplicaOperation {
+    /// Plans the operation for the given topics, or for all if there are none.
+    pub fn plan(&self, connection: &Connection, topics: &BTreeSet<String>) -> Result<Plan, Failure> {
+        interrupt::block_on(async {
+            Ok(match self {
+                Self::Elect => plan::elect(&observe::replicas(connection).await?, topics),
+                Self::Reassign { brokers, throttle } => {
+                    plan::reassign(&observe::placement(connection, topics).await?, topics, brokers).throttled(*throttle)
+                }
+                Self::Cancel => plan::cancel(&observe::replicas(connection).await?, topics),
+            })
+        })
+    }
+
+    /// The explanation of an empty plan.
+    pub fn nothing_to_do(&self) -> &'static str {
+        match self {
+            Self::Elect => "every eligible preferred replica is already the leader",
+            Self::Reassign { .. } => "the replicas are already balanced across these brokers",
+            Self::Cancel => "no reassignment is in progress",
+        }
+    }
+}
+
+/// Applies a plan without reporting progress, and fails with the first step that did not complete.
+pub fn apply(connection: &Connection, plan: &Plan) -> Result<Report, Failure> {
+    let applying = Box::pin(provision::apply(connection, plan, Parallelism::new(PARALLELISM), |_| {}));
+    let report = interrupt::block_on(async { Ok(applying.await?) })?;
+    let incomplete = |step: &str, why: &str| {
+        Failure::world(format!("only {} of {} steps completed; {step}: {why}", report.done(), report.steps.len()))
+    };
+    let failure = report.steps.iter().find_map(|step| match &step.outcome {
+        Outcome::Done { .. } => None,
+        Outcome::Failed { why, help } => Some(incomplete(&step.step, why).help(help)),
+        Outcome::NotAttempted { why } => Some(incomplete(&step.step, why)),
+    });
+    failure.map_or(Ok(report), Err)
+}

@@ -1,0 +1,164 @@
+//! Runs the tests that a manifest declares for its processors, without a cluster.
+//!
+//! Each test runs in a process of the built service, which exchanges the same bytes as it would with Kafka.
+//!
+//! * `codecs`: encoding and decoding keys and values; `validation`: values that do not match their topics.
+//! * `script`: the input lines of a test; `runner`: its processes.
+//! * `comparison`: the differences between the expected and the actual output.
+
+mod codecs;
+mod validation;
+mod script;
+mod runner;
+mod comparison;
+
+use schema::near::nearest;
+use serde_json::{Value, json};
+use topology::ir::{NEEDS_ONE_PARTITION, Service, Test, TestPartitions};
+use topology::source::Sources;
+use topology::{Diagnostic, Topology};
+
+use self::codecs::TopicCodecs;
+use crate::failure::Failure;
+use crate::program::ServiceProgram;
+use crate::text::harmless;
+use crate::{FORMAT_VERSION, interrupt};
+
+pub use self::comparison::{FieldDiff, Mismatch, RecordDiff};
+pub use self::validation::validate;
+
+/// Runs the tests of one manifest.
+#[derive(Debug)]
+pub struct TestRunner {
+    codecs: TopicCodecs,
+}
+
+impl TestRunner {
+    /// Prepares the codecs of the tested topics.
+    pub fn new(topology: &Topology) -> Result<Self, Failure> {
+        Ok(Self { codecs: TopicCodecs::of(topology)? })
+    }
+
+    /// Runs a test. A test without a `partitions` key that passes only on one partition passes with a warning.
+    pub fn run<'t>(&mut self, program: &ServiceProgram<'t>, test: &'t Test) -> Result<TestResult<'t>, Failure> {
+        let service = program.service;
+        let mut run = |partitions| {
+            let output = interrupt::block_on(program.run_test(test, partitions, &self.codecs))?;
+            let failures = comparison::failures(service, test, &output, &mut self.codecs);
+            Ok::<_, Failure>(TestResult {
+                service,
+                test,
+                failures,
+                on_declared_partitions: Vec::new(),
+                logs: output.logs,
+            })
+        };
+        let result = run(test.partitions.unwrap_or(TestPartitions::Declared))?;
+        if result.failures.is_empty() || !test.ignores_partitions() {
+            return Ok(result);
+        }
+        let on_one = run(TestPartitions::One)?;
+        Ok(if on_one.failures.is_empty() {
+            TestResult { on_declared_partitions: result.failures, ..on_one }
+        } else {
+            result
+        })
+    }
+}
+
+/// The result of a test.
+#[derive(Debug)]
+pub struct TestResult<'t> {
+    /// The processor.
+    pub service: &'t Service,
+    /// The test.
+    pub test: &'t Test,
+    /// The unmet expectations; empty if the test passed.
+    pub failures: Vec<Mismatch>,
+    /// The failures on the declared partitions, if the test passed only on one.
+    on_declared_partitions: Vec<Mismatch>,
+    /// The lines that expressions printed or logged.
+    pub logs: Vec<String>,
+}
+
+impl TestResult<'_> {
+    /// The warning about a test that passed only on one partition.
+    pub fn warning(&self) -> Option<Diagnostic> {
+        let mismatch = self.on_declared_partitions.first()?;
+        let name = &self.test.name;
+        let message = format!("test `{}` passes only if every topic has one partition", harmless(&name.value));
+        let finding = Diagnostic::warning(NEEDS_ONE_PARTITION, message)
+            .label(name.location, format!("on the declared partitions, {}", mismatch.message))
+            .note(
+                "Each partition has its own state and watermark, so a record neither advances event time for the keys of \
+                 other partitions nor joins with their records. A cluster would not produce the expected results.",
+            )
+            .help(
+                "add `partitions: declared` to the test and adapt it to the results that it then shows, or add \
+                 `partitions: 1` to keep it on one partition",
+            );
+        Some(finding)
+    }
+}
+
+/// Selects tests by processor name or by part of their own name, in the order of the manifest. No names selects all.
+pub fn select<'t>(topology: &'t Topology, names: &[String]) -> Result<Vec<(&'t Service, &'t Test)>, Failure> {
+    let tests = topology.processors().flat_map(|(service, it)| it.tests.iter().map(move |test| (service, test)));
+    let tests: Vec<(&Service, &Test)> = tests.collect();
+    if tests.is_empty() {
+        return Err(Failure::usage("the manifest has no tests").help("add `tests` to a processor or an aggregate"));
+    }
+    let matches = |(service, test): &(&Service, &Test), name: &str| {
+        service.name.as_str() == name || test.name.value.contains(name)
+    };
+    for name in names {
+        if !tests.iter().any(|test| matches(test, name)) {
+            let known = tests.iter().flat_map(|(service, test)| [service.name.as_str(), &test.name.value]);
+            let failure = Failure::usage(format!("`{name}` matches no test name and no processor with tests"));
+            return Err(match nearest(name, known) {
+                Some(near) => failure.help(format!("did you mean `{near}`?")),
+                None => failure.help("run `topology test` without names to run and list all tests"),
+            });
+        }
+    }
+    Ok(tests.into_iter().filter(|test| names.is_empty() || names.iter().any(|name| matches(test, name))).collect())
+}
+
+/// The document that `topology test --format json` prints.
+pub fn report(results: &[TestResult<'_>], sources: &Sources) -> Value {
+    let passed = results.iter().filter(|result| result.failures.is_empty()).count();
+    json!({
+        "format_version": FORMAT_VERSION,
+        "tests": results.iter().map(|result| document(result, sources)).collect::<Value>(),
+        "summary": { "passed": passed, "failed": results.len() - passed },
+    })
+}
+
+fn document(result: &TestResult<'_>, sources: &Sources) -> Value {
+    let name = &result.test.name;
+    let line = |location| sources.line_column(location).line;
+    let failure = |mismatch: &Mismatch| {
+        let places = mismatch.labels.iter().map(|(place, text)| json!({ "line": line(*place), "text": text }));
+        let records =
+            mismatch.diffs.iter().map(|diff| json!({ "key": diff.key, "expected": diff.expected, "got": diff.actual }));
+        json!({
+            "message": mismatch.message,
+            "places": places.collect::<Vec<_>>(),
+            "records": records.collect::<Vec<_>>(),
+        })
+    };
+    let warnings = result.warning().map(|warning| {
+        let failures: Vec<Value> = result.on_declared_partitions.iter().map(failure).collect();
+        json!({ "code": warning.code, "message": warning.message, "failures": failures })
+    });
+    json!({
+        "processor": result.service.name.as_str(),
+        "name": name.value,
+        "file": sources.get(name.location.file).name,
+        "line": line(name.location),
+        "passed": result.failures.is_empty(),
+        "output": result.logs,
+        "failures": result.failures.iter().map(failure).collect::<Vec<_>>(),
+        "warnings": warnings.as_slice(),
+    })
+}

@@ -1,0 +1,145 @@
+//! Encodes and decodes the keys and values of tests, with the schemas of the manifest instead of a registry.
+
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+
+use records::Payload;
+use records::decode::{Decoder, Part, Schemas};
+use records::misfit::Misfit;
+use records::partial::laid_over;
+use schema::Document;
+use serde_json::Value;
+use topology::Topology;
+use topology::ir::{Datum, Side, TopicId};
+
+use crate::context::{self, Encoders};
+use crate::failure::Failure;
+
+/// The codecs of every topic that a tested processor reads or writes.
+#[derive(Debug)]
+pub(super) struct TopicCodecs {
+    /// The schema id of every subject, assigned here because there is no registry.
+    pub(super) ids: BTreeMap<String, u32>,
+    topics: BTreeMap<TopicId, (String, [Codec; 2])>,
+    decoder: Decoder<DeclaredSchemas>,
+    /// The record name of each schema id.
+    names: BTreeMap<u32, String>,
+}
+
+/// The codec for the keys or the values of a topic.
+#[derive(Debug)]
+struct Codec {
+    encoders: Encoders,
+    payload: Payload,
+}
+
+/// The schemas of the manifest, by id.
+#[derive(Debug)]
+struct DeclaredSchemas(BTreeMap<u32, Document>);
+
+impl Schemas for DeclaredSchemas {
+    type Error = Infallible;
+
+    fn schema(&mut self, id: u32) -> Result<Result<Document, String>, Infallible> {
+        Ok(self.0.get(&id).cloned().ok_or_else(|| format!("the manifest has no schema {id}")))
+    }
+}
+
+impl TopicCodecs {
+    pub(super) fn of(topology: &Topology) -> Result<Self, Failure> {
+        let subjects = topology.subjects();
+        // A registry gives a schema one id in all its subjects, so that equal keys have equal bytes and the same partition.
+        let mut first_ids = BTreeMap::new();
+        let ids = subjects.iter().zip(1..).map(|(subject, id)| {
+            (subject.name.clone(), subject.schema.map_or(id, |schema| *first_ids.entry(schema).or_insert(id)))
+        });
+        let ids: BTreeMap<String, u32> = ids.collect();
+        let documents = subjects
+            .iter()
+            .filter_map(|subject| Some((ids[&subject.name], Document::clone(&topology[subject.schema?].document))));
+        let decoder = Decoder::new(DeclaredSchemas(documents.collect()));
+        let names = subjects
+            .iter()
+            .filter_map(|subject| Some((ids[&subject.name], context::simple_name(topology, subject.schema?)?)));
+        let names = names.collect();
+        let mut topics = BTreeMap::new();
+        for (service, _) in topology.processors().filter(|(_, processor)| !processor.tests.is_empty()) {
+            for id in service.reads().chain(service.writes()).map(|topic| topic.value) {
+                let topic = &topology[id];
+                let codec = |side| {
+                    let encoders = Encoders::declared(topology, topic, side, &ids).map_err(|misfit| {
+                        Failure::findings(format!("cannot encode the {}s of `{}`", side.as_str(), topic.name))
+                            .because(&misfit)
+                    })?;
+                    Ok::<_, Failure>(Codec { encoders, payload: context::payload(topic.payload(side).value) })
+                };
+                topics.insert(id, (topic.name.to_string(), [codec(Side::Key)?, codec(Side::Value)?]));
+            }
+        }
+        Ok(Self { ids, topics, decoder, names })
+    }
+
+    fn codec(&self, topic: TopicId, side: Side) -> &Codec {
+        &self.topics[&topic].1[usize::from(side == Side::Value)]
+    }
+
+    pub(super) fn name(&self, topic: TopicId) -> &str {
+        &self.topics[&topic].0
+    }
+
+    /// Converts a value of a test to JSON. In a topic of strings, every scalar is a string.
+    pub(super) fn value(&self, topic: TopicId, side: Side, datum: &Datum) -> Value {
+        match datum.text() {
+            Some(text) if self.codec(topic, side).encoders.is_text() => text.into(),
+            _ => datum.to_json(),
+        }
+    }
+
+    /// Parses the key of an expected table row.
+    pub(super) fn key(&self, topic: TopicId, name: &str) -> Result<Value, Misfit> {
+        let key = self.codec(topic, Side::Key).encoders.parse(name)?;
+        self.write(topic, Side::Key, &key).map(|_| key)
+    }
+
+    pub(super) fn write(&self, topic: TopicId, side: Side, value: &Value) -> Result<Option<Vec<u8>>, Misfit> {
+        self.codec(topic, side).encoders.write(value)
+    }
+
+    /// Checks a partial value: its fields must exist and have the right types.
+    pub(super) fn check_part(&self, topic: TopicId, side: Side, part: &Value) -> Result<(), Misfit> {
+        self.codec(topic, side).encoders.check_part(part)
+    }
+
+    /// Splits a value into its type name and content, if the topic has several types.
+    pub(super) fn named<'v>(&self, topic: TopicId, value: &'v Value) -> Option<(&str, &'v Value)> {
+        self.codec(topic, Side::Value).encoders.named(value)
+    }
+
+    /// The record name of an encoded value.
+    pub(super) fn name_of(&self, bytes: &[u8]) -> Option<&str> {
+        let id = bytes.split_first_chunk::<5>()?.0;
+        self.names.get(&u32::from_be_bytes([id[1], id[2], id[3], id[4]])).map(String::as_str)
+    }
+
+    /// Decodes bytes. Unreadable bytes become a string with the reason.
+    pub(super) fn read(&mut self, topic: TopicId, side: Side, bytes: Option<&[u8]>) -> Value {
+        let payload = self.codec(topic, side).payload;
+        let Ok(part) = self.decoder.read(payload, bytes);
+        match part {
+            Part::Unreadable { reason, .. } => format!("unreadable: {reason}").into(),
+            part => part.value().clone(),
+        }
+    }
+
+    /// Normalises a value by encoding and decoding it.
+    pub(super) fn as_read(&mut self, topic: TopicId, side: Side, value: &Value) -> Value {
+        let bytes = self.write(topic, side, value).unwrap_or_default();
+        self.read(topic, side, bytes.as_deref())
+    }
+
+    /// Overlays the expected fields on the actual value. `None` if the result does not match the schema.
+    pub(super) fn with(&mut self, topic: TopicId, actual: &Value, part: &Value) -> Option<Value> {
+        let bytes = self.write(topic, Side::Value, &laid_over(actual, part)).ok()?;
+        Some(self.read(topic, Side::Value, bytes.as_deref()))
+    }
+}
