@@ -2,26 +2,26 @@
 
 use std::time::Duration;
 
-use topology_runtime::stream::Stage;
+use topology_runtime::stream::ProcessContext;
 
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// Emits the number of missing pieces two days after a shortage begins, and then daily until it ends.
-pub fn overdue(missing: Option<i64>, kept: &mut Option<i64>, stage: &mut Stage<i64>) {
-    match (missing, *kept) {
+pub fn overdue(missing: Option<i64>, state: &mut Option<i64>, stage: &mut ProcessContext<i64>) {
+    match (missing, *state) {
         (Some(0), _) => {
-            *kept = None;
-            stage.sleep();
+            *state = None;
+            stage.cancel_timer();
         }
         (Some(pieces), before) => {
-            *kept = Some(pieces);
+            *state = Some(pieces);
             if before.is_none() {
-                stage.wake_at(stage.time() + 2 * DAY);
+                stage.set_timer(stage.time() + 2 * DAY);
             }
         }
         (None, pieces) => {
             stage.send(pieces.unwrap_or_default());
-            stage.wake_at(stage.time() + DAY);
+            stage.set_timer(stage.time() + DAY);
         }
     }
 }
@@ -32,12 +32,12 @@ mod tests {
 
     #[test]
     fn a_growing_shortage_does_not_postpone_the_timer() {
-        let (mut kept, mut stage) = (None, Stage::new(0));
-        overdue(Some(5), &mut kept, &mut stage);
-        let first = stage.wakes_at();
-        overdue(Some(7), &mut kept, &mut stage);
-        assert_eq!((kept, stage.wakes_at()), (Some(7), first));
-        overdue(Some(0), &mut kept, &mut stage);
-        assert_eq!((kept, stage.wakes_at()), (None, None));
+        let (mut state, mut stage) = (None, ProcessContext::new(0));
+        overdue(Some(5), &mut state, &mut stage);
+        let first = stage.timer();
+        overdue(Some(7), &mut state, &mut stage);
+        assert_eq!((state, stage.timer()), (Some(7), first));
+        overdue(Some(0), &mut state, &mut stage);
+        assert_eq!((state, stage.timer()), (None, None));
     }
 }

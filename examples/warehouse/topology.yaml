@@ -78,7 +78,7 @@ processors:
 
   inventory:
     doc: Totals the stock on all shelves and reports shortages.
-    state: disk
+    store: disk
     standby: true
     functions: overdue.rs
     idle: 1h
@@ -92,7 +92,7 @@ processors:
       missing:    { from: stock, into: long, map: (20 - pieces).max(0) }
       settled:    { from: missing, suppress: 1m }          # drops intermediate totals while shelves are restocked
       orders:     { from: settled, sink: orders }
-      overdue:    { from: missing, process: "overdue(event, kept, stage)", keeps: long, into: long }
+      overdue:    { from: missing, process: "overdue(event, state, stage)", state: long, into: long }
       reminders:  { from: overdue, sink: reminders }
     tests:
       a restocked shelf counts once:

@@ -90,7 +90,8 @@ fn unknown_symbol(
 /// A field of type `String` takes whatever becomes one, which rustc explains with a list of types.
 fn not_a_string(function: &Function<'_>, message: &Message) -> Option<String> {
     let is_string = function.site.field()?.is_text() && message.text.starts_with("the trait bound `String: From<");
-    is_string.then(|| "convert the value to a `String` or `&str`, for example with `.to_string()` or `format!`".to_owned())
+    is_string
+        .then(|| "convert the value to a `String` or `&str`, for example with `.to_string()` or `format!`".to_owned())
 }
 
 /// The name that may have been meant, as a help.

@@ -206,10 +206,8 @@ fn sends(names: &Names<'_>, topic: TopicId) -> TokenStream {
     let value = Parameter::new("value", names, node.value.value);
     let (key_parameter, value_parameter) = (&key.declared, &value.declared);
     let (sent_key, sent_value) = (&key.sent, &value.sent);
-    let title = format!(
-        " Writes a record to `{}`. Use the result to set headers, a timestamp or a partition.",
-        node.name
-    );
+    let title =
+        format!(" Writes a record to `{}`. Use the result to set headers, a timestamp or a partition.", node.name);
     let about = about(node.doc.as_deref());
     let staged = quote!(Result<&mut topology_runtime::Staged, HandlerError>);
     if !node.tombstones {

@@ -11,7 +11,7 @@ use syn::visit::{self, Visit};
 use syn::{Expr, ItemFn, Stmt, parse_quote};
 use topology::Topology;
 use topology::expression::{Expression, Used};
-use topology::ir::{Aggregate, Join, JoinKind, Mapping, Operation, Outcome, Payload, Processor, Service, Stage};
+use topology::ir::{Aggregate, ExpressionRole, JoinKind, Operation, Outcome, Payload, Processor, Service, Stage};
 
 use super::aggregate::{Result, Target};
 use super::fields::{self, Bound, Field};
@@ -83,9 +83,9 @@ enum Makes {
     Argument(TokenStream),
     /// The same, or null.
     NullableArgument(TokenStream),
-    /// Nothing itself: it changes what is kept, and sends.
+    /// No value: it updates the state and sends records.
     Calls {
-        keeps: Payload,
+        state: Payload,
         into: Payload,
     },
     /// The name of a topic.
@@ -116,79 +116,59 @@ pub(crate) fn sites<'a>(names: &Names<'_>, processor: &'a Processor, stages: &St
             makes,
             title,
         };
-        let of_stage = |expression: &'a Expression, makes, what: &str| {
-            site(stages.stage(index), expression, makes, format!("the {what} of stage `{}`", stage.name))
+        let second = processor.inputs(stage).nth(1);
+        // The mapping of a join also sees the second input.
+        let mapped = |site| match (&stage.operation, second) {
+            (Operation::Join(join), Some(other)) => Site {
+                is_optional: join.kind.value == JoinKind::Outer,
+                other: Some((other.value, join.kind.value != JoinKind::Inner)),
+                ..site
+            },
+            _ => site,
         };
-        sites.extend(stage.time.iter().map(|time| of_stage(time, Makes::Time, "time")));
-        sites.extend(stage.headers.iter().enumerate().map(|(position, header)| {
-            let title = format!("the header `{}` of stage `{}`", header.field.value, stage.name);
-            site(stages.field(index, position), &header.expression, Makes::Header, title)
+        sites.extend(stage.expressions().into_iter().filter_map(|(expression, role)| {
+            let of_stage = |makes, what: &str| {
+                site(stages.stage(index), expression, makes, format!("the {what} of stage `{}`", stage.name))
+            };
+            let of_field = |position, makes, what: String| Site {
+                function: stages.field(index, position),
+                ..of_stage(makes, &what)
+            };
+            Some(match role {
+                ExpressionRole::Time => of_stage(Makes::Time, "time"),
+                ExpressionRole::Header { position, name } => {
+                    of_field(position, Makes::Header, format!("header `{}`", name.value))
+                }
+                ExpressionRole::Topic => of_stage(Makes::Name, "topic"),
+                ExpressionRole::Partition => {
+                    Site { function: stages.partition(index), ..of_stage(Makes::Number, "partition") }
+                }
+                ExpressionRole::Filter => of_stage(Makes::Condition, "filter"),
+                ExpressionRole::Peek => of_stage(Makes::Effect, "peek"),
+                ExpressionRole::FlatMap { into } => of_stage(Makes::Values(into.value), "flat map"),
+                ExpressionRole::Key { into } => {
+                    let makes = if may_be_null(expression, into.value) { Makes::Key } else { Makes::Value };
+                    of_stage(makes(into.value), "key")
+                }
+                ExpressionRole::ForeignKey => {
+                    Site { function: stages.on(index), ..of_stage(Makes::Key(second?.key), "join key") }
+                }
+                ExpressionRole::Value { into } => mapped(of_stage(Makes::Value(into.value), "map")),
+                ExpressionRole::Field { position, name, into } => {
+                    let makes = Makes::Field(target(names, into.value, &name.value)?);
+                    mapped(of_field(position, makes, format!("field `{}`", name.value)))
+                }
+                ExpressionRole::Process { state, into } => {
+                    let makes = Makes::Calls { state: state.value, into: into.value };
+                    Site { is_optional: true, ..of_stage(makes, "process") }
+                }
+                // These depend on the accumulator type of their result, and are added below.
+                ExpressionRole::Aggregate => return None,
+            })
         }));
-        match &stage.operation {
-            Operation::Source { .. }
-            | Operation::Table { .. }
-            | Operation::Global { .. }
-            | Operation::ToStream
-            | Operation::Enrich(_)
-            | Operation::Merge
-            | Operation::Late
-            | Operation::Else
-            | Operation::Decide { .. }
-            | Operation::Dedupe { .. }
-            | Operation::Suppress { .. } => {}
-            Operation::Sink(sink) => {
-                sites.extend(sink.choice.iter().map(|choice| of_stage(choice, Makes::Name, "topic")));
-                let partition = sink.partition.iter().map(|partition| of_stage(partition, Makes::Number, "partition"));
-                sites.extend(partition.map(|site| Site { function: stages.partition(index), ..site }));
-            }
-            Operation::Filter { predicate } => sites.push(of_stage(predicate, Makes::Condition, "filter")),
-            Operation::Peek { effect } => sites.push(of_stage(effect, Makes::Effect, "peek")),
-            Operation::FlatMap { values, into } => sites.push(of_stage(values, Makes::Values(into.value), "flat map")),
-            Operation::KeyBy { key: Mapping::Expression(key), into } => {
-                let makes = if may_be_null(key, into.value) { Makes::Key } else { Makes::Value };
-                sites.push(of_stage(key, makes(into.value), "key"));
-            }
-            Operation::Process { step, keeps, into } => {
-                let makes = Makes::Calls { keeps: keeps.value, into: into.value };
-                sites.push(Site { is_optional: true, ..of_stage(step, makes, "process") });
-            }
-            Operation::Map { mapping, into }
-            | Operation::KeyBy { key: mapping, into }
-            | Operation::Join(Join { mapping, into, .. }) => {
-                if let (Operation::Join(Join { on: Some(on), .. }), Some(other)) =
-                    (&stage.operation, processor.inputs(stage).nth(1))
-                {
-                    let title = format!("the join key of stage `{}`", stage.name);
-                    sites.push(site(stages.on(index), on, Makes::Key(other.key), title));
-                }
-                let sees = |site| match (&stage.operation, processor.inputs(stage).nth(1)) {
-                    (Operation::Join(join), Some(other)) => Site {
-                        is_optional: join.kind.value == JoinKind::Outer,
-                        other: Some((other.value, join.kind.value != JoinKind::Inner)),
-                        ..site
-                    },
-                    _ => site,
-                };
-                match mapping {
-                    Mapping::Expression(expression) => {
-                        sites.push(sees(of_stage(expression, Makes::Value(into.value), "map")));
-                    }
-                    Mapping::Fields(fields) => {
-                        sites.extend(fields.iter().enumerate().filter_map(|(position, field)| {
-                            let target = target(names, into.value, &field.field.value)?;
-                            let title = format!("the field `{}` of stage `{}`", field.field.value, stage.name);
-                            let function = stages.field(index, position);
-                            Some(sees(site(function, &field.expression, Makes::Field(target), title)))
-                        }));
-                    }
-                }
-            }
-            Operation::Aggregate(aggregate) => {
-                let results = Result::all(names, aggregate, stages, index);
-                sites.extend(
-                    results.into_iter().flat_map(|result| of_result(processor, (stage, aggregate), result, site)),
-                );
-            }
+        if let Operation::Aggregate(aggregate) = &stage.operation {
+            let results = Result::all(names, aggregate, stages, index).into_iter();
+            sites.extend(results.flat_map(|result| of_result(processor, (stage, aggregate), result, site)));
         }
     }
     sites
@@ -314,10 +294,10 @@ fn function(names: &Names<'_>, (site, processor): (&Site<'_>, &Processor), hidde
     });
     let before = site.before.as_ref().map(|before| quote!(, before: #before));
     let process = match site.makes {
-        Makes::Calls { keeps, into } => {
-            let [keeps, into] = [keeps, into].map(|payload| named(names, payload));
-            let state = ident(processor.state_variable(site.expression));
-            quote!(, #state: &mut Option<#keeps>, stage: &mut ::topology_runtime::stream::Stage<#into>)
+        Makes::Calls { state, into } => {
+            let [state, into] = [state, into].map(|payload| named(names, payload));
+            let variable = ident(processor.state_variable(site.expression));
+            quote!(, #variable: &mut Option<#state>, stage: &mut ::topology_runtime::stream::ProcessContext<#into>)
         }
         _ => TokenStream::new(),
     };

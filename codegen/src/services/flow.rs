@@ -214,14 +214,14 @@ pub(super) fn module(flow: &Flow<'_>, service: &Service) -> syn::File {
     let topic = uses("Topic").then(|| quote!(Topic,));
     let format = uses("format").then(|| quote!(format,));
     let stream = uses("stream").then(|| quote!(stream));
-    let unused = flow.processor.has_state().then(
-        || quote! {
+    let unused = flow.processor.has_state().then(|| {
+        quote! {
             #![allow(
                 unused_variables, clippy::clone_on_copy, clippy::collapsible_if,
                 reason = "every stage takes the state and has the same shape, whatever its types and functions"
             )]
-        },
-    );
+        }
+    });
     parse_quote! {
         #![doc = #title]
         #unused

@@ -53,7 +53,10 @@ impl Names<'_> {
             Some(value) if signature.parameters.is_none() => value.code.clone(),
             Some(value) => value.converted(),
             None => {
-                let reason = format!("the default of `{}` cannot be expressed in Rust; set the field explicitly", all[*place].name);
+                let reason = format!(
+                    "the default of `{}` cannot be expressed in Rust; set the field explicitly",
+                    all[*place].name
+                );
                 quote!(::core::compile_error!(#reason))
             }
         });

@@ -49,7 +49,8 @@ pub(super) fn library(names: &Names<'_>, service: &Service, producer: &Producer,
     let handle_doc = format!(" The outbox of `{}`; cheap to clone, usable from any task.", service.name);
     let tables_doc =
         format!(" The SQL that creates the outbox tables, for migrations. See also [`{handle}::create_tables`].");
-    let run_doc = format!(" Runs `{}` until `service` returns or the process receives a shutdown signal.", service.name);
+    let run_doc =
+        format!(" Runs `{}` until `service` returns or the process receives a shutdown signal.", service.name);
     parse_quote! {
         #head
 
@@ -142,8 +143,7 @@ fn methods(names: &Names<'_>, topic: TopicId, kind: &TokenStream, connection: &T
     });
     let method = |verb: &str, what: &str, to: &TokenStream, value: &Parameter| {
         let name = names.method(verb, topic);
-        let title =
-            format!(" Inserts {what} for `{text}` as part of `transaction`. `.await` executes the insert.");
+        let title = format!(" Inserts {what} for `{text}` as part of `transaction`. `.await` executes the insert.");
         let [key_parameter, value_parameter] = [&key.declared, &value.declared];
         let [key, value] = [&key.sent, &value.sent];
         quote! {

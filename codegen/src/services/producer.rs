@@ -1,6 +1,6 @@
 //! The crate of a producer: a handle with a method for each of its topics, and `run`.
 
-use proc_macro2::TokenStream;
+use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 use syn::parse_quote;
 use topology::ir::{Producer, Service, TopicId};
@@ -43,12 +43,16 @@ fn library(names: &Names<'_>, service: &Service, producer: &Producer) -> syn::Fi
         quote!(.asks(topics::#constant, #group))
     });
     let answers = (!asked.is_empty()).then(|| {
-        quote!(
-            pub use topology_runtime::{Asking, CommandError};
-        )
+        let request = (!is_name_used(names, &handle, "CommandRequest")).then(|| quote!(CommandRequest,));
+        quote! {
+            pub use topology_runtime::{CommandError, #request};
+            #[doc(hidden)]
+            pub use topology_runtime::Asking;
+        }
     });
     let handle_doc = format!(" Sends the records of `{}`; cheap to clone, usable from any task.", service.name);
-    let run_doc = format!(" Runs `{}` until `service` returns or the process receives a shutdown signal.", service.name);
+    let run_doc =
+        format!(" Runs `{}` until `service` returns or the process receives a shutdown signal.", service.name);
     parse_quote! {
         #head
 
@@ -126,7 +130,12 @@ pub(super) fn asked<'t>(names: &Names<'t>, producer: &'t Producer) -> Vec<(Topic
     names.topology.asked(producer).map(|(topic, aggregate)| (topic.value, aggregate)).collect()
 }
 
-/// The method that sends a command and waits for what becomes of it.
+/// Whether the service's type or an Avro type has this name. A re-export would conflict with it, at least in glob imports.
+fn is_name_used(names: &Names<'_>, handle: &Ident, name: &str) -> bool {
+    handle == name || names.topology.avro.iter().any(|(id, _)| names.types.path(id).ident == name)
+}
+
+/// The method that sends a command and waits for its result.
 fn ask(names: &Names<'_>, topic: TopicId, aggregate: &Service) -> TokenStream {
     let node = &names.topology[topic];
     let id = Parameter::new("id", names, node.key.value);
@@ -134,12 +143,14 @@ fn ask(names: &Names<'_>, topic: TopicId, aggregate: &Service) -> TokenStream {
     let ([id, command], [sent_id, sent_command]) = ([&id.declared, &command.declared], [&id.sent, &command.sent]);
     let name = ident(&format!("ask_{}", aggregate.name.as_str().replace('-', "_")));
     let constant = names.constant(topic);
-    let title =
-        format!(" Sends a command to an aggregate of `{}`. `.await` returns the aggregate's version once", aggregate.name);
+    let title = format!(
+        " Sends a command to an aggregate of `{}`. `.await` returns the aggregate's version once",
+        aggregate.name
+    );
     quote! {
         #[doc = #title]
         #[doc = " the resulting events are committed, or the reason why the command failed."]
-        pub fn #name(&self, #id #command) -> Asking<'_> {
+        pub fn #name(&self, #id #command) -> topology_runtime::CommandRequest<'_> {
             self.producer.ask(&topics::#constant, #sent_id, #sent_command)
         }
     }

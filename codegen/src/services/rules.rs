@@ -54,7 +54,7 @@ pub(super) fn module(names: &Names<'_>, service: &Service) -> Option<syn::File> 
         #![allow(unused_imports, reason = "not every payload has a generated event type")]
 
         use crate::events;
-        use topology_runtime::stream::{self, Rejection, Rules};
+        use topology_runtime::stream::{self, Rejection};
 
         #[doc = #about]
         #[derive(Clone, Copy, Debug)]
@@ -77,7 +77,7 @@ pub(super) fn module(names: &Names<'_>, service: &Service) -> Option<syn::File> 
 
         #events
 
-        impl Rules for #name {
+        impl stream::Decider for #name {
             type Id = #id;
             type State = #kept;
             type Command = #command;
@@ -129,8 +129,7 @@ impl Upcasts {
                 #stored::#variant(event) => Self::from(#stored::from(<#aggregate as Aggregate>::#method(event))),
             });
         }
-        let doc =
-            format!(" The events of `{aggregate}`, after legacy events have been upcast.");
+        let doc = format!(" The events of `{aggregate}`, after legacy events have been upcast.");
         let definition = quote! {
             #[doc = #doc]
             #[derive(Clone, Debug, PartialEq)]

@@ -128,7 +128,7 @@ fn a_table_that_gets_a_history_keeps_something_else() {
         let (_, behind) = code.split_once(&format!("stream::{store}::new(")).expect("it keeps the table");
         behind.split([',', ')']).next().unwrap_or_default().to_owned()
     };
-    assert_ne!(form("", "Table"), form(", history: 1h", "Versions"));
+    assert_ne!(form("", "Table"), form(", history: 1h", "VersionedTable"));
 }
 
 #[test]

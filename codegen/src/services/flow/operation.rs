@@ -54,7 +54,8 @@ impl Flow<'_> {
             (Operation::Suppress { wait }, Some(from)) => Some(self.suppress(index, from, *wait)),
             (Operation::Enrich(_), Some(from)) => Some(self.enrich(index, from)),
             (Operation::Filter { predicate }, Some(from)) => {
-                let doc = format!(" Stage `{name}`: forwards the records for which `{}` is true.", one_line(&predicate.text));
+                let doc =
+                    format!(" Stage `{name}`: forwards the records for which `{}` is true.", one_line(&predicate.text));
                 Some(self.filter(index, from, &doc))
             }
             (Operation::Else, Some(filter)) => {

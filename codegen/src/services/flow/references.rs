@@ -37,7 +37,7 @@ impl Flow<'_> {
         // flight, and only a second answer corrects that one.
         let body = quote! {
             let mut awaits_answer = false;
-            for (other, question) in stream::references::ask::<#by, _, _>(key, change, stream::Join::Left, |event| { #lent #key }) {
+            for (other, question) in stream::operator::foreign_key_join::ask::<#by, _, _>(key, change, stream::Join::Left, |event| { #lent #key }) {
                 awaits_answer |= question.subscribes();
                 output.send(&state::#questions, &other, &question)?;
             }
@@ -121,11 +121,11 @@ impl Flow<'_> {
     /// The type of what is in a topic of a reference.
     pub(super) fn reference_type(&self, role: FlowRole) -> TokenStream {
         if let FlowRole::Questions(_) = role {
-            return quote!(stream::references::Question);
+            return quote!(stream::operator::foreign_key_join::Subscription);
         }
         let asked = self.processor.inputs(self.processor.stage(role.stage())).nth(1);
         let row = self.kept_type(asked.map_or(Payload::Nothing, |asked| asked.value));
-        quote!(stream::references::Answer<#row>)
+        quote!(stream::operator::foreign_key_join::SubscriptionResponse<#row>)
     }
 
     /// What is in such a topic, in words; none for another.

@@ -203,8 +203,8 @@ impl Flow<'_> {
                 _ => String::new(),
             };
             let form = Literal::u32_unsuffixed(number(&format!("references {on}")));
-            fields.push(quote!(pub(crate) #store: stream::References<#referred, #by>));
-            news.push(quote!(#store: stream::References::new(#form)));
+            fields.push(quote!(pub(crate) #store: stream::ForeignKeyIndex<#referred, #by>));
+            news.push(quote!(#store: stream::ForeignKeyIndex::new(#form)));
             shown.push(quote!(see(#changelog, &mut self.#store);));
         }
         let messages = messages(self.names.topology, self.processor, &part.stages).into_iter().map(|(name, files)| {
@@ -290,17 +290,23 @@ impl Flow<'_> {
         Some(match &stage.operation {
             Operation::Table { history: Some(history), .. } => {
                 let history = milliseconds(*history);
-                (quote!(stream::Versions<#key, #value>), quote!(stream::Versions::new(#form, #history)))
+                (quote!(stream::VersionedTable<#key, #value>), quote!(stream::VersionedTable::new(#form, #history)))
             }
             Operation::Table { .. } | Operation::Join(Join { on: Some(_), .. }) => {
                 (quote!(stream::Table<#key, #value>), self.empty_table(&form))
             }
             Operation::Suppress { wait } => {
                 let wait = milliseconds(*wait);
-                let hold = quote!(stream::Hold { wait: #wait, most: usize::MAX });
+                let hold = quote!(stream::SuppressConfig { wait: #wait, most: usize::MAX });
                 match self.processor.windows_before(stage) {
-                    None => (quote!(stream::Held<#key, #value>), quote!(stream::Held::new(#form, #hold))),
-                    Some(_) => (quote!(stream::Held<#key, #value, i64>), quote!(stream::Held::empty(#form, #hold))),
+                    None => (
+                        quote!(stream::SuppressBuffer<#key, #value>),
+                        quote!(stream::SuppressBuffer::new(#form, #hold)),
+                    ),
+                    Some(_) => (
+                        quote!(stream::SuppressBuffer<#key, #value, i64>),
+                        quote!(stream::SuppressBuffer::empty(#form, #hold)),
+                    ),
                 }
             }
             Operation::Process { keeps, .. } => {
@@ -314,7 +320,7 @@ impl Flow<'_> {
             }
             Operation::Dedupe { within } => {
                 let within = milliseconds(*within);
-                (quote!(stream::Once<#key>), quote!(stream::Once::new(#form, #within)))
+                (quote!(stream::Deduplicate<#key>), quote!(stream::Deduplicate::new(#form, #within)))
             }
             Operation::Join(Join { within: Some(within), kind, .. }) => {
                 let types = self.processor.inputs(stage).map(|side| self.kept_type(side.value));
@@ -324,9 +330,9 @@ impl Flow<'_> {
                     JoinKind::Left => quote!(Left),
                     JoinKind::Outer => quote!(Outer),
                 };
-                let within = quote!(stream::Within { before: #before, after: #after, grace: #grace });
-                let new = quote!(stream::Pairs::new(#form, #within, stream::Join::#kind));
-                (quote!(stream::Pairs<#key, #(#types),*>), new)
+                let within = quote!(stream::JoinWindow { before: #before, after: #after, grace: #grace });
+                let new = quote!(stream::StreamJoin::new(#form, #within, stream::Join::#kind));
+                (quote!(stream::StreamJoin<#key, #(#types),*>), new)
             }
             Operation::Aggregate(aggregate) => {
                 let kept = self.state.kept[id.0].as_ref()?;
@@ -389,15 +395,15 @@ fn shape(window: &Window) -> (Ident, TokenStream) {
     let (store, shape) = match window.shape {
         WindowShape::Regular { size, every } => {
             let [size, every] = [size, every].map(milliseconds);
-            ("Windows", quote!(stream::Pace { size: #size, every: #every, grace: #grace }))
+            ("Windows", quote!(stream::TimeWindows { size: #size, every: #every, grace: #grace }))
         }
         WindowShape::Sliding(reach) => {
             let reach = milliseconds(reach);
-            ("Sliding", quote!(stream::Reach { reach: #reach, grace: #grace }))
+            ("Sliding", quote!(stream::SlidingWindows { reach: #reach, grace: #grace }))
         }
         WindowShape::Session(gap) => {
             let gap = milliseconds(gap);
-            ("Sessions", quote!(stream::Gap { gap: #gap, grace: #grace }))
+            ("Sessions", quote!(stream::SessionWindows { gap: #gap, grace: #grace }))
         }
     };
     (ident(store), shape)

@@ -17,7 +17,8 @@ impl Flow<'_> {
         let methods = [quote!(left), quote!(right)];
         let functions = sides.iter().zip(names).zip(methods).map(|((side, name), method)| {
             let from = self.processor.stage(*side);
-            let doc = format!(" Stage `{}`: joins each record of `{}` with the other stream by key.", stage.name, from.name);
+            let doc =
+                format!(" Stage `{}`: joins each record of `{}` with the other stream by key.", stage.name, from.name);
             let kept = self.keep(from.value, &quote!(event));
             let body = quote! {
                 let pairs = state.#store.#method(key, output.time(), #kept);
@@ -60,13 +61,14 @@ impl Flow<'_> {
         let made = self.mapped(index, &join.mapping, join.into.value, &quote!(#shared_key, event, other));
         let onward = self.onward(index, &quote!(key), &quote!(&event));
         let name = self.stages.pair(index);
-        let doc = format!(" Stage `{}`: emits the result for a joined pair of records.", self.processor.flow[index].name);
+        let doc =
+            format!(" Stage `{}`: emits the result for a joined pair of records.", self.processor.flow[index].name);
         let types = [self.names.owned(left.key), self.kept_type(left.value), self.kept_type(right.value)];
         let types = types.map(|kept| quote!(#kept));
         let state = self.facts[index].state.as_ref().map(|state| quote!(state: &mut state::#state,));
         quote! {
             #[doc = #doc]
-            fn #name(pair: &stream::Pair<#(#types),*>, #state output: &mut Output) -> Result<(), HandlerError> {
+            fn #name(pair: &stream::Joined<#(#types),*>, #state output: &mut Output) -> Result<(), HandlerError> {
                 let key = #key;
                 #seen
                 let event = #made;

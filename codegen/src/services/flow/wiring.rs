@@ -42,7 +42,7 @@ impl Flow<'_> {
             let past = part.stages.iter().filter_map(|stage| self.past(*stage));
             let watermarks = self.watermarks(part);
             parts.push(
-                quote!(.part(topology_runtime::stream::Part::<state::#state>::new() #(#inputs)* #(#past)* #watermarks)),
+                quote!(.part(topology_runtime::stream::SubTopology::<state::#state>::new() #(#inputs)* #(#past)* #watermarks)),
             );
         }
         flows.into_values().chain(parts).chain(self.event_time()).collect()

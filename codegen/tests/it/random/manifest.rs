@@ -52,7 +52,7 @@ impl Flow {
         let option = match self.seed % 3 {
             0 => "",
             1 => "    idle: 1m\n",
-            _ => "    state: disk\n    on_error: { then: dead_letter }\n",
+            _ => "    store: disk\n    on_error: { then: dead_letter }\n",
         };
         let stages: Vec<String> =
             self.stages.iter().map(|(name, body)| format!("      \"{name}\": {{ {body} }}\n")).collect();

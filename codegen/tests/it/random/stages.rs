@@ -162,7 +162,7 @@ impl<'n> Draw<'n> {
             "peek" => format!("peek: '{}'", self.variable(from)?),
             "dedupe" | "suppress" => format!("{operator}: 1m"),
             "enrich" => format!("enrich: {{}}, into: {into}"),
-            "process" => format!("process: 'stage.sleep()', keeps: {}, into: {into}", self.pick(&VALUES)?),
+            "process" => format!("process: 'stage.cancel_timer()', state: {}, into: {into}", self.pick(&VALUES)?),
             "map" => format!("map: {}, into: {into}", self.mapping(from, into)?),
             "flat_map" if self.one_in(2) => format!("flat_map: '[{}]', into: {into}", constant(into)),
             "flat_map" => {

@@ -226,9 +226,9 @@ processors:
       looked-up: { from: words, join: sides, into: string, map: other }
       looked-up-out: { from: looked-up, sink: texts }
       call: { from: left, process: "{ *kept = event; stage.wake_at(stage.time()); Ok(()) }", keeps: long, into: long }
-      kept: { from: call, process: "if event.is_none() { stage.send(key) }", keeps: message, into: string }
+      kept: { from: call, process: "if event.is_none() { stage.send(key) }", state: message, into: string }
       stage: { from: kept, sink: texts }
-      unread: { from: by-size, process: stage.sleep(), keeps: small, into: small }
+      unread: { from: by-size, process: "{ *state = None; stage.cancel_timer() }", state: small, into: small }
   # Streams become tables and tables streams, several are put together, and sinks say where records go.
   shapes:
     idle: 1m
