@@ -1,4 +1,4 @@
-//! A service that handles records with functions that a person wrote.
+//! The consumer service, which passes records to application-defined handlers.
 
 use std::future::Future;
 use std::num::NonZeroUsize;
@@ -22,34 +22,34 @@ use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::context::{Context, ServiceInfo};
 
-/// Consumes topics as a member of a group and hands each record to its topic's handler.
+/// Consumes topics as a member of a consumer group, and passes each record to its topic's handler.
 ///
-/// At least once, in order per partition, partitions in parallel; an offset is committed only after its handler
-/// returned `Ok`, and after all that the handler has written is acknowledged. Handlers may take as long as they need: the
-/// group is kept alive meanwhile.
+/// Delivery is at least once and in order per partition; partitions are processed in parallel. An offset is committed
+/// only after the handler has returned `Ok` and all of its output is acknowledged. Slow handlers do not cause a
+/// rebalance, because a separate thread keeps polling.
 #[derive(Debug)]
 pub struct Consumer {
     pub(crate) application: Application,
 }
 
 impl Consumer {
-    /// Begins a consumer of the group `group`.
+    /// Creates a consumer in the consumer group `group`.
     pub fn new(info: ServiceInfo, group: &'static str) -> Self {
         Self { application: Application::new(info, group) }
     }
 
     common_settings!();
 
-    /// How long a handler may be at one record; after that it is dropped, which counts as an error that may pass.
-    /// Default: as long as it needs.
+    /// Sets the handler's timeout for one record. On timeout the handler's future is dropped, which counts as a
+    /// retryable error. Default: no timeout.
     #[must_use]
     pub fn deadline(mut self, deadline: Duration) -> Self {
         self.application.deadline = Some(deadline);
         self
     }
 
-    /// How many records are handled at a time. Those of one key come one after the other all the same; those without a key
-    /// in any order. Default: one of each partition.
+    /// Sets how many records are processed concurrently. Records with the same key are still processed in order;
+    /// records without a key are processed in any order. Default: one record per partition.
     #[must_use]
     pub fn concurrency(mut self, records: NonZeroUsize) -> Self {
         self.application.concurrency = Some(records);
@@ -58,9 +58,9 @@ impl Consumer {
 
     /// Subscribes to `topic` and handles its records with a function.
     ///
-    /// The function is called for one record of a partition at a time. A panic in it counts as an error that may pass.
-    /// It is dropped in the middle only at its [`deadline`](Self::deadline), or if it does not end within 10 seconds after
-    /// the partition moved away or the service was asked to end; that record comes again.
+    /// The function is called for one record of a partition at a time. A panic counts as a retryable error. The future
+    /// is cancelled only at its [`deadline`](Self::deadline), or if it is still running 10 seconds after the partition
+    /// was revoked or shutdown began. The record is then delivered again.
     #[must_use]
     pub fn topic<K, V, H, Fut>(self, topic: Topic<K, V>, handler: H) -> Self
     where
@@ -72,8 +72,8 @@ impl Consumer {
         self.handler(topic, Function(handler))
     }
 
-    /// Subscribes to `topic` and handles its records with a [`Handler`], which is called as the function of
-    /// [`topic`](Self::topic) is.
+    /// Subscribes to `topic` and handles its records with a [`Handler`]. The guarantees of [`topic`](Self::topic)
+    /// apply.
     #[must_use]
     pub fn handler<K: Format, V: Format>(mut self, topic: Topic<K, V>, handler: impl Handler<K, V>) -> Self {
         let schemas = TopicSchemas::of(topic);
@@ -83,7 +83,8 @@ impl Consumer {
         self
     }
 
-    /// Subscribes to `topic` and handles its records many at a time: as many of a partition as are there, up to `most`.
+    /// Subscribes to `topic` and handles its records in batches. A batch has the available records of one partition, up
+    /// to `max_records`.
     #[must_use]
     pub fn batch_handler<K: Format, V: Format>(
         mut self,
@@ -99,22 +100,22 @@ impl Consumer {
         self
     }
 
-    /// Names a topic that the handlers write to.
+    /// Declares a topic that the handlers write to.
     #[must_use]
     pub fn sink<K: Format, V: Format>(mut self, topic: Topic<K, V>) -> Self {
         self.application.sink(topic);
         self
     }
 
-    /// Runs the consumer until the process is asked to end (exit code 0) or a record stops it (exit code 1).
+    /// Runs the consumer until the process is asked to stop (exit code 0) or a failed record stops it (exit code 1).
     pub fn run(self) -> ExitCode {
         self.application.run()
     }
 }
 
-/// Handles the records of a topic. Generated code implements it with the person's.
+/// Handles the records of a topic. Generated code implements this trait by calling your handler.
 pub trait Handler<K: Format, V: Format>: Send + Sync + 'static {
-    /// Handles one record. What it writes to `output` leaves when it has returned `Ok`.
+    /// Handles one record. Records written to `output` are sent only if it returns `Ok`.
     fn handle(
         &self,
         message: Message<K::Value, V::Value>,
@@ -123,9 +124,10 @@ pub trait Handler<K: Format, V: Format>: Send + Sync + 'static {
     ) -> impl Future<Output = Result<(), HandlerError>> + Send;
 }
 
-/// Handles the records of a topic many at a time. Generated code implements it with the person's.
+/// Handles the records of a topic in batches. Generated code implements this trait by calling your handler.
 pub trait BatchHandler<K: Format, V: Format>: Send + Sync + 'static {
-    /// Handles records of one partition, in their order; at least one. If it fails, they come again one by one.
+    /// Handles a non-empty batch of records from one partition, in offset order. If it fails, the records are retried
+    /// one at a time.
     fn handle(
         &self,
         messages: Vec<Message<K::Value, V::Value>>,
@@ -134,7 +136,7 @@ pub trait BatchHandler<K: Format, V: Format>: Send + Sync + 'static {
     ) -> impl Future<Output = Result<(), HandlerError>> + Send;
 }
 
-/// A handler that is a function, and writes nothing.
+/// Adapts a function without output to [`Handler`].
 struct Function<H>(H);
 
 impl<K, V, H, Fut> Handler<K, V> for Function<H>
@@ -192,7 +194,7 @@ impl<K: Format, V: Format, H: Handler<K, V>> Task for HandlerTask<K, V, H> {
     }
 }
 
-/// A topic and the handler that takes many of its records at a time.
+/// A topic and its batch handler.
 struct BatchTask<K: Format, V: Format, H> {
     topic: Topic<K, V>,
     schemas: TopicSchemas,
@@ -226,7 +228,7 @@ impl<K: Format, V: Format, H: BatchHandler<K, V>> Task for BatchTask<K, V, H> {
         acks: &mut AckTracker,
     ) -> Result<(), Failure> {
         output.clear();
-        // Collecting results would not know how many there are, and move the messages whenever they need more room.
+        // Collecting into a `Result` loses the size hint, and would move the messages on every reallocation.
         let mut messages = Vec::with_capacity(raws.len());
         for raw in raws {
             messages.push(raw.decode(&self.topic, &self.schemas)?);

@@ -1,13 +1,16 @@
-//! The engine that consumers and processors run on: group membership, the task loop, retries, dead letters and transactions.
+//! The engine that consumers and processors run on: group membership, the task loop, retries, dead letters and
+//! transactions.
 //!
 //! * [`application`]: what a service declares, and how it starts. [`policy`]: its start offset and error handling.
 //! * [`group`]: the group member, which gives each assigned partition to a [`Route`].
-//! * [`worker`]: the loop that runs a [`Task`] for one partition. [`key_parallelism`]: several workers that divide its keys.
-//!   [`offline`]: a task outside any group. [`stateless`]: the task of a stateless flow.
-//! * [`queue`], [`raw`], [`partition_state`]: the input of a task and its progress. [`watermark`]: watermarks as record headers.
+//! * [`worker`]: the loop that runs a [`Task`] for one partition. [`key_parallelism`]: several workers that divide its
+//!   keys. [`offline`]: a task outside any group. [`stateless`]: the task of a stateless flow.
+//! * [`queue`], [`raw`], [`partition_state`]: the input of a task and its progress. [`watermark`]: watermarks as record
+//!   headers.
 //! * [`output`], [`transactions`]: what a task writes, and how that is committed with its offsets.
 //! * [`failure`], [`failure_router`]: why a record failed, and its way to a retry topic or the dead-letter topic.
-//! * [`enrich`], [`mod@header`]: what a flow can ask about a record. [`reply`]: senders that wait for the outcome of a record.
+//! * [`enrich`], [`mod@header`]: what a flow can ask about a record. [`reply`]: senders that wait for the outcome of a
+//!   record.
 //! * [`latency`]: processing-time metrics.
 
 pub(crate) mod application;

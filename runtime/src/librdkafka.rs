@@ -1,18 +1,19 @@
-//! librdkafka's C interface, where its Rust client is too slow, keeps silent or panics.
+//! Bindings to librdkafka's C API, for the cases where the Rust client is too slow, hides errors or panics.
 //!
-//! The only module with `unsafe`. Each call is one of librdkafka's documented functions, on pointers that this module or the
-//! Rust client owns; one is of the C library. [`fetch`] and [`headers`] also rely on internals of the pinned version. In reading order:
+//! This is the only module with `unsafe`. It calls documented librdkafka functions, on pointers that this module or the
+//! Rust client owns, and two functions of the C library. [`fetch`] and [`headers`] also rely on internals of the pinned
+//! version. In reading order:
 //!
-//! * [`fetch`]: what partitions have fetched, many records at a time.
-//! * [`write`](mod@write): a client that writes records, and is told of their fate many at a time.
-//! * [`outgoing`], [`report`]: a record on its way to it, and what it says of those that it has taken.
+//! * [`fetch`]: takes fetched records in batches.
+//! * [`write`](mod@write): a producer with batched delivery reports.
+//! * [`outgoing`], [`report`]: its records and its delivery reports.
 //! * [`transactions`]: its transactions.
-//! * [`headers`]: the headers of records as bytes.
-//! * [`topic_ids`]: what a cluster knows topics by.
-//! * [`delete_records`]: frees partitions of what was read.
-//! * `places`: where keys and partitions are.
+//! * [`headers`]: record headers as bytes.
+//! * [`topic_ids`]: fetches topic ids.
+//! * [`delete_records`]: deletes processed records.
+//! * [`offsets`], [`partitions`]: offset lists, the partitioner, and the metadata of committed offsets.
 //! * [`exit`](mod@exit): terminates a process whose clients hang.
-//! * [`memory`]: what a process has besides its clients.
+//! * [`memory`]: allocator settings, and waiting for client threads.
 #![expect(unsafe_code, reason = "librdkafka is a C library")]
 
 mod delete_records;

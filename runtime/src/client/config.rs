@@ -1,8 +1,8 @@
-//! The librdkafka properties of our clients, and what is the same for all of them.
+//! The librdkafka properties of the runtime's clients, and the callbacks that they share.
 //!
-//! Every property that differs from librdkafka's default is set here with its reason. `TOPOLOGY_KAFKA_*` variables
-//! come last and win, except for those that [`settings`](crate::service::settings) refuses. A property has one name, here and there:
-//! [`canonical`](crate::service::settings::properties::canonical).
+//! Every property that differs from librdkafka's default is set here, with its reason. `TOPOLOGY_KAFKA_*` variables are
+//! applied last and take precedence, except for those that [`settings`](crate::service::settings) rejects. Both modules
+//! use the [`canonical`](crate::service::settings::properties::canonical) name of a property.
 
 use std::time::Duration;
 
@@ -17,16 +17,16 @@ use crate::service::readiness::{Need, Readiness};
 use crate::service::settings::Settings;
 use crate::service::{Service, ServiceError};
 
-/// How often librdkafka tells its statistics, from which lag and broker states come.
+/// How often librdkafka reports its statistics, which provide the consumer lag and the broker states.
 const STATISTICS_INTERVAL: Duration = Duration::from_secs(2);
-/// `max.message.bytes` of a topic that does not say: that of brokers.
+/// The brokers' default `max.message.bytes`, for topics that do not set one.
 pub(crate) const MAX_MESSAGE_BYTES: u32 = 1_048_588;
-/// The largest batch where topics allow it: librdkafka's default.
+/// The maximum batch size if the topics allow it: librdkafka's default.
 const BATCH_BYTES: u32 = 1_000_000;
-/// How many records a producer queues, and how many bytes of them. Default: 100,000 records, 1 GiB.
+/// The capacity of a producer's queue, in records and in KiB. librdkafka's defaults are 100,000 records and 1 GiB.
 pub(crate) const QUEUED_RECORDS: usize = 50_000;
 const QUEUED_KILOBYTES: u32 = 32 << 10;
-/// How long one question for a topic's metadata may take.
+/// The timeout of one metadata request.
 const METADATA_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The properties of a consumer that is a member of `group`.
@@ -36,34 +36,37 @@ pub(crate) fn consumer_config(service: &Service, group: &str) -> ClientConfig {
         .set("group.id", group)
         // Partitions that stay with a member keep running through a rebalance.
         .set("partition.assignment.strategy", "cooperative-sticky")
-        // Only what was handled is stored, and what is stored is committed every second: that much a crash repeats.
+        // Only the offsets of processed records are stored. They are committed every second, so a crash repeats about
+        // one second of records.
         .set("enable.auto.offset.store", "false")
         .set("enable.auto.commit", "true")
         .set("auto.commit.interval.ms", "1000")
-        // For offsets that retention has deleted. `Start::Latest` is a position committed at the first start.
+        // Applies to offsets that retention has deleted. `Start::Latest` is implemented by committing offsets at the
+        // first start.
         .set("auto.offset.reset", "earliest")
-        // A killed member's partitions move after this time. Kafka's and librdkafka's default of 45 s is made for
-        // members that stop polling for long; ours never do. Range of most brokers: 6 s to 30 min.
+        // The partitions of a killed member are reassigned after this time. The 45 s default of Kafka and librdkafka
+        // suits members that stop polling for long, which ours never do. Most brokers allow 6 s to 30 min.
         .set("session.timeout.ms", "10000")
         .set("heartbeat.interval.ms", "3000")
-        // librdkafka's default, named because handlers may exceed it: the polling thread does not wait for them.
+        // librdkafka's default. Handlers may exceed it, because the polling thread does not wait for them.
         .set("max.poll.interval.ms", "300000")
-        // Brokers answer a fetch at once when there is data; this is only the longest wait without. A partition of which
-        // enough was fetched ahead is in no fetch, and has to wait for the one that is under way once there is room again:
-        // beside topics where nothing comes, as retry topics are, half a second would cost most of the rate.
+        // Brokers answer a fetch at once if there is data, so this is only the maximum wait without data. A partition
+        // with a full prefetch queue is left out of fetches, and must wait for the fetch in flight once its queue
+        // drains. Next to idle topics, such as retry topics, a wait of 500 ms would cost most of the throughput.
         .set("fetch.wait.max.ms", "50")
-        // After an empty or failed fetch, ask again soon: the default of 500 ms would be the latency of a quiet topic.
+        // Fetch again soon after an empty or failed fetch: the default of 500 ms would become the latency of an idle
+        // topic.
         .set("fetch.error.backoff.ms", "100")
-        // When enough is fetched ahead, look again soon: the default of 1 s would be a stall under load.
+        // Check a full prefetch queue again soon: the default of 1 s would stall the consumer under load.
         .set("fetch.queue.backoff.ms", "20")
-        // What is fetched ahead of each partition, and how much of it comes at once. librdkafka's defaults of 100,000
-        // records, 64 MiB and 1 MiB are for all partitions together: here each has a queue of its own, and a record of
-        // 100 bytes takes 500 there. A larger record still comes, alone.
+        // The prefetch limits and the fetch size of each partition. librdkafka's defaults of 100,000 records, 64 MiB
+        // and 1 MiB are meant for all partitions together. Here each partition has its own queue, in which a 100-byte
+        // record takes 500 bytes. A record above the limit is still fetched, on its own.
         .set("queued.min.messages", "1000")
         .set("queued.max.messages.kbytes", "512")
         .set("fetch.message.max.bytes", "131072");
     if let Some(within) = service.settings().rejoin_within() {
-        // A static member: its partitions wait for whoever comes with the same name.
+        // Static membership: the partitions stay assigned until a process with the same instance id rejoins.
         config
             .set("group.instance.id", instance_name(service))
             .set("session.timeout.ms", within.as_millis().to_string())
@@ -72,24 +75,24 @@ pub(crate) fn consumer_config(service: &Service, group: &str) -> ClientConfig {
     overridden(config, service.settings())
 }
 
-/// The same for a consumer that reads partitions together. A table mostly has nothing new, so a fetch that is left with it waits for
-/// `fetch.wait.max.ms`: enough of the others has to be there to work on meanwhile.
+/// Adjusts the properties for a consumer of co-partitioned topics. A table rarely has new records, so a fetch for the
+/// table alone blocks for `fetch.wait.max.ms`. The other topics need enough prefetched records to cover that wait.
 pub(crate) fn reading_together(mut config: ClientConfig, service: &Service) -> ClientConfig {
     config.set("queued.min.messages", "6000");
     overridden(config, service.settings())
 }
 
-/// The `max.message.bytes` of topics.
+/// The `max.message.bytes` of each topic.
 fn limits(topics: &[TopicSchemas]) -> impl Iterator<Item = u32> {
     topics.iter().map(|topic| topic.max_message_bytes.unwrap_or(MAX_MESSAGE_BYTES))
 }
 
-/// The largest of them, within what the client takes.
+/// The largest `max.message.bytes` of the topics, clamped to the range that librdkafka accepts.
 pub(crate) fn largest_record(topics: &[TopicSchemas]) -> u32 {
     limits(topics).max().unwrap_or(MAX_MESSAGE_BYTES).clamp(1000, 1_000_000_000)
 }
 
-/// The properties of a producer that a person calls, for records to `topics`.
+/// The properties of a producer that application code uses to write to `topics`.
 pub(crate) fn producer_config(service: &Service, topics: &[TopicSchemas]) -> ClientConfig {
     let largest = largest_record(topics);
     let mut config = common(service);
@@ -97,21 +100,21 @@ pub(crate) fn producer_config(service: &Service, topics: &[TopicSchemas]) -> Cli
         // Implies acks=all and at most five requests in flight: no duplicates and no reordering by retries.
         .set("enable.idempotence", "true")
         .set("acks", "all")
-        // Java's partitioner for keys, so that topics written from both sides can be joined.
+        // The Java client's partitioner, so that topics written by either client are co-partitioned.
         .set("partitioner", "murmur2_random")
-        // 5 ms of patience make batches at little latency.
+        // Waiting 5 ms fills batches and adds little latency.
         .set("linger.ms", "5")
-        // Apache Kafka answers the requests of a connection one after the other anyway, and what waits here grows into
-        // larger batches. More than that: an idempotent client has one batch of a partition on its way, and polls without
-        // a pause until the next may follow, unless a request to the same broker waits for its turn.
+        // Apache Kafka processes the requests of a connection sequentially anyway, and records that wait here form
+        // larger batches. Also, an idempotent client has one batch per partition in flight, and busy-polls until it may
+        // send the next one, unless a request to the same broker is queued.
         .set("max.in.flight.requests.per.connection", "1")
-        // A third more client CPU than none for half the bytes on disk and on every replica's wire.
+        // Costs a third more client CPU than no compression, and halves the bytes on disk and in replication.
         .set("compression.type", "lz4")
-        // A broker refuses a batch above its topic's limit with all records in it, so batches fit into every topic. A
-        // record may be as large as the largest limit; a broker decides whether its own topic takes it.
+        // A broker rejects a whole batch that exceeds its topic's limit, so batches are sized for the smallest limit. A
+        // single record may be as large as the largest limit; the broker decides whether its topic accepts it.
         .set("batch.size", limits(topics).min().map_or(BATCH_BYTES, |limit| limit.min(BATCH_BYTES)).to_string())
         .set("message.max.bytes", largest.to_string())
-        // What waits for the brokers at most; a service that sends faster waits with it. The largest record has to fit.
+        // The queue's capacity. A service that sends faster gets backpressure. The largest record must fit.
         .set("queue.buffering.max.messages", QUEUED_RECORDS.to_string())
         .set("queue.buffering.max.kbytes", QUEUED_KILOBYTES.max(largest / 1000 * 2).to_string())
         // As Java's delivery.timeout.ms; librdkafka's default is 5 minutes.
@@ -119,56 +122,58 @@ pub(crate) fn producer_config(service: &Service, topics: &[TopicSchemas]) -> Cli
     overridden(config, service.settings())
 }
 
-/// The properties of a processor's producer: like any, but an outage of the brokers is waited out, however long.
+/// The properties of a processor's producer, which waits out a broker outage of any length.
 pub(crate) fn processor_config(service: &Service, topics: &[TopicSchemas]) -> ClientConfig {
     let mut config = producer_config(service, topics);
     config
         .set("message.timeout.ms", "0")
-        // The records that these follow from wait in memory too.
+        // The input records of these records are held in memory too.
         .set("queue.buffering.max.messages", "20000");
     overridden(config, service.settings())
 }
 
-/// The properties of a producer for commands that somebody waits for.
+/// The properties of a producer of commands whose sender waits for the reply.
 pub(crate) fn caller_config(service: &Service, topics: &[TopicSchemas]) -> ClientConfig {
     let mut config = producer_config(service, topics);
-    // Whoever waits is gone by then.
+    // The sender has timed out by then.
     config.set("linger.ms", "0").set("message.timeout.ms", "10000").set("max.in.flight.requests.per.connection", "5");
     overridden(config, service.settings())
 }
 
-/// The properties of a producer whose records are committed together with the offsets of what they follow from.
+/// The properties of a transactional producer, whose records are committed together with the input offsets.
 pub(crate) fn transactional_config(service: &Service, topics: &[TopicSchemas], group: &str) -> ClientConfig {
     let mut config = processor_config(service, topics);
     config
-        // The same for a process that takes this one's place, which then ends what was left open; another for any other.
+        // A process that replaces this one has the same id, and aborts the transaction that was left open. Other
+        // instances have different ids.
         .set("transactional.id", format!("{group}-{}", instance_name(service)))
-        // Who reads only what is committed waits for so long when a process vanishes for good. Records that cannot be written
-        // by then are written again in the next transaction.
+        // `read_committed` consumers are blocked for this long when a process disappears permanently. Records that
+        // cannot be written in time are written again in the next transaction.
         .set("transaction.timeout.ms", "30000")
-        // The client asks anew who coordinates the group only when some connection comes or goes. When the coordinator has
-        // died and no other does, a commit would hang for good (librdkafka #5511): idle ones go in time for that.
+        // The client looks up the group coordinator again only when a connection opens or closes. If the coordinator
+        // has died and no other connection changes, a commit hangs forever (librdkafka #5511). Closing idle connections
+        // triggers the lookup in time.
         .set("connections.max.idle.ms", "10000");
     within_transaction_timeout(overridden(config, service.settings()))
 }
 
-/// Limits the delivery timeout to that of a transaction, as librdkafka demands.
+/// Caps the delivery timeout at the transaction timeout, as librdkafka requires.
 fn within_transaction_timeout(mut config: ClientConfig) -> ClientConfig {
     let timeouts =
         ["message.timeout.ms", "transaction.timeout.ms"].map(|property| config.get(property)?.parse::<u32>().ok());
-    // 0 is no limit.
+    // 0 means no timeout.
     if let Some(shortest) = timeouts.into_iter().flatten().filter(|timeout| *timeout > 0).min() {
         config.set("message.timeout.ms", shortest.to_string());
     }
     config
 }
 
-/// What tells this process from the other instances, and stays when another one takes its place.
+/// A name that is unique among the instances, and stable when this process is replaced.
 fn instance_name(service: &Service) -> String {
     format!("{}-{}", host_name(), service.settings().instance())
 }
 
-/// What this machine or container is called.
+/// The host name of this machine or container.
 pub(crate) fn host_name() -> String {
     let told =
         std::fs::read_to_string("/proc/sys/kernel/hostname").or_else(|_| std::fs::read_to_string("/etc/hostname"));
@@ -181,17 +186,18 @@ fn common(service: &Service) -> ClientConfig {
     let mut config = ClientConfig::new();
     config
         .set("bootstrap.servers", settings.bootstrap_servers())
-        // What brokers log, and what quotas go by.
+        // Used in broker logs and for quotas.
         .set("client.id", format!("{}-{}", service.context().service().name, settings.instance()))
-        // A broker that restarts is back within a second of being up; the default maximum is 10 s.
+        // Reconnect to a restarted broker within a second; the default maximum is 10 s.
         .set("reconnect.backoff.ms", "100")
         .set("reconnect.backoff.max.ms", "1000")
         .set("socket.keepalive.enable", "true")
-        // `topology apply` creates topics. A producer would by default, with the broker's settings in place of the
-        // manifest's, and so bring back what was deleted.
+        // `topology apply` creates topics. By default a producer would create them too, with the broker's settings
+        // instead of the manifest's, and would recreate deleted topics.
         .set("allow.auto.create.topics", "false")
-        // New partitions are seen after this time; the default is 5 minutes. What is known stays valid as long as by
-        // default: it would be three of these intervals, less than an outage can take.
+        // New partitions are discovered after this time; the default is 5 minutes. The maximum age of cached metadata
+        // is kept at its usual value. It would otherwise be three of these intervals, which is shorter than an outage
+        // can be.
         .set("topic.metadata.refresh.interval.ms", "5000")
         .set("metadata.max.age.ms", "900000")
         .set("statistics.interval.ms", STATISTICS_INTERVAL.as_millis().to_string());
@@ -218,12 +224,12 @@ fn overridden(mut config: ClientConfig, settings: &Settings) -> ClientConfig {
     config
 }
 
-/// Whether the cluster knows a topic.
+/// Whether a topic exists in the cluster.
 pub(crate) fn topic_state<C: ClientContext>(client: &Client<C>, topic: &str) -> TopicState {
     partition_count(client, topic).map_or_else(TopicState::Unknown, |_| TopicState::Exists)
 }
 
-/// How many partitions a topic has, or why it cannot be used yet.
+/// The partition count of a topic, or the reason why the topic cannot be used yet.
 pub(crate) fn partition_count<C: ClientContext>(client: &Client<C>, topic: &str) -> Result<i32, String> {
     let metadata = client.fetch_metadata(Some(topic), METADATA_TIMEOUT);
     let metadata = metadata.map_err(|error| format!("no broker answers: {error}"))?;
@@ -237,20 +243,20 @@ pub(crate) fn partition_count<C: ClientContext>(client: &Client<C>, topic: &str)
     }
 }
 
-/// What the cluster says about a topic.
+/// The state of a topic in the cluster's metadata.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum TopicState {
     Exists,
-    /// It cannot be used yet, for this reason.
+    /// The topic cannot be used yet, for this reason.
     Unknown(String),
 }
 
-/// Waits until all `topics` exist, or the service ends. The reason is visible in `/ready` meanwhile.
+/// Waits until all `topics` exist, or the service shuts down. Meanwhile `/ready` shows the reason.
 pub(crate) async fn await_topics<F>(service: &Service, topics: Vec<&'static str>, state: F) -> Result<(), ServiceError>
 where
     F: Fn(&str) -> TopicState + Clone + Send + 'static,
 {
-    service.waits_quietly(Need::Topics, "asking the cluster for its topics");
+    service.waits_quietly(Need::Topics, "fetching topic metadata from the cluster");
     for topic in topics {
         let mut backoff = Backoff::startup();
         while !service.ending().is_set() {
@@ -265,10 +271,10 @@ where
     Ok(())
 }
 
-/// Keeps the readiness honest about the connections to brokers. A client that has nothing to do does not connect again after an
-/// outage, so its word counts only while no other client of the service has a connection.
+/// Updates the readiness from a client's broker connections. An idle client does not reconnect after an outage, so its
+/// report counts only while no other client of the service is connected.
 pub(crate) fn note_brokers(statistics: &Statistics, readiness: &Readiness) {
-    /// After how many microseconds without a response a broker that owes one counts as unreachable.
+    /// A broker with an outstanding request is unreachable after this many microseconds without a response.
     const SILENCE: i64 = 15_000_000;
     let mut brokers = statistics.brokers.values().filter(|broker| broker.nodeid >= 0).peekable();
     // A client knows no broker at first, and again when it has bootstrapped after an outage.
@@ -285,8 +291,8 @@ pub(crate) fn note_brokers(statistics: &Statistics, readiness: &Readiness) {
     }
 }
 
-/// Takes note of what a client reports about itself. What passes by itself is for `TOPOLOGY_LOG=kafka=debug`: a
-/// cluster that restarts would fill the log.
+/// Records an error that a client reports. Transient errors are logged only with `TOPOLOGY_LOG=kafka=debug`, because a
+/// cluster restart would flood the log.
 pub(crate) fn note_client_error(error: &KafkaError, reason: &str, readiness: &Readiness) {
     use RDKafkaErrorCode::{AllBrokersDown, BrokerTransportFailure, OperationTimedOut};
     match error.rdkafka_error_code() {
@@ -305,7 +311,7 @@ fn note_unreachable(readiness: &Readiness) {
     }
 }
 
-/// Passes librdkafka's own log on, one level lower: it reports as errors what it then repairs.
+/// Forwards a line of librdkafka's log at a lower level, because it logs errors that it then recovers from.
 pub(crate) fn log_line(level: RDKafkaLogLevel, facility: &str, line: &str) {
     use RDKafkaLogLevel::{Alert, Critical, Debug, Emerg};
     match level {
@@ -341,7 +347,7 @@ mod tests {
     fn a_client_without_a_connection_is_no_outage_while_another_has_one() {
         let readiness = Readiness::new();
         note_brokers(&told("INIT"), &readiness);
-        assert!(readiness.met(Need::Brokers), "alone, it is believed");
+        assert!(readiness.met(Need::Brokers), "the only client's report counts");
         note_brokers(&told("UP"), &readiness);
         note_brokers(&told("INIT"), &readiness);
         assert!(!readiness.met(Need::Brokers));

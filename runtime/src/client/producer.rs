@@ -1,19 +1,19 @@
-//! Sending records: the handle that handlers and services use, and the service that only produces.
+//! The producer that handlers and services send records with.
 //!
-//! The client is idempotent: within one process a record is written once and in order per partition, whatever
-//! connections break meanwhile. Keys are partitioned by murmur2 like the Java client's, so that topics written from
-//! both sides can be joined.
+//! The client is idempotent: within one process a record is written once and in order per partition, even if
+//! connections fail. Keys are partitioned by murmur2, as in the Java client, so topics written by either client are
+//! co-partitioned.
 //!
-//! * `queueing`: a record on its way into the client's queue.
-//! * `delivery`: what becomes of a record that was handed to the client.
-//! * `acks`, `lost`: the acknowledgements of records that nobody waits for one by one.
-//! * `buffer`: the records of a transaction until it is written.
-//! * `limits`: which records a topic may refuse. `probe` asks the broker.
+//! * `queueing`: the future that enqueues a record.
+//! * `delivery`: the result of sending a record.
+//! * `acks`, `lost`: the acknowledgements and failures of records that are not awaited individually.
+//! * `buffer`: holds the records of a transaction until it is written.
+//! * `limits`: predicts which records a topic rejects. `probe` asks the broker.
 //! * `broadcast`: control records that end a transaction.
-//! * `atomic`: transactions that somebody waits for one by one.
-//! * `transactor`: what both are written with.
-//! * `target`: a cluster, or the memory of a test.
-//! * `client`: the client, what it calls back, and the records of refused batches.
+//! * `atomic`: synchronous transactions.
+//! * `transactor`: the interface of a transactional client.
+//! * `target`: the destination of records, which is a cluster or a test's in-memory sink.
+//! * `client`: the librdkafka client, its callbacks, and the resending of rejected batches.
 
 pub(crate) mod acks;
 pub(crate) mod atomic;
@@ -62,27 +62,27 @@ pub(crate) use buffer::RecordBuffer;
 pub use delivery::Delivery;
 pub use queueing::{Payload, Queueing};
 
-/// How long one wait for the acknowledgement of all records blocks its thread.
+/// How long one flush call blocks its thread.
 const FLUSH: Duration = Duration::from_secs(1);
 
-/// What a batch with one record has beside that record's key, value and headers, at most.
+/// The maximum size of a single-record batch, excluding the record's key, value and headers.
 const BATCH_OVERHEAD: usize = 128;
 
-/// Sends records; cheap to clone, usable from any task.
+/// Sends records to Kafka. It is cheap to clone, and can be used from any task.
 #[derive(Clone)]
 pub struct Producer {
     pub(crate) shared: Arc<Shared>,
 }
 
-/// A client that travels with a producer, and that the producer knows nothing of.
+/// A client that a higher layer attaches to a producer. The producer does not know its type.
 pub(crate) type Extension = Arc<dyn Any + Send + Sync>;
 
 pub(crate) struct Shared {
     pub(crate) client: Target,
     pub(crate) topics: Vec<TopicSchemas>,
-    /// `max.message.bytes` of the topic that takes the largest records.
+    /// The largest `max.message.bytes` among the topics.
     largest: usize,
-    /// Whether records are kept for transactions.
+    /// Whether records are buffered for transactions.
     is_transactional: bool,
     /// Clients that higher layers attach, such as those that send commands.
     extensions: Vec<Extension>,
@@ -101,26 +101,26 @@ impl Producer {
         Ok(Self::of(Target::Cluster(client), topics, largest, is_transactional))
     }
 
-    /// One that keeps what is written.
+    /// A producer that stores its records in memory.
     pub(crate) fn in_memory(topics: &[TopicSchemas]) -> Self {
         let client = Target::Memory(MemorySink::of(topics));
         Self::of(client, topics, config::largest_record(topics) as usize, false)
     }
 
-    /// One that writes transactions with the clients that `connect` makes.
+    /// An in-memory producer that writes transactions with the clients that `connect` creates.
     #[cfg(test)]
     pub(crate) fn in_model(topics: &[TopicSchemas], connect: target::Connect) -> Self {
         let client = Target::Memory(MemorySink::of(topics).with(connect));
         Self::of(client, topics, config::largest_record(topics) as usize, true)
     }
 
-    /// A record was written and then given up.
+    /// Simulates the failed delivery of a record.
     #[cfg(test)]
     pub(crate) fn lose(&self, topic: &str) {
         self.shared.client.lost().add(SendError::Closed { topic: topic.to_owned() });
     }
 
-    /// The model has written to a partition up to this offset.
+    /// Records that the simulation has written a partition up to this offset.
     #[cfg(test)]
     pub(crate) fn reach(&self, topic: &'static str, partition: i32, end: i64) {
         if let (Target::Memory(memory), Ok(topic)) = (&self.shared.client, self.number(topic)) {
@@ -146,18 +146,19 @@ impl Producer {
         self.shared.extensions.iter().filter_map(|extension| Arc::clone(extension).downcast().ok())
     }
 
-    /// What was written since this was last asked, if it is kept.
+    /// Takes the records that an in-memory producer has written since the last call.
     pub(crate) fn take_written(&self) -> Vec<(&'static str, OwnedRecord)> {
         let Target::Memory(memory) = &self.shared.client else { return Vec::new() };
         let written = memory.take().into_iter();
         written.map(|(topic, record)| (self.shared.topics[topic].topic, record)).collect()
     }
 
-    /// Puts one record into the client's queue, and resolves when it is there: the way to send many records.
+    /// Enqueues one record without waiting for its acknowledgement. Use this method to send many records.
     ///
-    /// Records of one key keep the order in which they were queued. When the queue is full (50,000 records or 32 MiB) it
-    /// waits for room. A record that cannot be written afterwards is reported by the next call, by [`flush`](Self::flush),
-    /// or by the exit code of the service. Headers, a timestamp and a partition can be given before `.await`.
+    /// Records with the same key keep the order in which they were queued. If the queue is full (50,000 records or 32
+    /// MiB), the future waits for space. A later delivery failure is reported by the next call, by
+    /// [`flush`](Self::flush), or by the exit code of the service. You can set headers, a timestamp and a partition
+    /// before `.await`.
     pub fn queue<'a, K: Format, V: Format>(
         &'a self,
         topic: &Topic<K, V>,
@@ -171,7 +172,7 @@ impl Producer {
     ///
     /// # Errors
     ///
-    /// As `queue`; the records before are queued, the others are not.
+    /// Fails as `queue` does. The records before the error are queued; the rest are not.
     pub async fn queue_all<K: Format, V: Format>(
         &self,
         topic: &Topic<K, V>,
@@ -183,11 +184,11 @@ impl Producer {
         Ok(())
     }
 
-    /// Queues each record of a stream as it comes, as [`queue`](Self::queue) does.
+    /// Queues each record of a stream as it arrives, as [`queue`](Self::queue) does.
     ///
     /// # Errors
     ///
-    /// As [`queue_all`](Self::queue_all).
+    /// Fails as [`queue_all`](Self::queue_all) does.
     pub async fn queue_stream<K: Format, V: Format>(
         &self,
         topic: &Topic<K, V>,
@@ -200,17 +201,17 @@ impl Producer {
         Ok(())
     }
 
-    /// Waits until all that was queued is written, or until the first error.
+    /// Waits until all queued records are acknowledged, or until the first error.
     ///
     /// # Errors
     ///
-    /// When queued records were not written, and no call has said so yet.
+    /// Fails if queued records could not be delivered and no earlier call has reported it.
     pub async fn flush(&self) -> Result<(), SendError> {
         loop {
             let shared = Arc::clone(&self.shared);
             let is_empty = tokio::task::spawn_blocking(move || shared.client.flush(FLUSH).is_ok()).await;
             self.report_lost()?;
-            // The task fails only when the runtime ends, and the service flushes once more then.
+            // The task fails only when the runtime shuts down, and the service flushes again then.
             if is_empty.unwrap_or(true) {
                 return Ok(());
             }
@@ -219,9 +220,9 @@ impl Producer {
 
     /// Sends one record and resolves when all in-sync replicas have it.
     ///
-    /// Records of one key keep the order in which their `send` was first polled. When the client's queue is full
-    /// (50,000 records or 32 MiB) it waits for room. Dropping the future before it resolves does not take the record
-    /// back. Awaiting one after the other costs a round trip each: to send many, use [`queue`](Self::queue).
+    /// Records with the same key keep the order in which their `send` was first polled. If the client's queue is full
+    /// (50,000 records or 32 MiB), the future waits for space. Dropping the future does not cancel a record that is
+    /// already queued. Each awaited call costs a round trip; to send many records, use [`queue`](Self::queue).
     pub async fn send<K: Format, V: Format>(
         &self,
         topic: &Topic<K, V>,
@@ -242,7 +243,7 @@ impl Producer {
         receiver.await.unwrap_or_else(|_| Err(closed()))
     }
 
-    /// Appends the bytes of key and value to `out`. Tells the number of the topic, and where the bytes are.
+    /// Appends the encoded key and value to `out`. Returns the topic's index and the spans of the key and the value.
     pub(crate) fn encode<K: Format, V: Format>(
         &self,
         topic: &Topic<K, V>,
@@ -257,9 +258,9 @@ impl Producer {
         Ok((number, key, value))
     }
 
-    /// Hands over a record that `tally` waits for, and waits while the client's queue is full.
+    /// Sends a record that `acks` tracks, waiting while the client's queue is full.
     ///
-    /// In a service with transactions it is kept for the next one.
+    /// A transactional producer buffers the record for the next transaction instead.
     pub(crate) async fn write_for(&self, record: &Outgoing<'_>, acks: &mut AckTracker) -> Result<(), SendError> {
         if record.bytes() > self.room() {
             return Err(self.shared.client.refused_at_once(record.topic, RDKafkaErrorCode::MessageSizeTooLarge));
@@ -280,7 +281,7 @@ impl Producer {
         written
     }
 
-    /// How many bytes a record has at most.
+    /// The maximum size of a record, in bytes.
     pub(crate) fn room(&self) -> usize {
         self.shared.largest.saturating_sub(BATCH_OVERHEAD)
     }
@@ -295,7 +296,7 @@ impl Producer {
         Ok(())
     }
 
-    /// Hands a record to the client. If its queue is full, the receipt comes back.
+    /// Hands a record to the client. Returns the receipt if the client's queue is full.
     pub(crate) fn try_write(
         &self,
         record: &Outgoing<'_>,
@@ -308,7 +309,7 @@ impl Producer {
         }
     }
 
-    /// Says what has become of queued records that nobody waited for, once.
+    /// Reports the delivery failures of queued records. Each failure is reported once.
     pub(crate) fn report_lost(&self) -> Result<(), SendError> {
         match self.shared.client.lost().take() {
             None => Ok(()),
@@ -316,20 +317,20 @@ impl Producer {
         }
     }
 
-    /// Waits until everything sent was acknowledged or refused, at most until `deadline`. Blocks.
+    /// Waits until all sent records are acknowledged or have failed, for at most `deadline`. Blocks.
     pub(crate) fn finish(&self, deadline: Duration) -> Result<(), ServiceError> {
         self.shared.client.flush(deadline)?;
         self.report_lost().map_err(ServiceError::Lost)
     }
 
-    /// Waits until the cluster knows all topics that this producer sends to.
+    /// Waits until all of this producer's topics exist.
     pub(crate) async fn await_topics(&self, service: &Service) -> Result<(), ServiceError> {
         let names: Vec<&'static str> = self.shared.topics.iter().map(|schemas| schemas.topic).collect();
         let producer = self.clone();
         config::await_topics(service, names, move |topic| producer.topic_state(topic)).await
     }
 
-    /// Whether a topic can be written to. One with pinned schema ids needs its number of partitions first.
+    /// Whether a topic can be written to. A topic with pinned schema ids needs its partition count first.
     fn topic_state(&self, topic: &str) -> TopicState {
         let count = match self.shared.client.partition_count(topic) {
             Ok(count) => count,
@@ -342,7 +343,7 @@ impl Producer {
         TopicState::Exists
     }
 
-    /// The offset behind the last record that this producer has written to a partition since this was last called.
+    /// The offset after the last record that this producer has written to a partition since the last call.
     pub(crate) fn take_end(&self, topic: &'static str, partition: i32) -> Option<i64> {
         self.shared.client.take_end(self.number(topic).ok()?, partition)
     }
@@ -355,7 +356,7 @@ impl Producer {
         }
     }
 
-    /// The number by which the client knows a topic.
+    /// The client's index for a topic.
     pub(crate) fn number(&self, topic: &'static str) -> Result<usize, SendError> {
         let number = self.shared.topics.iter().position(|schemas| schemas.topic == topic);
         number.ok_or_else(|| SendError::UndeclaredTopic { topic: topic.to_owned() })
@@ -369,7 +370,7 @@ impl fmt::Debug for Producer {
     }
 }
 
-/// Where in a buffer the bytes of a key or value are; null has no place.
+/// The position of a key or a value in a buffer, or `None` for null.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Span(Option<(usize, usize)>);
 

@@ -54,32 +54,32 @@ impl TaskResources {
     }
 }
 
-/// The settings that consumers and processors have in common, as methods of both.
+/// Defines the builder methods that consumers and processors share.
 macro_rules! common_settings {
     () => {
-        /// Where the group begins when it has no committed offset. Default: [`Start::Earliest`].
+        /// Sets where the group starts if it has no committed offset. Default: [`Start::Earliest`].
         #[must_use]
         pub fn start(mut self, start: Start) -> Self {
             self.application.start = start;
             self
         }
 
-        /// What happens to records that fail. Default: [`OnError::default`].
+        /// Sets the retry and error policy for failed records. Default: [`OnError::default`].
         #[must_use]
         pub fn on_error(mut self, on_error: OnError) -> Self {
             self.application.on_error = on_error;
             self
         }
 
-        /// The topics for records that could not be handled. Default: none.
+        /// Sets the retry topics and the dead-letter topic. Default: none.
         #[must_use]
         pub fn failure_topics(mut self, topics: FailureTopics) -> Self {
             self.application.failure_topics = topics;
             self
         }
 
-        /// Commits a record and what is written for it in one transaction. What is done elsewhere can still happen twice.
-        /// The records of a partition are then handled one after the other in any case.
+        /// Commits each record's offset and its output in one transaction. Side effects outside Kafka can still happen
+        /// twice. The records of a partition are then always processed sequentially.
         #[must_use]
         pub fn exactly_once(mut self) -> Self {
             self.application.exactly_once = true;
@@ -183,7 +183,8 @@ impl<R: Clone> Application<R> {
         Ok(Some(producer))
     }
 
-    /// Initialises transactions if it is exactly-once, and describes its membership. `metadata` is committed with every offset.
+    /// Initialises transactions if it is exactly-once, and describes its membership. `metadata` is committed with every
+    /// offset.
     pub(crate) fn membership(
         &self,
         producer: Option<&Producer>,

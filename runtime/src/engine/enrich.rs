@@ -1,7 +1,8 @@
-//! What happens to a record before the stages of a flow see it: other systems are asked about it, and its headers are laid out.
+//! Prepares a record for the stages of a flow: runs its `enrich` calls to external systems, and exposes its headers.
 //!
-//! Stages do not wait, so an `enrich` is called ahead of them: for the records that are there, as many at a time as it may. The stages
-//! then take the records in their order, each once its answers have come. So order and transactions are those of any flow.
+//! Stages are synchronous, so `enrich` calls start ahead of them, for all available records up to the concurrency
+//! limit. The stages then process the records in order, each once its results have arrived. Ordering and transactions
+//! therefore work as in any other flow.
 
 use std::any::Any;
 use std::collections::HashMap;
@@ -23,22 +24,22 @@ use crate::schema::format::Format;
 use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::TopicSchemas;
 
-/// How much an `enrich` may ask of another system.
+/// The limits on the external calls of an `enrich` stage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Bounds {
-    /// How many calls of an instance are under way at most.
+    /// The maximum number of calls in flight per instance.
     pub concurrency: NonZeroUsize,
-    /// How long one may take; none if as long as it needs.
+    /// The timeout of one call, or `None` for no timeout.
     pub deadline: Option<Duration>,
 }
 
 type EnrichResult = Box<dyn Any + Send + Sync>;
 type EnrichFuture = Pin<Box<dyn Future<Output = Result<EnrichResult, HandlerError>> + Send>>;
 
-/// Makes the call for a record; none where the record does not come to the stage.
+/// Creates the call for a record. Returns `None` if the record does not reach the stage.
 type EnrichFn = Box<dyn Fn(&RawRecord<'_>, &TopicSchemas) -> Option<EnrichFuture> + Send + Sync>;
 
-/// What all partitions of a flow have in common.
+/// The configuration that all partitions of a flow share.
 #[derive(Default)]
 pub(crate) struct EnrichConfig {
     enrichers: Vec<Enricher>,
@@ -57,14 +58,14 @@ struct Enricher {
 pub(crate) struct Enrichment {
     enrich_config: Arc<EnrichConfig>,
     ahead: HashMap<RecordPosition, EnrichCall>,
-    /// What each `enrich` has said about the record in work.
+    /// The result of each `enrich` for the current record.
     answers: Vec<Option<EnrichResult>>,
 }
 
-/// The number of an `enrich`, and the offset of a record in its topic.
+/// The index of an `enrich`, and the offset of a record in its topic.
 type RecordPosition = (usize, i64);
 
-/// A call that is under way. Dropping it ends it.
+/// A call in flight. Dropping it cancels the call.
 struct EnrichCall(JoinHandle<Result<EnrichResult, Failure>>);
 
 impl EnrichConfig {
@@ -78,7 +79,7 @@ impl EnrichConfig {
         F: Future<Output = Result<T, HandlerError>> + Send + 'static,
     {
         let ask = move |raw: &RawRecord<'_>, schemas: &TopicSchemas| -> Option<EnrichFuture> {
-            // What cannot be read, or makes a filter panic, fails in the stages in the same way.
+            // A record that cannot be decoded, or that makes a filter panic, fails in the same way in the stages.
             let message = raw.decode(&topic, schemas).ok()?;
             let answering = catch_unwind(AssertUnwindSafe(|| call(message.key, message.value))).ok()??;
             Some(Box::pin(async move { answering.await.map(|answer| Box::new(answer) as EnrichResult) }))
@@ -87,7 +88,7 @@ impl EnrichConfig {
         self.enrichers.push(Enricher { topic: topic.name(), ask: Box::new(ask), permits, deadline });
     }
 
-    /// Those that are asked about the records of a topic, each with its number.
+    /// The enrichers of a topic, each with its index.
     fn of(&self, topic: &'static str) -> impl Iterator<Item = (usize, &Enricher)> {
         self.enrichers.iter().enumerate().filter(move |(_, enricher)| enricher.topic == topic)
     }
@@ -97,7 +98,7 @@ impl EnrichConfig {
         let (answering, permits, deadline) =
             ((enricher.ask)(raw, schemas)?, Arc::clone(&enricher.permits), enricher.deadline);
         Some(EnrichCall(tokio::spawn(async move {
-            // It is never closed.
+            // The semaphore is never closed.
             let _permit = permits.acquire().await.ok();
             bounded(pin!(answering), deadline).await
         })))
@@ -115,7 +116,7 @@ impl Enrichment {
         Self { enrich_config: Arc::clone(enrich_config), ..Self::default() }
     }
 
-    /// Begins the calls for the records that are handled next. `schemas` are those of each input.
+    /// Starts the calls for the records that are processed next. `schemas` returns the schemas of an input.
     pub(crate) fn look_ahead<'s>(&mut self, records: &Records, schemas: impl Fn(usize) -> &'s TopicSchemas) {
         if self.enrich_config.enrichers.is_empty() {
             return;
@@ -130,7 +131,7 @@ impl Enrichment {
         }
     }
 
-    /// Has everything ready for a record. Its stages have to follow without a pause.
+    /// Prepares a record's results and headers. Its stages must run next, without an intervening `.await`.
     #[inline]
     pub(crate) async fn take(&mut self, raw: &RawRecord<'_>, schemas: &TopicSchemas) -> Result<(), Failure> {
         if !self.enrich_config.enrichers.is_empty() {
@@ -140,7 +141,7 @@ impl Enrichment {
         Ok(())
     }
 
-    /// Waits for the answers about a record. One that is tried again is asked about again.
+    /// Waits for the results of a record. A retried record makes its calls again.
     async fn wait(&mut self, raw: &RawRecord<'_>, schemas: &TopicSchemas) -> Result<(), Failure> {
         self.answers.clear();
         self.answers.resize_with(self.enrich_config.enrichers.len(), || None);
@@ -154,7 +155,7 @@ impl Enrichment {
         Ok(())
     }
 
-    /// What an `enrich` has said about the record in work.
+    /// Takes the result of an `enrich` for the current record.
     pub(crate) fn answer<T: 'static>(&mut self, number: usize) -> Option<T> {
         self.answers.get_mut(number)?.take()?.downcast().ok().map(|answer| *answer)
     }
@@ -168,7 +169,7 @@ impl Drop for EnrichCall {
 
 impl fmt::Debug for EnrichConfig {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Wishes").field("enrichers", &self.enrichers.len()).finish_non_exhaustive()
+        f.debug_struct("EnrichConfig").field("enrichers", &self.enrichers.len()).finish_non_exhaustive()
     }
 }
 

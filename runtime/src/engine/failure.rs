@@ -1,4 +1,4 @@
-//! Why one try of a record failed.
+//! Why an attempt to process a record failed.
 
 use std::fmt;
 use std::pin::Pin;
@@ -27,29 +27,29 @@ impl fmt::Display for Side {
     }
 }
 
-/// The outcome of a try that did not succeed.
+/// The cause of a failed attempt.
 #[derive(Debug)]
 pub(crate) enum Failure {
-    /// A poison record: it will be the same the next time.
+    /// A poison record: decoding fails on every attempt.
     Undecodable { side: Side, cause: Undecodable },
-    /// No failure yet: the registry has to be asked about a writer's schema first.
+    /// Not yet a failure: the writer schema must be fetched from the registry first.
     UnknownSchema { schemas: Arc<SideSchemas>, id: u32 },
-    /// The person's code said so.
+    /// Application code returned an error.
     Handler(HandlerError),
-    /// The person's code panicked.
+    /// Application code panicked.
     Panicked(String),
-    /// The person's code took longer than it may.
+    /// Application code exceeded its deadline.
     Overdue(Duration),
-    /// The call of a timer has failed, which rang before the record. It rings again before the next one.
+    /// The callback of a timer that fired before the record has failed. The timer fires again before the next record.
     Timer { changelog: &'static str, time: i64, cause: Box<Failure> },
-    /// A stage failed to emit what a watermark made due. It is due again before the next record.
+    /// A stage failed to emit a result that the watermark made due. The result is due again before the next record.
     Due { stage: &'static str, cause: Box<Failure> },
     /// An output was not acknowledged.
     Undelivered(SendError),
 }
 
 impl Failure {
-    /// Whether the same record can succeed when it is tried again.
+    /// Whether a retry of the same record can succeed.
     pub(crate) fn is_retryable(&self) -> bool {
         match self {
             Self::Undecodable { .. } => false,
@@ -60,11 +60,12 @@ impl Failure {
         }
     }
 
-    /// Whether it is the record's own fault. A record is never skipped for what the cluster did, or another record.
+    /// Whether the record itself caused the failure. A record is never skipped because of the cluster or another
+    /// record.
     pub(crate) fn is_the_records_fault(&self) -> bool {
         match self {
             Self::Undelivered(error) => matches!(error, SendError::Refused { .. }),
-            // A handler or a flow passes on what sending returned.
+            // A handler or a flow may propagate a send error.
             Self::Handler(error) => {
                 error.cause().downcast_ref().is_none_or(|error| matches!(error, SendError::Refused { .. }))
             }
@@ -87,12 +88,12 @@ impl fmt::Display for Failure {
             Self::UnknownSchema { schemas, id } => write!(f, "schema id {id} of {} is not known yet", schemas.name()),
             Self::Handler(error) => write!(f, "{error}"),
             Self::Panicked(message) => write!(f, "the handler {message}"),
-            Self::Overdue(deadline) => write!(f, "the handler was not done after {deadline:?}, its deadline"),
+            Self::Overdue(deadline) => write!(f, "the handler exceeded its deadline of {deadline:?}"),
             Self::Timer { changelog, time, cause } => {
                 let time = topology_codec::TimestampMillis(*time);
                 write!(
                     f,
-                    "a timer for {time} rang before it, and its call failed: {cause} (`{changelog}` keeps the timer)"
+                    "a timer for {time} fired before it and failed: {cause} (the timer is stored in `{changelog}`)"
                 )
             }
             Self::Due { stage, cause } => {
@@ -103,9 +104,10 @@ impl fmt::Display for Failure {
     }
 }
 
-/// Runs a person's code until it is done or its time is up. Calling it may panic as well as running it.
+/// Runs application code with an optional timeout, and catches panics both in the call and in its future.
 ///
-/// It comes pinned, because it holds the message: moving that from call to call costs more than many a handler.
+/// The future is passed pinned because it contains the message, and moving that between calls costs more than many
+/// handlers do.
 pub(crate) async fn bounded<T>(
     handling: Pin<&mut impl Future<Output = Result<T, HandlerError>>>,
     deadline: Option<Duration>,

@@ -1,9 +1,8 @@
-//! Records that could not be handled are set aside: in topics from which they are tried again later, and at last among the
-//! dead letters, while the others go on.
+//! Routes failed records to retry topics and finally to the dead-letter topic, so that other records can proceed.
 //!
-//! * `letter`: such a record as it travels, with the headers that say where it was and what went wrong.
-//! * `streak`: the circuit breaker, which keeps an outage from draining the source topics.
-//! * `again`: reads the records that are tried again, as what they were.
+//! * `dead_letter`: the headers that record a failed record's origin and error.
+//! * `circuit_breaker`: keeps an outage from draining the source topics into the failure topics.
+//! * `retry_topic`: consumes retry topics, and restores the original records.
 
 mod retry_topic;
 mod dead_letter;
@@ -25,18 +24,18 @@ use dead_letter::FailureHistory;
 
 pub(crate) use dead_letter::restored;
 
-/// By how much the headers that are added can make a record larger.
+/// The maximum size of the headers that are added to a failed record.
 const HEADER_BYTES: u32 = 64 << 10;
-/// However short a service wants the pauses between tries.
+/// The minimum pause of the circuit breaker, even if the service configures a shorter backoff.
 const LEAST_PAUSE: Duration = Duration::from_secs(1);
 
-/// The topics that a service keeps for records that it could not handle; generated as a constant.
+/// The retry topics and the dead-letter topic of a service. Generated code defines them as a constant.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct FailureTopics {
-    /// Those from which it tries records again, each with the time after which. Ascending; the first may have the time 0
-    /// and is then for records that somebody sends there by hand.
+    /// The retry topics and their delays, in ascending order. The first may have a delay of 0; it then receives only
+    /// records that are replayed manually.
     pub retry: &'static [(&'static str, Duration)],
-    /// Where records go that are given up, if not nowhere.
+    /// The dead-letter topic, if there is one.
     pub dead_letters: Option<&'static str>,
 }
 
@@ -49,7 +48,7 @@ impl FailureTopics {
         self.names().next().is_none()
     }
 
-    /// The topics as a producer knows them. `sources` are those that the service reads: what fits there has to fit here.
+    /// The producer's view of these topics. Any record that fits into one of the `sources` must fit into them too.
     pub(crate) fn schemas(&self, sources: &[TopicSchemas]) -> Vec<TopicSchemas> {
         let largest = sources.iter().filter_map(|topic| topic.max_message_bytes).max().unwrap_or_default();
         let limit = largest.max(config::MAX_MESSAGE_BYTES) + HEADER_BYTES;
@@ -58,30 +57,30 @@ impl FailureTopics {
     }
 }
 
-/// Sets the records of one service aside.
+/// Routes the failed records of one service.
 #[derive(Clone, Debug)]
 pub(crate) struct FailureRouter {
     topics: FailureTopics,
     producer: Producer,
     service: &'static str,
     circuit_breaker: Arc<CircuitBreaker>,
-    /// The shortest pause between two records that are set aside although all fail.
+    /// The minimum pause between two routed records while the circuit breaker is open.
     least_pause: Duration,
-    /// Whether a doubtful record is probed before it is added to a transaction.
+    /// Whether a record that may be refused is probed before it is added to a transaction.
     probes: bool,
 }
 
-/// Where a record is set aside.
+/// The destination of a failed record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum FailedPosition {
-    /// In a topic from which it is tried again: the number of that topic.
+    /// The retry topic with this index.
     Retry(usize),
-    /// Among the dead letters.
+    /// The dead-letter topic.
     DeadLetters,
 }
 
 impl FailureRouter {
-    /// Sets records aside with the service's producer; none if there are no topics for that.
+    /// Creates a router that uses the service's producer. Returns `None` if there are no failure topics.
     pub(crate) fn new(topics: FailureTopics, producer: Producer, service: &'static str) -> Option<Self> {
         let circuit_breaker = Arc::default();
         (!topics.is_empty()).then(|| Self {
@@ -94,32 +93,32 @@ impl FailureRouter {
         })
     }
 
-    /// The same for a test, in which pauses take no time.
+    /// Removes the minimum pause, for tests.
     pub(crate) fn without_pauses(self) -> Self {
         Self { least_pause: Duration::ZERO, ..self }
     }
 
-    /// The same for a caller that cannot wait.
+    /// Disables probes, for a caller that cannot wait.
     pub(crate) fn without_probes(self) -> Self {
         Self { probes: false, ..self }
     }
 
-    /// Whether a topic is one of these.
+    /// Whether a topic is one of the failure topics.
     pub(crate) fn has(&self, topic: &str) -> bool {
         self.topics.names().any(|name| name == topic)
     }
 
-    /// After which time a topic's records are tried again; none for dead letters.
+    /// The delay of a retry topic, or `None` for any other topic.
     pub(crate) fn delay_of(&self, topic: &str) -> Option<Duration> {
         self.topics.retry.iter().find(|(name, _)| *name == topic).map(|(_, delay)| *delay)
     }
 
-    /// The routes of the topics from which records are tried again, by those that handle them.
+    /// The routes of the retry topics, which delegate to the `routes` of the source topics.
     pub(crate) fn routes(&self, routes: &[Arc<dyn Route>]) -> Vec<Arc<dyn Route>> {
         retry_topic::routes(self.topics.retry, routes)
     }
 
-    /// Where a record goes that was read from `topic` and failed for good; none if it is not set aside.
+    /// The destination of a record from `topic` that has exhausted its retries, if it has one.
     pub(crate) fn place(&self, topic: &str, failure: &Failure) -> Option<FailedPosition> {
         let retry = self.topics.retry;
         let next = retry.iter().position(|(name, _)| *name == topic).map_or(0, |place| place + 1);
@@ -128,14 +127,14 @@ impl FailureRouter {
         later.or_else(|| self.topics.dead_letters.map(|_| FailedPosition::DeadLetters))
     }
 
-    /// Whether one of these topics has refused the record: then there is nowhere to go for it.
+    /// Whether a failure topic has refused the record, which then has no destination.
     pub(crate) fn is_refused_by(&self, failure: &Failure) -> bool {
         let Failure::Undelivered(SendError::Refused { topic, .. }) = failure else { return false };
         self.has(topic)
     }
 
-    /// Writes a record to its place; it is done with when `tally` says so. `topic` is where it was read, and `tries` how
-    /// often it was tried.
+    /// Writes a failed record to its destination, tracked by `acks`. `topic` is where it was read, and `tries` is the
+    /// number of attempts.
     pub(crate) async fn put(
         &self,
         place: FailedPosition,
@@ -172,7 +171,7 @@ impl FailureRouter {
         };
         let number = self.producer.number(name.unwrap_or_default())?;
         let headers = story.headers(raw);
-        // Its time is now, so that retention and the time until the next try count from here.
+        // The record gets the current time, from which retention and the retry delay are measured.
         let record =
             Outgoing { topic: number, key: raw.key, value: raw.value, headers: &headers, ..Outgoing::default() };
         if self.probes && self.producer.doubts(&record) {
@@ -181,21 +180,21 @@ impl FailureRouter {
         self.producer.write_for(&record, acks).await
     }
 
-    /// Counts a record of `topic` that has used up its retries. Returns whether the circuit breaker holds it back.
+    /// Counts a record of `topic` that has exhausted its retries. Returns whether the circuit breaker holds it back.
     ///
-    /// Only a failure that can pass is evidence of an outage. A retry topic is no evidence either: it contains nothing but records
-    /// that have failed.
+    /// Only a retryable failure is evidence of an outage. Failures in a retry topic do not count, because all of its
+    /// records have failed before.
     pub(crate) fn trips_breaker(&self, topic: &str, failure: &Failure) -> bool {
         failure.is_retryable() && failure.is_the_records_fault() && !self.has(topic) && self.circuit_breaker.failed()
     }
 
-    /// Waits until that record may be tried for the last time: see [`CircuitBreaker::turn`]. `backoff` is the longest pause between
-    /// tries.
+    /// Waits until a held-back record may make its last attempt: see [`CircuitBreaker::turn`]. `backoff` is the maximum
+    /// retry backoff.
     pub(crate) async fn turn(&self, backoff: Duration) -> bool {
         self.circuit_breaker.turn(self.least_pause.max(backoff)).await
     }
 
-    /// A record succeeded. Says whether that is news.
+    /// Records a success. Returns whether it closes the circuit breaker.
     pub(crate) fn succeeded(&self) -> bool {
         self.circuit_breaker.succeeded()
     }

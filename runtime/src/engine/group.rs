@@ -1,8 +1,8 @@
 //! A member of a consumer group: one thread that owns the client, and one task for each assigned partition.
 //!
-//! The thread always polls, so that the group never considers a member with slow handlers dead. It sees events only: the records of
-//! a partition go from the client straight to its task, which takes no more than it can process. The thread commits the offsets that
-//! tasks report. A task whose partition was revoked cannot commit anything.
+//! The thread always polls, so that the group never considers a member with slow handlers dead. It sees events only:
+//! the records of a partition go from the client straight to its task, which takes no more than it can process. The
+//! thread commits the offsets that tasks report. A task whose partition was revoked cannot commit anything.
 
 mod assignment;
 mod callbacks;
@@ -27,7 +27,8 @@ pub(crate) use member::{GroupHooks, Membership};
 
 /// Joins the group and processes records until the service shuts down.
 ///
-/// The last commit and leaving the group wait for the coordinator without a timeout, so they are abandoned at a deadline.
+/// The last commit and leaving the group wait for the coordinator without a timeout, so they are abandoned at a
+/// deadline.
 pub(crate) async fn run(
     service: &Service,
     membership: Membership,
@@ -42,7 +43,7 @@ pub(crate) async fn run(
     tokio::select! {
         outcome = member::run(service, membership, routes) => outcome,
         _ = overdue => {
-            tracing::warn!(group, "the group coordinator does not answer; uncommitted records are processed again after a restart");
+            tracing::warn!(group, "the group coordinator is not responding; uncommitted records are processed again after a restart");
             Ok(())
         }
     }

@@ -1,6 +1,6 @@
-//! The headers of the record in work, for the expressions of a flow.
+//! Exposes the headers of the current record to the expressions of a flow.
 //!
-//! A flow handles a record on one thread, without a pause. So the headers wait there, and stages that do not look at them have no
+//! A flow processes a record on one thread without yielding. The headers are therefore thread-local, and stages need no
 //! parameter for them.
 
 use std::cell::RefCell;
@@ -12,13 +12,13 @@ thread_local! {
     static IN_WORK: RefCell<Headers> = RefCell::default();
 }
 
-/// The last header of this name that the record in work has, if that is a text. A flow has to
-/// [ask for headers](crate::Processor::with_headers).
+/// Returns the value of the current record's last header with this name, if it is valid UTF-8. The flow must [enable
+/// headers](crate::Processor::with_headers).
 pub fn header(name: &str) -> Option<String> {
     IN_WORK.with_borrow(|headers| headers.get_str(name).map(str::to_owned))
 }
 
-/// This record is in work on this thread from here on.
+/// Makes this record the current record of the thread.
 pub(crate) fn show(raw: &RawRecord<'_>) {
     IN_WORK.set(raw.decoded_headers());
 }

@@ -1,7 +1,7 @@
-//! Handles the records of one partition several at a time: those of one key one after the other.
+//! Processes the records of one partition concurrently, in order per key.
 //!
-//! Keys are divided among strands, each a [`Worker`] with a lane of its own. The partition's offset moves only over records
-//! that are done with without a gap, so a slow one holds back the commit and nobody else.
+//! Keys are hashed to workers, each a [`Worker`] with its own [`PartitionState`]. The partition's offset advances only
+//! over a contiguous prefix of completed records, so a slow record delays the commit but not the other workers.
 
 use std::collections::VecDeque;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
@@ -17,31 +17,31 @@ use super::queue::{RecordQueue, Records, Share};
 use super::worker::{TaskContext, Worker};
 use super::{EngineTask, Task};
 
-/// How many records of one partition may wait for their strands or be in work.
+/// The maximum number of queued and in-flight records per partition.
 const MAX_WAITING: usize = 2000;
-/// How many records are taken at once.
+/// The maximum number of records that are taken from the queue at once.
 const TAKEN: usize = 256;
-/// How often the strands' progress is looked at.
+/// How often the workers' progress is checked.
 const TICK: Duration = Duration::from_millis(20);
 
-/// The records of one partition on their way to the strands.
+/// Dispatches the records of one partition to its workers.
 pub(super) struct KeyParallelism<H: EngineTask> {
     task: Arc<H>,
     partition_state: Arc<PartitionState>,
     record_queue: RecordQueue,
     task_context: Arc<TaskContext>,
     strands: Vec<KeyWorker>,
-    /// Where the next record without a key goes.
+    /// The round-robin position for records without a key.
     next: usize,
-    /// The offset behind the last record that was taken.
+    /// The offset after the last record that was taken.
     end: i64,
 }
 
-/// A part of the keys.
+/// The worker for a subset of the keys.
 struct KeyWorker {
     partition_state: Arc<PartitionState>,
     records: UnboundedSender<Share>,
-    /// The offsets that it was given and is not known to be done with.
+    /// The offsets that were dispatched to it and are not known to be complete.
     waiting: VecDeque<i64>,
     task: JoinHandle<()>,
     glance: Option<PartitionProgress>,
@@ -57,7 +57,7 @@ impl KeyWorker {
         Self { partition_state, records, waiting: VecDeque::new(), task: tokio::spawn(worker.run()), glance: None }
     }
 
-    /// The first record that is not done with.
+    /// The offset of the first incomplete record.
     fn first(&mut self) -> Option<i64> {
         let next = self.partition_state.next().unwrap_or_default();
         while self.waiting.pop_front_if(|offset| *offset < next).is_some() {}
@@ -72,7 +72,7 @@ impl Drop for KeyWorker {
 }
 
 impl<H: EngineTask> KeyParallelism<H> {
-    /// `width` records of the partition are handled at a time at most.
+    /// At most `width` records of the partition are processed concurrently.
     pub(super) fn new(
         task: Arc<H>,
         partition_state: Arc<PartitionState>,
@@ -84,7 +84,7 @@ impl<H: EngineTask> KeyParallelism<H> {
         Self { task, partition_state, record_queue, task_context, strands, next: 0, end: 0 }
     }
 
-    /// Works until the partition is halted; then waits for what is in work.
+    /// Runs until the partition is halted, then waits for the records in flight.
     pub(super) async fn run(mut self) {
         while !self.partition_state.is_halted() {
             let has_room = self.advance() < MAX_WAITING;
@@ -103,7 +103,7 @@ impl<H: EngineTask> KeyParallelism<H> {
         self.finish().await;
     }
 
-    /// Gives each record to the strand of its key.
+    /// Dispatches each record to the worker of its key.
     async fn share(&mut self, records: Arc<Records>) {
         for index in 0..records.len() {
             let raw = match records.get(index) {
@@ -115,7 +115,8 @@ impl<H: EngineTask> KeyParallelism<H> {
                 None => return,
             };
             if raw.offset < self.end {
-                // The topic was made anew: what is done with is told by offsets, which begin again.
+                // The topic was recreated. Progress is tracked by offset, and offsets have restarted, so the workers
+                // restart too.
                 self.finish().await;
                 let (width, partition) = (self.strands.len(), self.partition_state.partition());
                 self.strands =
@@ -126,7 +127,7 @@ impl<H: EngineTask> KeyParallelism<H> {
             let strand = self.strand_of(raw.key);
             let strand = &mut self.strands[strand];
             strand.waiting.push_back(raw.offset);
-            // A strand that has ended ends the service.
+            // If a worker has exited, the service is shutting down.
             strand.records.send(Share { records: Arc::clone(&records), index }).ok();
         }
     }
@@ -145,7 +146,7 @@ impl<H: EngineTask> KeyParallelism<H> {
         }
     }
 
-    /// Moves the partition's offset behind the records that are done with. Says how many are not.
+    /// Advances the partition's offset past the completed records. Returns the number of incomplete ones.
     fn advance(&mut self) -> usize {
         if self.end > 0 {
             let first = self.strands.iter_mut().filter_map(KeyWorker::first).min();
@@ -156,13 +157,13 @@ impl<H: EngineTask> KeyParallelism<H> {
         self.strands.iter().map(|strand| strand.waiting.len()).sum()
     }
 
-    /// Lets the strands finish what they have begun.
+    /// Waits for the workers to finish their current records.
     async fn finish(&mut self) {
         for strand in &self.strands {
             strand.partition_state.halt();
         }
         for index in 0..self.strands.len() {
-            // Progress counts while others are still at work: whoever waits for this may stop waiting.
+            // Publish progress while workers are still running, because the caller may time out.
             while timeout(TICK, &mut self.strands[index].task).await.is_err() {
                 self.advance();
             }

@@ -1,21 +1,21 @@
-//! Times and counts the tries of a partition without a look at the clock for each.
+//! Measures processing latency without reading the clock for every attempt.
 
 use std::time::{Duration, Instant};
 
 use crate::service::metrics::ConsumedTopic;
 
-/// The longest run of tries that is timed as one.
+/// The maximum number of attempts in one sample.
 const LONGEST: u32 = 32;
-/// Tries that take longer are timed one by one.
+/// Attempts that take longer are timed individually.
 const QUICK: Duration = Duration::from_micros(20);
 
-/// Runs of quick tries are timed together, slow ones alone.
+/// Times consecutive fast attempts as one sample, and slow attempts individually.
 #[derive(Debug)]
 pub(super) struct LatencySampler {
     began: Instant,
     tries: u32,
     done: u64,
-    /// How many tries this lap has.
+    /// The number of attempts in the current sample.
     length: u32,
 }
 
@@ -24,29 +24,29 @@ impl LatencySampler {
         Self { began: Instant::now(), tries: 0, done: 0, length: 1 }
     }
 
-    /// Begins anew after time that belongs to no try.
+    /// Restarts the clock, to exclude time that belongs to no attempt.
     pub(super) fn restart(&mut self) {
         self.began = Instant::now();
     }
 
-    /// The next try is timed by itself.
+    /// Times the next attempt individually.
     pub(super) fn alone(&mut self, metrics: &ConsumedTopic) {
         self.finish(metrics);
         self.length = 1;
     }
 
-    /// A record is done with.
+    /// Counts a completed record.
     pub(super) fn done(&mut self) {
         self.done += 1;
     }
 
-    /// A try has ended. Says the time if this ended the lap.
+    /// Counts an attempt. Returns the current time if it ended the sample.
     pub(super) fn tried(&mut self, metrics: &ConsumedTopic) -> Option<Instant> {
         self.tries += 1;
         (self.tries >= self.length).then(|| self.finish(metrics))
     }
 
-    /// Publishes what was counted.
+    /// Publishes the counts.
     pub(super) fn finish(&mut self, metrics: &ConsumedTopic) -> Instant {
         let now = Instant::now();
         let tries = std::mem::take(&mut self.tries);

@@ -1,4 +1,4 @@
-//! Handles records of a partition outside any group: nobody assigns it, commits it or tries a record again.
+//! Runs a partition's task outside a consumer group, without assignment, commits or retries.
 
 use std::path::PathBuf;
 use std::pin::Pin;
@@ -10,23 +10,23 @@ use crate::client::producer::AckTracker;
 use crate::service::ServiceError;
 use crate::service::context::Context;
 
-/// Where a state is that may be larger than memory.
+/// Where to spill state that may not fit in memory.
 #[derive(Clone, Debug)]
 pub(crate) struct SpillConfig {
     pub(crate) folder: PathBuf,
-    /// How many values of each store are in memory.
+    /// The number of values that each store caches in memory.
     pub(crate) values: usize,
 }
 
-/// A partition with what its task would keep from record to record. It has nothing at first.
+/// A partition's task and its state, which is initially empty.
 pub(crate) trait OfflineTask: Send {
-    /// Has as much as possible of that on disk. Called before the first record.
+    /// Moves as much of the state as possible to disk. Called before the first record.
     fn move_out(&mut self, partition: i32, room: &SpillConfig);
 
     /// Combines its inputs. Called before the first record.
     fn open(&mut self, partition: i32, inputs: Vec<RecordQueue>) -> RecordQueue;
 
-    /// Handles the next record once.
+    /// Makes one attempt at the next record.
     fn handle<'a>(
         &'a mut self,
         raw: &'a RawRecord<'a>,
@@ -34,13 +34,13 @@ pub(crate) trait OfflineTask: Send {
         acks: &'a mut AckTracker,
     ) -> Done<'a, Failure>;
 
-    /// A record is done with, whether it succeeded or not.
+    /// Marks a record as consumed, whether it succeeded or not.
     fn consume(&mut self, raw: &RawRecord<'_>);
 
     /// See [`Task::catch_up`].
     fn catch_up<'a>(&'a mut self, reached: StoreWatermarks<'a>, acks: &'a mut AckTracker) -> Done<'a, Failure, bool>;
 
-    /// Writes what has changed since this was last called.
+    /// Writes the state changes since the last call.
     fn finish<'a>(&'a mut self, partition: i32, acks: &'a mut AckTracker) -> Done<'a, ServiceError>;
 }
 
@@ -49,7 +49,7 @@ pub(crate) type StoreWatermarks<'a> = &'a (dyn Fn(&'static str) -> Option<i64> +
 
 type Done<'a, E, T = ()> = Pin<Box<dyn Future<Output = Result<T, E>> + Send + 'a>>;
 
-/// That of any [`Task`].
+/// The [`OfflineTask`] for any [`Task`].
 pub(crate) struct OfflineRunner<H: EngineTask> {
     task: Arc<H>,
     task_state: H::State,

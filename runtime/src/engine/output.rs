@@ -1,7 +1,7 @@
-//! What a handler or a flow writes for one record.
+//! The output of a handler or a flow for one input record.
 //!
-//! This module collects records. The other roles of [`Output`] are in [`event_time`], [`command`], [`write`](mod@write) and [`refused`], and
-//! those of stateful stages in `streams::output`.
+//! This module collects records. The other roles of [`Output`] are in [`event_time`], [`command`], [`write`](mod@write)
+//! and [`refused`], and those of stateful stages in `streams::output`.
 
 mod command;
 mod event_time;
@@ -24,15 +24,15 @@ use crate::schema::format::Format;
 use crate::schema::topic::Topic;
 use crate::service::stage_counts::StageCounts;
 
-/// Collects what is written for one record.
+/// Collects the output records of one input record.
 ///
-/// Nothing leaves before the handler returned `Ok`: a record is processed whole or not at all. What leaves has the time and
-/// the headers of the record that it follows from, and that record is committed once all of it is acknowledged.
+/// Nothing is sent until the handler returns `Ok`, so a failed handler produces no output. Output records inherit the
+/// timestamp and the headers of the input record, whose offset is committed once all of them are acknowledged.
 pub struct Output {
     producer: Option<Producer>,
-    /// The time of what is written from here on, where it is not that of the record in work.
+    /// The timestamp of subsequent output, if it differs from the current record's.
     time: Option<i64>,
-    /// The time that a source has found in the record in work.
+    /// The event time that a source has extracted from the current record.
     own_time: Option<i64>,
     pub(crate) horizon: MaxClockSkew,
     pub(crate) enrichment: Enrichment,
@@ -55,7 +55,7 @@ pub(crate) struct StageContext {
     pub(crate) global_tables: Option<Arc<dyn Any + Send + Sync>>,
 }
 
-/// A record that leaves when its handler has returned `Ok`.
+/// An output record, which is sent when its handler returns `Ok`.
 #[derive(Debug)]
 pub struct Staged {
     topic: usize,
@@ -65,19 +65,19 @@ pub struct Staged {
     timestamp: Option<i64>,
     headers: Vec<(String, Option<Vec<u8>>)>,
     pub(crate) earlier: Compaction,
-    /// Where the value of its header [`STAMP`] is.
+    /// The position of the value of its [`STAMP`] header.
     stamp: Option<Range<usize>>,
 }
 
 impl Staged {
-    /// Adds a header behind those of the record that this one follows from.
+    /// Adds a header after those inherited from the input record.
     pub fn header(&mut self, name: impl Into<String>, value: impl Into<Vec<u8>>) -> &mut Self {
         self.headers.push((name.into(), Some(value.into())));
         self
     }
 
-    /// Gives the record the time and the headers of the message that it follows from, a trace context among them. Only handlers
-    /// of batches have to say that: a record of theirs may follow from any of the messages.
+    /// Copies the timestamp and the headers of an input message, including its trace context. Only batch handlers need
+    /// this method, because their output can derive from any message of the batch.
     pub fn follows<K, V>(&mut self, message: &Message<K, V>) -> &mut Self {
         let headers = message.headers.iter();
         self.headers.extend(headers.map(|(name, value)| (name.to_owned(), value.map(<[u8]>::to_vec))));
@@ -85,13 +85,13 @@ impl Staged {
         self
     }
 
-    /// Names the record's time, in milliseconds since 1970. Default: that of the record that it follows from.
+    /// Sets the timestamp, in milliseconds since the Unix epoch. Default: the timestamp of the input record.
     pub fn timestamp(&mut self, milliseconds: i64) -> &mut Self {
         self.timestamp = Some(milliseconds);
         self
     }
 
-    /// Names the partition. Default: that of the key.
+    /// Sets the partition. Default: the partition of the key.
     pub fn partition(&mut self, partition: i32) -> &mut Self {
         self.partition = Some(partition);
         self
@@ -99,7 +99,7 @@ impl Staged {
 }
 
 impl Output {
-    /// For a service that writes with `producer`, or not at all.
+    /// `producer` is `None` for a service without sinks.
     pub(crate) fn new(producer: Option<Producer>) -> Self {
         Self {
             producer,
@@ -116,18 +116,19 @@ impl Output {
         }
     }
 
-    /// The same for a flow that counts what comes to its stages.
+    /// Enables per-stage record counts.
     pub(crate) fn counting(self, stages: StageCounts) -> Self {
         Self { stages, ..self }
     }
 
-    /// Counts a record that has come to a stage, which is named by its place in [`Processor::stages`](crate::Processor::stages).
+    /// Counts a record that has reached a stage. `stage` is an index into
+    /// [`Processor::stages`](crate::Processor::stages).
     #[inline]
     pub fn count(&mut self, stage: usize) {
         self.stages.count(stage);
     }
 
-    /// Lets `/metrics` say what was counted.
+    /// Publishes the stage counts to `/metrics`.
     pub(crate) fn tell_counts(&mut self) {
         self.stages.tell();
     }
@@ -136,7 +137,7 @@ impl Output {
     ///
     /// # Errors
     ///
-    /// When `topic` was not named as a sink of the service.
+    /// Fails if `topic` is not declared as a sink of the service.
     pub fn send<K: Format, V: Format>(
         &mut self,
         topic: &Topic<K, V>,
@@ -146,11 +147,11 @@ impl Output {
         self.stage(topic, key, value).map(drop)
     }
 
-    /// Writes one record to `topic`; it can still get headers, a time and a partition.
+    /// Writes one record to `topic`, and returns it so that you can set its headers, timestamp and partition.
     ///
     /// # Errors
     ///
-    /// As [`send`](Self::send).
+    /// Fails as [`send`](Self::send) does.
     pub fn stage<K: Format, V: Format>(
         &mut self,
         topic: &Topic<K, V>,
@@ -176,14 +177,14 @@ impl Output {
         Ok(self.records.push_mut(staged))
     }
 
-    /// Adds a header to the record that was written last.
+    /// Adds a header to the last output record.
     pub fn header(&mut self, name: &str, text: impl fmt::Display) {
         if let Some(last) = self.records.last_mut() {
             last.header(name, text.to_string());
         }
     }
 
-    /// Puts the record that was written last into one of so many partitions: the remainder of a number.
+    /// Sets the partition of the last output record to `number` modulo `partitions`.
     pub fn partition(&mut self, number: impl TryInto<i128>, partitions: u32) {
         let remainder = number.try_into().unwrap_or(i128::MAX).checked_rem_euclid(partitions.into());
         if let Some(last) = self.records.last_mut() {
@@ -191,17 +192,19 @@ impl Output {
         }
     }
 
-    /// What an [`enrich`](crate::Processor::enrich) has said about the record in work. They have numbers from 0 on.
+    /// Takes the result of an [`enrich`](crate::Processor::enrich) for the current record. The `enrich` stages are
+    /// numbered from 0.
     ///
     /// # Errors
     ///
-    /// When it was not asked about this record.
+    /// Fails if the `enrich` was not called for this record.
     pub fn enriched<T: 'static>(&mut self, number: usize) -> Result<T, HandlerError> {
-        let why = "a filter before an `enrich` has passed the record, and had not a moment before: it must depend on the record alone";
+        let why = "a filter upstream of an `enrich` gave two different results for the same record; the filter must \
+            depend only on the record";
         self.enrichment.answer(number).ok_or_else(|| HandlerError::retry(why))
     }
 
-    /// Forgets what the last record has led to.
+    /// Discards the output of the previous record.
     pub(crate) fn clear(&mut self) {
         (self.time, self.own_time) = (None, None);
         self.bytes.clear();

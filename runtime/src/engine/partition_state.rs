@@ -1,6 +1,7 @@
-//! What the polling thread and the task of one partition share.
+//! The state that the polling thread shares with the task of one partition.
 //!
-//! The task writes here for every record, so everything is a plain store: the polling thread looks ten times a second.
+//! The task updates it for every record, so updates are plain atomic stores. The polling thread reads it ten times a
+//! second.
 
 use std::ops::Range;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
@@ -11,33 +12,33 @@ use super::group::checkpointer::Checkpointer;
 use super::group::recreated::TopicIdentity;
 use crate::service::signal::StopSignal;
 
-/// The state of one assignment of one partition. A new assignment is a new lane.
+/// The state of one assignment of one partition. Each new assignment gets a new state.
 #[derive(Debug)]
 pub(crate) struct PartitionState {
     partition: i32,
     /// Set if the partition is an input of a stateful processor.
     pub(crate) checkpointer: Option<Arc<dyn Checkpointer>>,
-    /// Which of the topics that have had its name is being read.
+    /// Which incarnation of the topic is being read.
     pub(crate) topic: TopicIdentity,
     /// The offsets after the last fetched record that hold no record, such as those of transaction markers.
     vacant: Mutex<Range<i64>>,
-    /// The offset behind the last record that is done with; -1 before the first.
+    /// The offset after the last completed record; -1 before the first.
     next: AtomicI64,
-    /// The last record that the task has taken; -1 before the first.
+    /// The offset of the last record that the task has taken; -1 before the first.
     last: AtomicI64,
-    /// When one of the last records was written that the task has taken, in milliseconds since 1970; -1 if that is not known.
+    /// The timestamp of a recently taken record, in milliseconds since the Unix epoch; -1 if unknown.
     time: AtomicI64,
-    /// One more whenever the handler begins with a record, and whenever it comes back: odd while it is at one.
+    /// Incremented when the handler starts and when it returns, so it is odd while the handler runs.
     turns: AtomicU64,
-    /// The record that several handlers have been at for longest, where there are several.
+    /// With key parallelism, the offset and start time of the longest-running record.
     longest: Mutex<Option<(i64, Instant)>>,
-    /// Whether the partition may be another member's by now.
+    /// Whether the partition may already be assigned to another member.
     lost: AtomicBool,
     halted: AtomicBool,
     halt: StopSignal,
 }
 
-/// What a lane looked like when somebody looked last, to see whether its handler hangs.
+/// A sample of a partition's progress, used to detect a stuck handler.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct PartitionProgress {
     turns: u64,
@@ -66,19 +67,19 @@ impl PartitionState {
         self.partition
     }
 
-    /// All records before `offset` are done with.
+    /// Marks all records before `offset` as complete.
     pub(crate) fn advance_to(&self, offset: i64) {
         self.next.store(offset, Ordering::Release);
     }
 
-    /// The offset that may be committed, if any record is done with.
+    /// The offset that may be committed, if any record is complete.
     pub(crate) fn next(&self) -> Option<i64> {
         let next = self.next.load(Ordering::Acquire);
         (next >= 0).then(|| self.past_markers(next))
     }
 
-    /// The offset to commit once all records before `end` are processed: the transaction markers that follow are included, so that
-    /// their deletion is not mistaken for lost records.
+    /// The offset to commit once all records before `end` are processed: the transaction markers that follow are
+    /// included, so that their deletion is not mistaken for lost records.
     pub(crate) fn past_markers(&self, end: i64) -> i64 {
         let vacant = self.vacant();
         if vacant.contains(&end) { vacant.end } else { end }
@@ -100,43 +101,43 @@ impl PartitionState {
         self.advance_to(0);
     }
 
-    /// The task takes the record at `offset`.
+    /// Records that the task has taken the record at `offset`.
     pub(crate) fn take(&self, offset: i64) {
         self.last.store(offset, Ordering::Relaxed);
     }
 
-    /// The task has read all offsets before `next`, in whatever order it processes them.
+    /// Records that the task has read all offsets before `next`, in whatever order it processes them.
     pub(crate) fn read_up_to(&self, next: i64) {
         self.last.fetch_max(next - 1, Ordering::Relaxed);
     }
 
-    /// The task has come to a record of this time.
+    /// Records the timestamp of the record that the task has reached.
     pub(crate) fn reach(&self, time: i64) {
         self.time.store(time, Ordering::Relaxed);
     }
 
-    /// How long ago the record was written that the task has come to.
+    /// The age of the record that the task has reached.
     pub(crate) fn behind(&self) -> Option<Duration> {
         let time = u64::try_from(self.time.load(Ordering::Relaxed)).ok()?;
         let written = SystemTime::UNIX_EPOCH + Duration::from_millis(time);
         Some(SystemTime::now().duration_since(written).unwrap_or_default())
     }
 
-    /// Whether every record that was taken is done with.
+    /// Whether every record that was taken is complete.
     pub(crate) fn is_idle(&self) -> bool {
         let last = self.last.load(Ordering::Relaxed);
         let next = self.next.load(Ordering::Acquire);
         last < 0 || next == last + 1 || (next > last && self.vacant().contains(&(last + 1)))
     }
 
-    /// The handler begins with the record that was taken last, or comes back from it.
+    /// Records that the handler has started on the last taken record, or has returned from it.
     pub(crate) fn turn(&self) {
         // Only the task writes it.
         self.turns.store(self.turns.load(Ordering::Relaxed) + 1, Ordering::Release);
     }
 
-    /// Since when the handler has been at the same record, as far as `glance` can tell, and which one that is. To be
-    /// called often with the same glance.
+    /// The offset of the record that the handler is processing, and the time at which `progress` first saw it. Call
+    /// this regularly with the same `progress`.
     pub(crate) fn at_work(&self, glance: &mut Option<PartitionProgress>) -> Option<(i64, Instant)> {
         let turns = self.turns.load(Ordering::Acquire);
         if turns.is_multiple_of(2) {
@@ -150,18 +151,18 @@ impl PartitionState {
         Some((self.last.load(Ordering::Relaxed), seen.since))
     }
 
-    /// Of several handlers, one has been at this record for longest.
+    /// Sets the longest-running record among concurrent handlers.
     pub(crate) fn set_longest(&self, record: Option<(i64, Instant)>) {
         *self.longest.lock().unwrap_or_else(PoisonError::into_inner) = record;
     }
 
-    /// The record that the handler has been at for `limit` and longer, and since when.
+    /// The offset and start time of a record whose handler has been running for at least `limit`.
     pub(crate) fn stuck_at(&self, glance: &mut Option<PartitionProgress>, limit: Duration) -> Option<(i64, Instant)> {
         let longest = *self.longest.lock().unwrap_or_else(PoisonError::into_inner);
         longest.or_else(|| self.at_work(glance)).filter(|(_, since)| since.elapsed() >= limit)
     }
 
-    /// Takes note that the partition is another's, and nothing of it may be committed here.
+    /// Marks the partition as lost to another member. This member must not commit it any more.
     pub(crate) fn lose(&self) {
         self.lost.store(true, Ordering::Release);
     }
@@ -214,7 +215,7 @@ mod tests {
         assert_eq!(partition_state.stuck_at(&mut glance, Duration::ZERO), None);
         partition_state.take(5);
         partition_state.turn();
-        let (offset, since) = partition_state.stuck_at(&mut glance, Duration::ZERO).expect("it is at work");
+        let (offset, since) = partition_state.stuck_at(&mut glance, Duration::ZERO).expect("the handler is running");
         assert_eq!(offset, 5);
         assert_eq!(partition_state.stuck_at(&mut glance, Duration::ZERO), Some((5, since)));
         assert_eq!(partition_state.stuck_at(&mut glance, Duration::from_hours(1)), None);

@@ -1,42 +1,42 @@
-//! What a consumer does at its beginning and when a record fails.
+//! A consumer's start offset and error policy.
 
 use std::time::Duration;
 
-/// Where a group begins in a partition for which it has no committed offset.
+/// Where a group starts in a partition without a committed offset.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Start {
-    /// At the oldest record that the topic still holds.
+    /// At the oldest retained record.
     #[default]
     Earliest,
-    /// Behind the newest record at the moment when the group's first member starts.
+    /// At the end of the partition, as of the start of the group's first member.
     ///
-    /// The position is committed at once, so nothing that arrives afterwards is skipped by a restart. Partitions
-    /// that are added later are read from their beginning.
+    /// The offset is committed immediately, so a restart skips no record that arrives later. Partitions that are added
+    /// later are read from the beginning.
     Latest,
 }
 
-/// What follows when a record still fails after its retries, or cannot be decoded.
+/// What to do with a record that has exhausted its retries or cannot be decoded.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Then {
-    /// The service ends with exit code 1; the record is not committed and comes again at the next start.
+    /// Stop the service with exit code 1. The record is not committed, and is delivered again after a restart.
     #[default]
     Stop,
-    /// The record is logged, counted in `topology_records_skipped_total` and left behind.
+    /// Log the record, count it in `topology_records_skipped_total`, and skip it.
     Skip,
-    /// The record goes to the service's topic for dead letters, as it is and with the reason.
+    /// Write the unchanged record to the service's dead-letter topic, with the error in its headers.
     DeadLetter,
 }
 
-/// How failed records are treated.
+/// The retry and error policy for failed records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct OnError {
-    /// How often a failed record is tried again. Default: 5.
+    /// The maximum number of retries for a failed record. Default: 5.
     pub retries: u32,
-    /// The pause before the first retry; each further one doubles. Default: 200 ms.
+    /// The backoff before the first retry. It doubles with each retry. Default: 200 ms.
     pub backoff_min: Duration,
-    /// The longest pause between two tries. Default: 30 s.
+    /// The maximum backoff between two attempts. Default: 30 s.
     pub backoff_max: Duration,
-    /// What follows after the last retry. Default: [`Then::Stop`].
+    /// What to do after the last retry. Default: [`Then::Stop`].
     pub then: Then,
 }
 

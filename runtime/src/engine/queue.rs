@@ -1,4 +1,4 @@
-//! Where the records of a partition come from: the client, or whoever feeds them by hand.
+//! The input queue of a task: records from the consumer, or from a test, a replay or another queue.
 
 mod fetched;
 mod gaps;
@@ -22,14 +22,14 @@ pub(crate) use fetched::{Assigned, PartitionClient};
 pub(crate) use gaps::GapReporter;
 pub(crate) use stored::MemoryPartition;
 
-/// The records of one partition that wait to be handled.
+/// The unprocessed records of one partition.
 #[derive(Debug)]
 pub(crate) enum RecordQueue {
-    /// What the client has fetched. It fetches no further than its limits.
+    /// Records that the client has prefetched, up to its limits.
     Fetched(Box<FetchedQueue>),
-    /// What a test gives; the first of the next records, if it was looked at already.
+    /// Records that a test supplies, and the next record if it was already received.
     Given(UnboundedReceiver<OwnedRecord>, Option<OwnedRecord>),
-    /// Some of the records of a partition that several handle; likewise.
+    /// One worker's share of a partition under key parallelism, and its next record if it was already received.
     Shared(UnboundedReceiver<Share>, Option<Share>),
     /// A partition of a replay or a simulation.
     Stored(MemoryPartition),
@@ -37,14 +37,14 @@ pub(crate) enum RecordQueue {
     Sequenced(Box<dyn MergedInputs>),
 }
 
-/// One record of those that were taken together.
+/// A reference to one record in a shared batch.
 #[derive(Debug)]
 pub(crate) struct Share {
     pub(crate) records: Arc<Records>,
     pub(crate) index: usize,
 }
 
-/// Records that were taken together, and when.
+/// A batch of records that were taken from a queue together, and the time at which they were taken.
 #[derive(Debug)]
 pub(crate) struct Records {
     from: RecordSource,
@@ -59,7 +59,7 @@ enum RecordSource {
     Sequenced(merged::MergedBatch),
 }
 
-/// No further record will ever come.
+/// The queue is closed, and no more records will arrive.
 #[derive(Debug)]
 pub(crate) struct Closed;
 
@@ -68,12 +68,13 @@ impl RecordQueue {
         Self::Fetched(Box::new(FetchedQueue::new(queue, assigned)))
     }
 
-    /// One without records.
+    /// An empty, closed queue.
     pub(crate) fn closed() -> Self {
         Self::Given(unbounded_channel().1, None)
     }
 
-    /// The inputs that [`Handle::open`](super::Task::open) has combined, without the records that were read ahead.
+    /// The inputs that [`Lifecycle::open`](super::task::Lifecycle::open) has combined, without the records that were
+    /// read ahead.
     pub(crate) fn into_inputs(self) -> Vec<Self> {
         if let Self::Sequenced(sequencer) = self {
             return sequencer.into_inputs();
@@ -81,7 +82,7 @@ impl RecordQueue {
         vec![self]
     }
 
-    /// Reads again from `committed`, or from where it began if nothing was committed since.
+    /// Rewinds to `committed`, or to the start offset if nothing has been committed.
     pub(crate) fn rewind(&mut self, committed: Option<i64>) {
         match self {
             Self::Fetched(queue) => queue.rewind(committed),
@@ -99,7 +100,7 @@ impl RecordQueue {
         false
     }
 
-    /// For each input, the offset to commit once all that was taken is processed.
+    /// For each input, the offset to commit once all taken records are processed.
     pub(crate) fn positions(&self) -> Vec<Option<i64>> {
         match self {
             Self::Fetched(queue) => vec![queue.position()],
@@ -108,7 +109,7 @@ impl RecordQueue {
         }
     }
 
-    /// Up to `limit` records that are there. Never waits.
+    /// Takes up to `limit` available records. Never waits.
     pub(crate) fn take(&mut self, limit: usize) -> Records {
         let from = match self {
             Self::Fetched(queue) => RecordSource::Fetched(queue.take(limit)),
@@ -136,12 +137,13 @@ impl RecordQueue {
 
 /// What a sequencer needs of its inputs.
 impl RecordQueue {
-    /// Whether it reports its end in the place of a record.
+    /// Whether the queue reports the end of its partition as an item among its records.
     pub(crate) fn is_fetched(&self) -> bool {
         matches!(self, Self::Fetched(_))
     }
 
-    /// Whether one that is not fetched is at its end when it has no record, and the end offset if that is known.
+    /// For a queue that is not fetched: `Some` if being empty means that it is at its end, with the end offset if
+    /// known.
     pub(crate) fn stored_end(&self) -> Option<Option<i64>> {
         match self {
             Self::Fetched(_) => None,
@@ -150,7 +152,8 @@ impl RecordQueue {
         }
     }
 
-    /// Starts no earlier than the offset of a checkpoint. Returns false if that is for an earlier topic of the same name.
+    /// Starts no earlier than the offset of a checkpoint. Returns false if that is for an earlier topic of the same
+    /// name.
     pub(crate) fn resume(&mut self, offset: i64, id: Option<crate::librdkafka::TopicId>) -> bool {
         if let Self::Fetched(queue) = self { queue.resume(offset, id) } else { true }
     }
@@ -191,7 +194,7 @@ impl Records {
         }
     }
 
-    /// Which of the partitions that are read together the record at `index` is from.
+    /// The index of the co-partitioned input that the record at `index` belongs to.
     pub(crate) fn input(&self, index: usize) -> usize {
         if let RecordSource::Sequenced(batch) = &self.from {
             return batch.input(index);
@@ -199,7 +202,7 @@ impl Records {
         0
     }
 
-    /// Whether they show that the input has moved, which a repeated marker does not.
+    /// Whether the batch shows that the input has advanced, which a repeated marker does not.
     pub(crate) fn has_news(&self) -> bool {
         if let RecordSource::Sequenced(batch) = &self.from {
             return batch.has_news();
@@ -207,12 +210,12 @@ impl Records {
         true
     }
 
-    /// The offset at which the client has something to say in the place of a record.
+    /// The offset of a fetched item, which can be an error or an end-of-partition event.
     pub(crate) fn offset(&self, index: usize) -> Option<i64> {
         if let RecordSource::Fetched(batch) = &self.from { batch.get(index).map(Fetched::offset) } else { None }
     }
 
-    /// The record at `index`, or what the client has to say in its place.
+    /// The record at `index`, or the error or event that the client delivered instead.
     pub(crate) fn get(&self, index: usize) -> Option<Result<RawRecord<'_>, RDKafkaErrorCode>> {
         match &self.from {
             RecordSource::Fetched(batch) => {

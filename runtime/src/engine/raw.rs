@@ -1,4 +1,4 @@
-//! A consumed record as bytes, where the client has put them.
+//! A consumed record as bytes, borrowed from the client's buffer.
 
 use std::sync::Arc;
 
@@ -11,10 +11,10 @@ use crate::schema::format::Format;
 use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::{SideSchemas, TopicSchemas, Undecodable};
 
-/// One record, not decoded. Its bytes stay until it is done with, so that every try begins from the same ones.
+/// An undecoded record. Its bytes stay valid until it is complete, so every attempt decodes the same bytes.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct RawRecord<'a> {
-    /// Which of the topics it is from that are read together.
+    /// The index of its topic among the co-partitioned inputs.
     pub(crate) input: usize,
     pub(crate) partition: i32,
     pub(crate) offset: i64,
@@ -22,9 +22,9 @@ pub(crate) struct RawRecord<'a> {
     pub(crate) key: Option<&'a [u8]>,
     pub(crate) value: Option<&'a [u8]>,
     headers: RawHeaders<'a>,
-    /// How many of the last headers are nobody's business.
+    /// The number of trailing headers that are hidden from handlers.
     hidden_headers: usize,
-    /// Its place among the merged inputs of its task, if they were merged.
+    /// Its position among the merged inputs of its task, if they were merged.
     pub(crate) sequence: Option<Sequenced<'a>>,
 }
 
@@ -64,7 +64,7 @@ impl<'a> RawRecord<'a> {
         }
     }
 
-    /// The headers as they are, in order.
+    /// The raw headers, in order.
     pub(crate) fn headers(&self) -> Vec<Header<'a>> {
         let mut headers: Vec<Header<'a>> = match self.headers {
             RawHeaders::Fetched(headers) => headers.iter().collect(),
@@ -108,7 +108,7 @@ impl<'a> RawRecord<'a> {
         self.offset + 1
     }
 
-    /// Decodes both sides for as long as `take` looks at them: a text or bytes are not copied for that.
+    /// Decodes the key and the value, and passes them to `take` by reference. Strings and bytes are not copied.
     #[inline]
     pub(crate) fn lend<K: Format, V: Format, R>(
         &self,
@@ -123,7 +123,7 @@ impl<'a> RawRecord<'a> {
         lent.map_err(|cause| failure(Side::Key, &schemas.key, cause))?
     }
 
-    /// Decodes both sides.
+    /// Decodes the key and the value.
     #[inline]
     pub(crate) fn decode<K: Format, V: Format>(
         &self,
@@ -143,7 +143,7 @@ impl<'a> RawRecord<'a> {
         })
     }
 
-    /// The headers as a person sees them.
+    /// The headers in the form that handlers see.
     pub(crate) fn decoded_headers(&self) -> Headers {
         if matches!(self.headers, RawHeaders::Fetched(headers) if headers.is_empty()) {
             return Headers::default();
@@ -154,7 +154,7 @@ impl<'a> RawRecord<'a> {
 }
 
 impl<'a> RawRecord<'a> {
-    /// One that stands for a control item.
+    /// A placeholder record for a control item.
     pub(crate) fn empty(partition: i32, offset: i64) -> Self {
         let headers = RawHeaders::Given(&[]);
         Self {
@@ -190,7 +190,7 @@ impl<'a> RawRecord<'a> {
         last.map(|(_, value)| value.unwrap_or_default())
     }
 
-    /// A copy that owns its bytes, without the headers of one name.
+    /// An owned copy, without the headers named `without`.
     pub(crate) fn to_given(self, without: &str) -> OwnedRecord {
         let headers = self.each_header().filter(|(name, _)| *name != without.as_bytes());
         let headers = headers.map(|(name, value)| (name.to_vec(), value.map(<[u8]>::to_vec))).collect();

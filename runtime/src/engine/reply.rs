@@ -1,7 +1,7 @@
-//! Commands that somebody waits for, and what they are told.
+//! Replies to commands whose senders are waiting.
 //!
-//! A caller is told what has become of a command once that is committed. Until then the answer belongs to the run of records
-//! that the command is in: if that is handled again, by this instance or another, nobody was told anything.
+//! A sender gets its reply only after the command's outcome is committed. Until then the reply belongs to the command's
+//! batch. If that batch is processed again, by this instance or another, no reply has been sent.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -14,16 +14,16 @@ use super::RawRecord;
 use crate::client::producer::acks::CommitCallback;
 use crate::record::headers::{CALL, COMMAND, EXPECTS, VERSION};
 
-/// What comes with a command.
+/// The headers of a command or an event.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct CommandHeaders {
-    /// The fingerprint of its id, if it has one.
+    /// The fingerprint of the command id, if there is one.
     pub(crate) id: Option<u64>,
-    /// The version that the aggregate has to have.
+    /// The expected version of the aggregate.
     pub(crate) version: Option<u64>,
-    /// Who waits for it, and in which process.
+    /// The correlation id, which identifies the waiting sender and its process.
     call: Option<u64>,
-    /// Of an event, the version that it has made.
+    /// For an event, the aggregate version that it produced.
     pub(crate) made: Option<u64>,
 }
 
@@ -37,30 +37,30 @@ impl CommandHeaders {
     }
 }
 
-/// FNV-1a, which is the same in every release.
+/// The FNV-1a hash, which is stable across releases.
 pub(crate) fn fingerprint(id: &[u8]) -> u64 {
     id.iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3))
 }
 
-/// What has become of a command.
+/// The outcome of a command.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CommandReply {
-    /// How many events the aggregate has had by then.
+    /// The version of the aggregate after the command, which is its number of events.
     pub version: u64,
     /// Why the command was refused, if it was.
     pub refusal: Option<CommandRefusal>,
-    /// Whether one with its id was there before: this one has had no effect.
+    /// Whether the command is a duplicate of an earlier one with the same id, and therefore had no effect.
     pub is_repeated: bool,
 }
 
 /// Why a command was refused.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CommandRefusal {
-    /// The aggregate says so.
+    /// The aggregate rejected the command, for this reason.
     Rejected(String),
-    /// It has not the version that the command was for.
+    /// A version conflict: the aggregate does not have the expected version.
     Outdated,
-    /// It could not be decided about, and was given up.
+    /// The command could not be processed, and was skipped or sent to a failure topic.
     Failed(String),
 }
 
@@ -81,12 +81,12 @@ impl CommandReply {
         Self { refusal: Some(CommandRefusal::Rejected(reason.into())), ..Self::accepted(version) }
     }
 
-    /// Nobody knows the version: the command has not come so far.
+    /// The version is unknown, because processing failed before it was read.
     pub(crate) fn failed(reason: String) -> Self {
         Self { refusal: Some(CommandRefusal::Failed(reason)), ..Self::accepted(0) }
     }
 
-    /// As it is told over HTTP.
+    /// The body of the HTTP response.
     pub(crate) fn document(&self) -> Value {
         match self.reason() {
             None if self.is_repeated => json!({ "accepted": true, "version": self.version, "repeated": true }),
@@ -98,22 +98,22 @@ impl CommandReply {
         }
     }
 
-    /// Why the command was refused, in words.
+    /// A description of why the command was refused.
     pub(crate) fn reason(&self) -> Option<String> {
         Some(match self.refusal.as_ref()? {
             CommandRefusal::Rejected(reason) => reason.clone(),
-            CommandRefusal::Outdated => format!("it is at version {} by now", self.version),
-            CommandRefusal::Failed(reason) => format!("the command was given up: {reason}"),
+            CommandRefusal::Outdated => format!("version conflict: the aggregate is at version {}", self.version),
+            CommandRefusal::Failed(reason) => format!("the command failed: {reason}"),
         })
     }
 }
 
-/// Whoever waits for a command in this process.
+/// The senders in this process that are waiting for replies.
 #[derive(Debug)]
 pub(crate) struct PendingReplies {
     waiting: Mutex<HashMap<u64, Sender<CommandReply>>>,
     next: AtomicU64,
-    /// What was refused, where a test wants to know.
+    /// The refused commands, recorded only in tests.
     refused: Option<Mutex<Vec<RefusedCommand>>>,
 }
 
@@ -128,13 +128,13 @@ pub(crate) struct RefusedCommand {
 
 impl Default for PendingReplies {
     fn default() -> Self {
-        // Another process may find the command, and must not take it for one of its own.
+        // A random start keeps another process that consumes the command from mistaking the id for its own.
         let seed = std::hash::BuildHasher::hash_one(&std::hash::RandomState::new(), std::process::id());
         Self { waiting: Mutex::default(), next: AtomicU64::new(seed), refused: None }
     }
 }
 
-/// Somebody who waits for a command.
+/// The receiving end for one command's reply.
 #[derive(Debug)]
 pub(crate) struct ReplyReceiver<'a> {
     calls: &'a PendingReplies,
@@ -149,7 +149,7 @@ impl Drop for ReplyReceiver<'_> {
 }
 
 impl PendingReplies {
-    /// A number for the next command, and where its answer comes.
+    /// Allocates a correlation id and a reply channel for the next command.
     pub(crate) fn begin(&self) -> ReplyReceiver<'_> {
         let (caller, answered) = channel();
         let call = self.next.fetch_add(1, Ordering::Relaxed);
@@ -157,12 +157,12 @@ impl PendingReplies {
         ReplyReceiver { calls: self, call, answered }
     }
 
-    /// For a test, which asks what was refused.
+    /// Creates an instance that records refused commands, for tests.
     pub(crate) fn of_test() -> Self {
         Self { refused: Some(Mutex::default()), ..Self::default() }
     }
 
-    /// Takes note of a command that was refused.
+    /// Records a refused command.
     pub(crate) fn note(&self, raw: &RawRecord<'_>, answer: &CommandReply) {
         let (Some(refused), Some(reason)) = (&self.refused, answer.reason()) else { return };
         let [key, value] = [raw.key, raw.value].map(|bytes| bytes.map(<[u8]>::to_vec));
@@ -170,13 +170,13 @@ impl PendingReplies {
         refused.lock().unwrap_or_else(PoisonError::into_inner).push(command);
     }
 
-    /// What was refused since this was last called.
+    /// Takes the commands that were refused since the last call.
     pub(crate) fn take_refused(&self) -> Vec<RefusedCommand> {
         let refused = self.refused.as_ref().map(|refused| refused.lock().unwrap_or_else(PoisonError::into_inner));
         refused.map(|mut refused| std::mem::take(&mut *refused)).unwrap_or_default()
     }
 
-    /// What somebody is to be told, if anybody waits for this command.
+    /// The callback that delivers the reply, if a sender is waiting for this command.
     pub(crate) fn promise(&self, terms: CommandHeaders, answer: CommandReply) -> Option<CommitCallback> {
         let caller = self.waiting.lock().unwrap_or_else(PoisonError::into_inner).remove(&terms.call?)?;
         // The sender may have stopped waiting.

@@ -17,26 +17,26 @@ use crate::client::producer::AckTracker;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::context::Context;
 
-/// A [`Task`] of any type.
+/// A type-erased [`Task`].
 pub(crate) trait Route: Send + Sync {
     fn schemas(&self) -> &TopicSchemas;
 
     fn delay(&self) -> Duration;
 
-    /// The topics that are read together with this one, itself included: a task begins with a partition of each.
+    /// The topics that are co-partitioned with this one, including itself. A task reads one partition of each.
     fn together(&self) -> Vec<&'static str> {
         vec![self.schemas().topic]
     }
 
-    /// Whether time passes for its tasks without records.
+    /// Whether stream time advances for its tasks while their input is idle.
     fn passes_time(&self) -> bool {
         false
     }
 
-    /// Whether its tasks have to be told where their partitions end.
+    /// Whether its tasks need end-of-partition events.
     fn needs_ends(&self) -> bool;
 
-    /// Handles one record that was read elsewhere.
+    /// Makes one attempt at a record that was read from another topic.
     fn handle_once<'a>(
         &'a self,
         raw: &'a RawRecord<'a>,
@@ -44,7 +44,7 @@ pub(crate) trait Route: Send + Sync {
         acks: &'a mut AckTracker,
     ) -> Pin<Box<dyn Future<Output = Result<(), Failure>> + Send + 'a>>;
 
-    /// Begins the task of one partition on `runtime`.
+    /// Starts the task of one partition on `runtime`.
     fn spawn(
         self: Arc<Self>,
         partition_state: Arc<PartitionState>,
@@ -53,7 +53,7 @@ pub(crate) trait Route: Send + Sync {
         runtime: &runtime::Handle,
     ) -> JoinHandle<()>;
 
-    /// One partition, and those that are read together with it, for whoever handles their records without a group.
+    /// Creates a task that processes one partition of each co-partitioned input outside a group.
     fn bench(self: Arc<Self>) -> Box<dyn offline::OfflineTask>;
 }
 
@@ -88,7 +88,7 @@ impl<H: EngineTask> Route for H {
     ) -> JoinHandle<()> {
         match task_context.width {
             1 => runtime.spawn(Worker::new(self, partition_state, record_queue, task_context).run()),
-            // What calls this is a thread of the client, on which no task can be begun.
+            // The caller is a client thread, where `tokio::spawn` is not available.
             width => runtime.spawn(async move {
                 KeyParallelism::new(self, partition_state, record_queue, task_context, width).run().await
             }),

@@ -13,7 +13,7 @@ use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::context::Context;
 use crate::service::panics;
 
-/// Reads a record and gives it to the flow; the inner result is the flow's.
+/// Decodes a record and passes it to the flow. The inner result is the flow's.
 pub(crate) trait RecordFn:
     Fn(&RawRecord<'_>, &TopicSchemas, &mut Output) -> Result<Result<(), HandlerError>, Failure> + Send + Sync + 'static
 {

@@ -1,6 +1,7 @@
 //! What the engine calls to process one partition, divided by role.
 //!
-//! Every task implements [`Task`]. The other three traits have hooks for stream processing; a [`SimpleTask`] gets their defaults.
+//! Every task implements [`Task`]. The other three traits have hooks for stream processing; a [`SimpleTask`] gets their
+//! defaults.
 
 use std::future::{Future, pending, ready};
 use std::time::Duration;
@@ -15,41 +16,41 @@ use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::ServiceError;
 use crate::service::context::Context;
 
-/// What happens to the records of one topic.
+/// Processes the records of one topic.
 pub(crate) trait Task: Send + Sync + 'static {
-    /// What the task of a partition keeps from record to record.
+    /// The state that a partition's task carries from record to record.
     type State: Send + Sync;
 
-    /// The scratch of a task that begins.
+    /// Creates the state of a new task.
     fn new_state(&self) -> Self::State;
 
-    /// The topic and its schemas; the first one, if several are read together.
+    /// The topic and its schemas; the first topic, if several are co-partitioned.
     fn schemas(&self) -> &TopicSchemas;
 
-    /// The name of one of the topics that are read together.
+    /// The name of one of the co-partitioned topics.
     fn topic(&self, _input: usize) -> &'static str {
         self.schemas().topic
     }
 
-    /// Lets `/metrics` say what the scratch has counted. Called after every batch of records.
+    /// Publishes the task's counters to `/metrics`. Called after every batch of records.
     fn publish(&self, _scratch: &mut Self::State) {}
 
-    /// How long after it was written a record is handled.
+    /// The delay between a record's timestamp and its processing.
     fn delay(&self) -> Duration {
         Duration::ZERO
     }
 
-    /// Whether handling a record can take a while.
+    /// Whether processing a record can block for a long time.
     fn may_wait(&self) -> bool {
         true
     }
 
-    /// How many records are handled by one call at most.
+    /// The maximum number of records in one call.
     fn batch_size(&self) -> usize {
         1
     }
 
-    /// Handles several records at once. Called where [`batch_size`](Self::batch_size) says so.
+    /// Processes a batch of records. Called if [`batch_size`](Self::batch_size) is above 1.
     fn process_batch(
         &self,
         raws: &[RawRecord<'_>],
@@ -65,10 +66,10 @@ pub(crate) trait Task: Send + Sync + 'static {
         }
     }
 
-    /// Is shown the records that are handled next.
+    /// Previews the records that are processed next.
     fn look_ahead(&self, _records: &Records, _scratch: &mut Self::State) {}
 
-    /// Handles one record once. It is done with when all that `tally` has counted is acknowledged.
+    /// Makes one attempt at a record. The record is complete when all output in `acks` is acknowledged.
     fn process(
         &self,
         raw: &RawRecord<'_>,
@@ -80,12 +81,12 @@ pub(crate) trait Task: Send + Sync + 'static {
 
 /// The hooks around processing: restoring state, flushing it before a commit, and closing.
 pub(crate) trait Lifecycle: Task {
-    /// Whether the scratch is state, which is committed with the records that have changed it.
+    /// Whether the task has state stores, which are committed with the records that changed them.
     fn is_stateful(&self) -> bool {
         false
     }
 
-    /// Brings state to where the last commit left the partition of `lane`. Called before the first record.
+    /// Restores the state to the partition's last commit. Called before the first record.
     fn restore(
         &self,
         _scratch: &mut Self::State,
@@ -100,12 +101,12 @@ pub(crate) trait Lifecycle: Task {
         inputs.into_iter().next().unwrap_or_else(RecordQueue::closed)
     }
 
-    /// Whether its tasks have to be told where their partitions end.
+    /// Whether its tasks need end-of-partition events.
     fn needs_ends(&self) -> bool {
         false
     }
 
-    /// A record is done with, whether it succeeded or not.
+    /// Marks a record as consumed, whether it succeeded or not.
     fn consume(&self, _raw: &RawRecord<'_>, _scratch: &mut Self::State) {}
 
     /// Whether [`flush`](Self::flush) has something to write although no record was processed.
@@ -113,10 +114,10 @@ pub(crate) trait Lifecycle: Task {
         false
     }
 
-    /// Has as much as possible of a state outside any group on disk. Called before the first record.
+    /// Moves as much of an offline task's state as possible to disk. Called before the first record.
     fn spill(&self, _scratch: &mut Self::State, _partition: i32, _room: &offline::SpillConfig) {}
 
-    /// Writes what has changed of the state of a partition since this was last called.
+    /// Writes the partition's state changes since the last call.
     fn flush(
         &self,
         _scratch: &mut Self::State,
@@ -135,18 +136,18 @@ pub(crate) trait Lifecycle: Task {
         }
     }
 
-    /// Takes state when its partition is given up. Called only where all that has changed it is committed.
+    /// Takes the state of a revoked partition. Called only if all of its changes are committed.
     fn close(&self, _scratch: Self::State, _partition: i32) {}
 }
 
 /// The hooks by which time advances without a record.
 pub(crate) trait Punctuation: Task {
-    /// Whether time passes for the scratch without records.
+    /// Whether stream time advances while the input is idle.
     fn punctuates(&self) -> bool {
         false
     }
 
-    /// Does what is due when no record has come for so long. Says whether anything was.
+    /// Emits the results that are due after the input has been idle for this long. Returns whether any were due.
     fn punctuate(
         &self,
         _quiet: Duration,
@@ -156,8 +157,8 @@ pub(crate) trait Punctuation: Task {
         ready(Ok(false))
     }
 
-    /// Emits what is due up to the watermarks of another task of this partition, which `reached` gives by changelog. Returns whether
-    /// anything was due.
+    /// Emits what is due up to the watermarks of another task of this partition, which `reached` gives by changelog.
+    /// Returns whether anything was due.
     fn catch_up(
         &self,
         _reached: offline::StoreWatermarks<'_>,
@@ -170,15 +171,15 @@ pub(crate) trait Punctuation: Task {
 
 /// The hooks for callers that wait for the task: interactive queries and commands.
 pub(crate) trait Requests: Task {
-    /// Resolves when somebody asks what the scratch has. Cancel-safe.
+    /// Resolves when an interactive query arrives. Cancel-safe.
     fn query_arrived(&self, _scratch: &mut Self::State) -> impl Future<Output = ()> + Send {
         pending()
     }
 
-    /// Answers all who ask what the scratch has. Called between two records.
+    /// Answers all pending interactive queries. Called between two records.
     fn answer_queries(&self, _scratch: &mut Self::State) {}
 
-    /// Tells whoever waits for a record that it was given up, once that is committed.
+    /// Replies to the sender of a failed record, once the record's offset is committed.
     fn reply_failure(&self, _raw: &RawRecord<'_>, _failure: &Failure, _tally: &mut AckTracker) {}
 }
 

@@ -1,10 +1,11 @@
-//! Commits what was read and what it led to in one transaction.
+//! Commits input offsets and output records in one transaction.
 //!
-//! Handlers never touch a transaction. What a run of records writes is kept with the offset behind it as a [`PendingCommit`]; one
-//! thread writes units, commits them together ten to twenty times a second, and says so. Handling goes on meanwhile. When a
-//! transaction has to be aborted, its units are written again in the next one: no record is handled twice for that.
+//! Handlers never touch a transaction. The output of a batch is buffered with its end offsets as a [`PendingCommit`].
+//! The commit thread writes pending commits, commits them together ten to twenty times a second, and acknowledges them,
+//! while processing continues. If a transaction is aborted, its pending commits are written again in the next one,
+//! without reprocessing any record.
 //!
-//! * `writers`: the clients that write them.
+//! * `writers`: the two transactional clients.
 //! * `refused`: finds the record that a broker refuses.
 //! * `fenced`: replaces clients that are fenced or have failed.
 
@@ -36,37 +37,37 @@ use crate::service::{ServiceError, Shutdown};
 use refused::RefusedOutput;
 use writers::Writers;
 
-/// How much time the records of a transaction come from.
+/// How long a transaction collects records.
 const INTERVAL: Duration = Duration::from_millis(100);
-/// How much it is when there are few: whoever waits for them has them sooner, and brokers have time for more transactions.
+/// The commit interval at low throughput, which lowers latency while the brokers have capacity for more transactions.
 const SHORT_INTERVAL: Duration = Duration::from_millis(50);
-/// How many records are few.
+/// Transactions with fewer records use the short interval.
 const FEW_RECORDS: usize = 1000;
-/// For how long it takes them, where many have come while the last one was committed.
+/// How long a transaction may keep writing a backlog that built up during the previous commit.
 const LONGEST: Duration = Duration::from_secs(1);
-/// How many records a transaction has at most, roughly.
+/// The approximate maximum number of records in a transaction.
 const MOST_RECORDS: usize = 100_000;
-/// How often it is looked whether a partition has to be given up, which is waiting for its last commit.
+/// How often to check for a revoked partition that is waiting for its last commit.
 const TICK: Duration = Duration::from_millis(10);
-/// How long one wait for something to commit lasts.
+/// The timeout of one wait for a request.
 const IDLE: Duration = Duration::from_hours(1);
-/// How long one step may take before it is looked whether it is still wanted.
+/// The timeout of one transactional call, after which the thread checks whether to retry.
 const STEP: Duration = Duration::from_secs(5);
-/// The longest pause before an aborted transaction is written again.
+/// The maximum backoff before an aborted transaction is written again.
 const MAX_BACKOFF: Duration = Duration::from_secs(1);
 
-/// How far one partition is handled.
+/// The offset up to which one partition is processed.
 #[derive(Debug)]
 pub(crate) struct ProcessedOffset {
     pub(crate) partition_state: Arc<PartitionState>,
     pub(crate) topic: &'static str,
-    /// The offset behind the last record.
+    /// The offset after the last record.
     pub(crate) end: i64,
-    /// Whether that is known to differ from the offset before it, so that finding it committed proves this commit.
+    /// Whether the offset is known to differ from the previous one, so that finding it committed proves this commit.
     pub(crate) has_moved: bool,
 }
 
-/// What the committing thread is asked to do.
+/// A request to the commit thread.
 #[derive(Debug)]
 enum Request {
     Commit(PendingCommit),
@@ -81,32 +82,32 @@ impl Request {
     }
 }
 
-/// Records that were handled one after the other, and what they have led to.
+/// The end offsets and the output of a batch of consecutive input records.
 #[derive(Debug)]
 struct PendingCommit {
-    /// One partition, or the same one of several topics.
+    /// One partition, or the same partition of several co-partitioned topics.
     ends: Vec<ProcessedOffset>,
     written: RecordBuffer,
     broadcasts: Vec<Broadcast>,
-    /// The records, where one can be given up when a topic refuses what it has led to.
+    /// The input records, if one can be skipped or dead-lettered individually when a topic refuses its output.
     origins: Option<Origins>,
     /// Restarts its task from the last commit. A renewal has no task.
     rollback: Option<Arc<Rollback>>,
-    /// What is settled by the commit.
+    /// The receipt that the commit acknowledges.
     receipt: usize,
     sent: Instant,
-    /// Whether somebody waits for the commit.
+    /// Whether a caller is waiting for the commit.
     is_awaited: bool,
 }
 
 impl PendingCommit {
-    /// Whether it must not be committed: its partition is another member's, or its task is rolled back.
+    /// Whether it must not be committed, because its partition was lost or its task is rolled back.
     fn is_lost(&self) -> bool {
         self.ends.iter().any(|handled| handled.partition_state.is_lost())
             || self.rollback.as_ref().is_some_and(|rollback| rollback.cause().is_some())
     }
 
-    /// Whether it is a renewal that would take back what was committed since it was sent.
+    /// Whether it is a renewal that would undo a later commit.
     fn is_outdated(&self) -> bool {
         let is_behind = |handled: &ProcessedOffset| {
             let partition_state = &handled.partition_state;
@@ -129,19 +130,19 @@ impl PendingCommit {
 
 /// The consumer whose offsets are committed.
 pub(crate) trait GroupOffsets: Send + Sync {
-    /// Who it is in its group; none while it is no member.
+    /// The consumer's group metadata, or `None` while it is not a member.
     fn metadata(&self) -> Option<GroupMetadata>;
 
-    /// What its group has committed in these partitions; none if that is not known now.
+    /// The group's committed offsets in these partitions, or `None` if they cannot be fetched now.
     fn committed(&self, partitions: &[(&'static str, i32)]) -> Option<Vec<Option<i64>>>;
 }
 
-/// Takes units. The thread ends when nobody holds this any more.
+/// The handle to the commit thread, which exits when the handle is dropped.
 pub(crate) struct Transactions {
     producer: Producer,
     requests: Arc<Sender<Request>>,
     group: Arc<OnceLock<Box<dyn GroupOffsets>>>,
-    /// What stands beside every offset that is committed.
+    /// The metadata that is committed with every offset.
     note: Arc<str>,
 }
 
@@ -152,7 +153,7 @@ impl fmt::Debug for Transactions {
 }
 
 impl Transactions {
-    /// Begins with the transactions of `producer`, once those of an earlier process are ended. Blocks.
+    /// Ends the transactions of any earlier process, then starts the commit thread for `producer`. Blocks.
     pub(crate) fn begin(producer: &Producer, ending: &Shutdown, note: &str) -> Result<Self, ServiceError> {
         let (new, committing) = Self::open(producer, ending, note)?;
         thread::Builder::new()
@@ -162,11 +163,11 @@ impl Transactions {
         Ok(new)
     }
 
-    /// The same with what commits, for a thread of the caller's.
+    /// Like [`begin`](Self::begin), but returns the commit loop for the caller to run.
     pub(crate) fn open(producer: &Producer, ending: &Shutdown, note: &str) -> Result<(Self, Committing), ServiceError> {
         let (requests, taken) = channel();
         let requests = Arc::new(requests);
-        // The prober must not keep the committing thread alive.
+        // The prober must not keep the commit thread alive.
         let weak = Arc::downgrade(&requests);
         let probe = move |probe| drop(weak.upgrade().map(|requests| requests.send(Request::Probe(probe))));
         producer.shared.client.limits().prober.set(Prober(Box::new(probe))).ok();
@@ -190,17 +191,17 @@ impl Transactions {
         Ok((Self { producer: producer.clone(), requests, group, note }, committing))
     }
 
-    /// Whether offsets are committed with a note.
+    /// Whether offsets are committed with metadata.
     pub(crate) fn has_note(&self) -> bool {
         !self.note.is_empty()
     }
 
-    /// Names the consumer whose offsets are committed.
+    /// Sets the consumer whose offsets are committed.
     pub(crate) fn of(&self, group: impl GroupOffsets + 'static) {
         self.group.set(Box::new(group)).ok();
     }
 
-    /// Commits how far partitions are handled with what that has led to; `tally` is settled then.
+    /// Submits offsets and their output for committing. `acks` is settled after the commit.
     pub(crate) fn commit(
         &self,
         ends: Vec<ProcessedOffset>,
@@ -211,13 +212,13 @@ impl Transactions {
         self.send(ends, origins, Some(Arc::clone(rollback)), acks);
     }
 
-    /// Checks every record for a topic from now on, while the input record behind it can still fail.
+    /// Checks every record for a topic from now on, while its input record can still fail.
     pub(crate) fn watch(&self, topic: &str) {
         let number = self.producer.shared.topics.iter().position(|schemas| schemas.topic == topic);
         number.into_iter().for_each(|number| self.producer.shared.client.limits().watch(number));
     }
 
-    /// Commits once more what is committed, unless more is by then.
+    /// Commits an already committed offset again, unless the partition has advanced by then.
     pub(crate) fn renew(&self, end: ProcessedOffset) {
         self.send(vec![end], None, None, &mut AckTracker::new(&Arc::default()));
     }
@@ -235,14 +236,14 @@ impl Transactions {
         let broadcasts = std::mem::take(&mut acks.broadcasts);
         acks.close();
         let unit = PendingCommit { ends, written, broadcasts, origins, rollback, receipt, sent, is_awaited };
-        // A thread that has ended has ended the service.
+        // If the commit thread has exited, the service is shutting down.
         if let Err(unsent) = self.requests.send(Request::Commit(unit)) {
             unsent.0.abandon();
         }
     }
 }
 
-/// The thread that commits.
+/// The state of the commit thread.
 pub(crate) struct Committing {
     producer: Producer,
     group: Arc<OnceLock<Box<dyn GroupOffsets>>>,
@@ -250,19 +251,19 @@ pub(crate) struct Committing {
     requests: Receiver<Request>,
     ending: Shutdown,
     open: Vec<PendingCommit>,
-    /// How many of them belong to a transaction whose commit was requested.
+    /// How many of the pending commits belong to a transaction whose commit was requested.
     attempted: usize,
-    /// They are answered when no transaction is open.
+    /// Probes, which are answered when no transaction is open.
     probes: Vec<Probe>,
     writers: Writers,
 }
 
-/// Which units a transaction has, and in what batches.
+/// Which pending commits a transaction includes, and how their records are batched.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum TransactionExtent {
-    /// Everything that is there, in batches as the client makes them.
+    /// All pending commits, batched by the client.
     All,
-    /// The first unit in small batches, and each record from this number on in a batch of its own.
+    /// Only the first pending commit, in small batches. From this index on, each record has its own batch.
     First { singly_from: usize },
 }
 
@@ -272,15 +273,15 @@ impl TransactionExtent {
 
 /// Why a transaction was not committed.
 enum Aborted {
-    /// A broker does not take something in it.
+    /// A broker refused one of its records.
     Refused(Refusal),
-    /// It does not take the batch of the first unit that begins with the record of this number.
+    /// A broker refused the batch of the first pending commit that starts at this record index.
     Batch(usize, Refusal),
-    /// It never takes one record of the first unit.
+    /// A broker refused a specific record of the first pending commit.
     Record(RefusedOutput),
-    /// Its units are written again.
+    /// A retryable error: the pending commits are written again.
     Again(String),
-    /// This client can commit nothing any more.
+    /// The client cannot commit any more transactions.
     Fatal(ServiceError),
 }
 
@@ -299,7 +300,7 @@ impl Committing {
         self.writers.current(&self.producer)
     }
 
-    /// Ends what earlier clients have left open.
+    /// Initialises both clients, which ends the open transactions of earlier ones.
     fn init(&mut self) -> Result<(), TransactionError> {
         for _ in 0..2 {
             self.persist(|| self.writer().init(STEP))?;
@@ -323,7 +324,7 @@ impl Committing {
         }
     }
 
-    /// Ends the service. A client that fails during a shutdown loses nothing, and does not change the exit code.
+    /// Stops the service. A client that fails during a shutdown loses nothing, and does not change the exit code.
     fn end(mut self, error: ServiceError) {
         if self.ending.is_set() && matches!(error, ServiceError::Fatal { .. }) {
             tracing::warn!("the last transaction is abandoned; a restart continues from what is committed: {error}");
@@ -334,7 +335,7 @@ impl Committing {
         self.requests.try_iter().for_each(Request::abandon);
     }
 
-    /// Waits for a request. None when nobody can send one any more.
+    /// Waits for a request. Returns `None` when all senders are dropped.
     fn next(&self) -> Option<Request> {
         loop {
             match self.requests.recv_timeout(self.writer().wait(IDLE)) {
@@ -349,7 +350,7 @@ impl Committing {
         thread::sleep(self.writer().wait(time));
     }
 
-    /// Opens a unit, unless it is outdated: what is committed in its place came before it.
+    /// Adds a pending commit, unless it is a renewal that an earlier request has made obsolete.
     fn take(&mut self, unit: PendingCommit) {
         if unit.is_outdated() {
             AckBatch::new(self.producer.shared.client.ack_registry()).settle(unit.receipt, Ok(()));
@@ -358,7 +359,7 @@ impl Committing {
         }
     }
 
-    /// Commits the first unit and those that follow soon, however often it takes.
+    /// Commits the first pending commit and those that follow soon, retrying until it succeeds.
     fn commit(&mut self) -> Result<(), ServiceError> {
         let mut backoff = Backoff::new(Duration::from_millis(50), MAX_BACKOFF);
         let mut extent = TransactionExtent::All;
@@ -380,7 +381,7 @@ impl Committing {
                 }
                 Err(Aborted::Record(output)) => {
                     let reason = output.error.to_string();
-                    // An open transaction would hold up the readers of its topics if the service ends here.
+                    // An open transaction would block the readers of its topics if the service stops here.
                     self.abort()?;
                     self.fail_origin(output)?;
                     tracing::info!("a transaction was aborted because of one record: {reason}");
@@ -390,7 +391,7 @@ impl Committing {
                 }
                 Err(Aborted::Again(reason)) => (reason, None),
             };
-            tracing::info!("a transaction was aborted and is written again: {reason}");
+            tracing::info!("a transaction was aborted and will be retried: {reason}");
             self.abort()?;
             if let Some(narrower) = narrower {
                 extent = narrower;
@@ -401,7 +402,7 @@ impl Committing {
                 }
                 self.pause(pause);
             }
-            // What another member handles now is its business.
+            // Lost partitions are now processed by another member.
             self.open.retain(|unit| !unit.is_lost());
         }
         Ok(())
@@ -413,13 +414,13 @@ impl Committing {
         Ok(())
     }
 
-    /// Forgets the delivery reports of a transaction that is over.
+    /// Discards the delivery failures of a finished transaction.
     fn forget_failures(&self) {
         self.producer.shared.client.lost().take();
         self.producer.shared.client.limits().take_refusal();
     }
 
-    /// Says how many units were committed.
+    /// Runs one transaction. Returns the number of pending commits that it included.
     fn try_commit(&mut self, extent: TransactionExtent) -> Result<usize, Aborted> {
         self.attempted = 0;
         self.writer().begin()?;
@@ -432,16 +433,18 @@ impl Committing {
         self.write_broadcasts(written)?;
         self.flush()?;
         let mut offsets: BTreeMap<(&str, i32), i64> = BTreeMap::new();
-        // Units of a partition are in order, and the last one counts: offsets go back when a topic is made anew.
+        // A partition's pending commits are in order, and the last one wins: offsets decrease when a topic is
+        // recreated.
         let ends = written.iter().flat_map(|unit| &unit.ends);
         offsets.extend(ends.map(|handled| ((handled.topic, handled.partition_state.partition()), handled.end)));
         let offsets: Vec<(&str, i32, i64)> =
             offsets.into_iter().map(|((topic, partition), end)| (topic, partition, end)).collect();
         let group = self.group.get().and_then(|group| group.metadata());
-        let group = group.ok_or_else(|| Aborted::Again("the consumer is in no group".to_owned()))?;
-        // Looked at after the group was: a partition that is lost later is another's only in a later generation of it.
+        let group = group.ok_or_else(|| Aborted::Again("the consumer is not a member of its group".to_owned()))?;
+        // Checked after reading the group metadata: a partition that is lost later gets a new owner only in a later
+        // generation.
         if written.iter().any(PendingCommit::is_lost) {
-            return Err(Aborted::Again("a partition is another member's".to_owned()));
+            return Err(Aborted::Again("a partition was reassigned to another member".to_owned()));
         }
         self.persist(|| self.writer().send_offsets(&offsets, &self.note, &group, STEP))?;
         self.attempted = units;
@@ -450,7 +453,7 @@ impl Committing {
         Ok(units)
     }
 
-    /// Writes the open units, and those that come while the transaction may be open.
+    /// Writes the pending commits, and those that arrive within the commit interval.
     fn write_all(&mut self) -> Result<(), Aborted> {
         let began = self.writer().now();
         let (mut end, mut records) = (began + INTERVAL, 0);
@@ -462,8 +465,9 @@ impl Committing {
         }
         while records < MOST_RECORDS && self.writer().now() - began < LONGEST {
             let next = self.requests.try_recv().or_else(|_| {
-                // Whoever gives up a partition waits for its last commit, so that waits for nothing more. Looking at all that is
-                // open before each unit would take longer than writing it.
+                // A revocation waits for the partition's last commit, so stop waiting for more requests. This is
+                // checked only when the channel is empty: scanning all pending commits for each request would take
+                // longer than writing it.
                 let soon = if records < FEW_RECORDS { end.min(began + SHORT_INTERVAL) } else { end };
                 if self.writer().now() >= soon || self.open.iter().any(PendingCommit::is_halted) {
                     return Err(RecvTimeoutError::Disconnected);
@@ -471,7 +475,7 @@ impl Committing {
                 self.requests.recv_timeout(self.writer().wait(TICK))
             });
             match next {
-                // Written, it would cost everything else in the transaction.
+                // Writing it would abort the whole transaction.
                 Ok(Request::Commit(unit)) if unit.is_lost() => {}
                 Ok(Request::Probe(probe)) => {
                     self.probes.push(probe);
@@ -507,7 +511,7 @@ impl Committing {
         })
     }
 
-    /// Waits until everything that was written has its fate.
+    /// Waits until all written records are acknowledged or have failed.
     fn flush(&self) -> Result<(), Aborted> {
         while self.writer().flush(STEP) > 0 {
             self.check_lost()?;
@@ -518,7 +522,7 @@ impl Committing {
         self.check_lost()
     }
 
-    /// Writes what a unit holds. Says how many records that were.
+    /// Writes the records of a pending commit, and returns their number.
     fn write(&self, unit: &PendingCommit) -> Result<usize, Aborted> {
         unit.written.each(|_, record| self.write_one(record))?;
         Ok(unit.written.len())
@@ -551,18 +555,20 @@ impl Committing {
         }
     }
 
-    /// Whether something written has failed since the transaction began.
+    /// Fails if a written record has failed since the transaction began.
     fn check_lost(&self) -> Result<(), Aborted> {
         let Some((_, error)) = self.producer.shared.client.lost().take() else { return Ok(()) };
         let refusal = self.producer.shared.client.limits().take_refusal();
         Err(refusal.map_or_else(|| Aborted::Again(error.to_string()), Aborted::Refused))
     }
 
-    /// Does a step until it is done or cannot be.
+    /// Retries a call until it succeeds or fails permanently.
     fn persist(&self, step: impl Fn() -> Result<(), TransactionError>) -> Result<(), TransactionError> {
         loop {
             match step() {
-                Err(error) if error.is_retryable && !self.ending.is_set() => tracing::debug!("{error}; once more"),
+                Err(error) if error.is_retryable && !self.ending.is_set() => {
+                    tracing::debug!("retrying a transactional call: {error}")
+                }
                 outcome => return outcome,
             }
         }

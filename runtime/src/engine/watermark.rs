@@ -1,7 +1,7 @@
 //! Stamps and markers as record headers in an internal topic.
 //!
-//! A data record has the header `topology-origin`. A marker has a null key, a null value and the header `topology-watermark`. Both
-//! values are a version byte followed by Avro `long`s.
+//! A data record has the header `topology-origin`. A marker has a null key, a null value and the header
+//! `topology-watermark`. Both values are a version byte followed by Avro `long`s.
 
 use topology_codec::{Cursor, Decode as _, Encode as _};
 
@@ -25,11 +25,11 @@ pub(crate) struct TaskId {
 }
 
 impl TaskId {
-    /// Stands for the writer of records without a stamp.
+    /// The writer of records without a stamp.
     pub(crate) const UNSTAMPED: Self = Self { writer: 0, partition: -1 };
 }
 
-/// How far an upstream task had come when it wrote a record.
+/// The progress of an upstream task when it wrote a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Stamp {
     pub(crate) task: TaskId,
@@ -39,7 +39,7 @@ pub(crate) struct Stamp {
     pub(crate) watermark: i64,
 }
 
-/// How far an upstream task had come at the end of a transaction.
+/// The progress of an upstream task at the end of a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Marker {
     pub(crate) stamp: Stamp,

@@ -1,17 +1,17 @@
-//! The task of one assigned partition: takes records in order, tries each until it is done with or given up, and
-//! moves the committable offset behind it.
+//! The processing loop of one assigned partition: takes records in order, retries each until it succeeds or `on_error`
+//! applies, and advances the committable offset.
 //!
-//! Records are taken many at a time and handled one after the other. What they send is acknowledged later, so several runs
-//! of records can be on their way at once; the offset moves only over those at the front that have everything.
+//! Records are taken in bulk and processed sequentially. Their output is acknowledged asynchronously, so several
+//! batches can be in flight at once. The offset advances only over the oldest batches that are fully acknowledged.
 //!
-//! Partitions of several topics can have one task, which then has a lane for each.
+//! One worker can process the same partition of several co-partitioned topics, with a [`PartitionState`] for each.
 //!
-//! * [`run`]: records that wait together for what they have sent.
-//! * [`failing`]: what follows when a try fails.
-//! * [`given_up`]: what follows when no other try does.
-//! * [`quiet`]: time that passes without records.
+//! * [`batch`]: records that wait together for the acknowledgement of their output.
+//! * [`retry`]: retries after a failed attempt.
+//! * [`on_error`]: stopping, skipping or dead-lettering after the last attempt.
+//! * [`idle`]: advancing time while the input is idle.
 //! * [`rollback`]: a restart from the last commit.
-//! * [`together`]: records that a handler takes many at a time.
+//! * [`batch_handler`]: calling batch handlers.
 
 mod retry;
 mod on_error;
@@ -52,39 +52,39 @@ use crate::service::{ServiceError, Shutdown};
 use batch::PendingBatch;
 use idle::IdleTimer;
 
-/// How many records are taken at once.
+/// The maximum number of records that are taken from the queue at once.
 const TAKEN: usize = 256;
-/// How many records of one partition may wait for their acknowledgements.
+/// The maximum number of records per partition that wait for acknowledgements.
 const MAX_IN_FLIGHT: usize = 2000;
-/// The same where they wait for the commit of a transaction, which takes longer than an acknowledgement.
+/// The same limit with transactions, because a commit takes longer than an acknowledgement.
 const MAX_UNCOMMITTED: usize = 20_000;
-/// How many records count as one there if they change state and write nothing: nothing of them waits in memory.
+/// This many records count as one towards that limit if they only change state, because they buffer no output.
 const WEIGHTLESS: usize = 8;
-/// A run that has gathered so many records is one of a backlog, and waits so long for the next fetch: a key that changes in both is
-/// written once.
+/// A batch of this many records indicates a backlog, and lingers for the next fetch, so that a key that changes in both
+/// is written once.
 const BACKLOG: usize = 1000;
 const LINGER: Duration = Duration::from_millis(80);
-/// The longest run of records that is acknowledged as one: after a crash, no more than that comes again because of it.
+/// The maximum processing time of one batch. It bounds how much of the batch is reprocessed after a crash.
 const LONGEST_RUN: Duration = Duration::from_millis(100);
 /// How long output may be unacknowledged before the service is unready. A leader election takes less.
 const ACK_OVERDUE: Duration = Duration::from_secs(15);
 
-const _: () = assert!(TAKEN <= MAX_RECORDS, "a tally can tell the records of a run apart");
+const _: () = assert!(TAKEN <= MAX_RECORDS, "a tracker can distinguish all records of a batch");
 
-/// What all tasks of one topic use.
+/// The configuration and services that all tasks of one topic share.
 #[derive(Clone, Debug)]
 pub(crate) struct TaskContext {
     pub(crate) on_error: OnError,
     pub(crate) failure_router: Option<FailureRouter>,
-    /// How long after it was written a record is handled.
+    /// The delay between a record's timestamp and its processing.
     pub(crate) delay: Duration,
-    /// How many records of a partition are handled at a time.
+    /// The number of records per partition that are processed concurrently.
     pub(crate) width: usize,
-    /// Where not all partitions may be handled at once, one for each record in work.
+    /// Limits concurrency across partitions, with one permit per record in flight.
     pub(crate) permits: Option<Arc<Semaphore>>,
-    /// What commits, where that is not the client's business.
+    /// Commits the offsets, if the service uses transactions instead of the consumer's auto-commit.
     pub(crate) transactions: Option<Arc<Transactions>>,
-    /// For how long no record has come when a task begins: only a test knows that.
+    /// How long the input has been idle when a task starts. Only tests set it.
     pub(crate) quiet: Option<Duration>,
     pub(crate) context: Context,
     pub(crate) ending: Shutdown,
@@ -94,7 +94,7 @@ pub(crate) struct TaskContext {
 }
 
 impl TaskContext {
-    /// Those of a task that does nothing but handle records, one at a time: what a test has to begin with.
+    /// A context for sequential processing with default settings, which tests start from.
     pub(crate) fn plain(context: Context, metrics: Arc<ConsumedTopic>) -> Self {
         Self {
             on_error: OnError::default(),
@@ -112,7 +112,7 @@ impl TaskContext {
         }
     }
 
-    /// Takes note of what the client has to say of a partition.
+    /// Reports a consumer error for a partition.
     pub(super) fn report(&self, topic: &str, code: RDKafkaErrorCode) {
         if code == RDKafkaErrorCode::PartitionEOF {
             return;
@@ -122,45 +122,46 @@ impl TaskContext {
     }
 }
 
-/// The partition was halted, the task is rolled back, or the service ends: nothing further is handled.
+/// Processing has stopped: the partition was halted, the task is rolled back, or the service is shutting down.
 #[derive(Debug)]
 struct Halted;
 
 pub(crate) struct Worker<H: EngineTask> {
     task: Arc<H>,
     task_state: H::State,
-    /// One for each topic that is read together; they are halted and lost together.
+    /// One per input. They are halted and lost together.
     partition_states: Vec<Arc<PartitionState>>,
     in_flight: VecDeque<PendingBatch>,
-    /// Records whose changes of state are still gathered.
+    /// The batch that is still accumulating state changes.
     open: Option<PendingBatch>,
-    /// One for each lane, until the state is restored and `supply` is made of them.
+    /// One queue per input, until the state is restored and they are combined into `record_queue`.
     inputs: Vec<RecordQueue>,
     record_queue: RecordQueue,
-    /// For each lane, the last offset that was handed over for committing.
+    /// For each input, the last offset that was submitted for committing.
     sent: Vec<Option<i64>>,
-    /// What the topics have in common, which is all but their metrics.
+    /// The context that all inputs share. Only their metrics differ.
     task_context: Arc<TaskContext>,
-    /// One for each lane.
+    /// The context of each input.
     topics: Vec<Arc<TaskContext>>,
     context: Context,
-    /// Rung when all that a run has sent has its fate.
+    /// Notified when all output of a batch is acknowledged or has failed.
     settled: Arc<Notify>,
     latency: LatencySampler,
-    /// None where time passes with records only.
+    /// `None` if stream time advances only with records.
     quiet: Option<IdleTimer>,
-    /// Whether something was handled that is not in flight and will not be committed.
+    /// Whether a record was processed that is not in flight and will not be committed.
     has_failed: bool,
     /// Set while the circuit breaker holds this task back.
     outage: Option<Stall>,
-    /// Set while the oldest run in flight is overdue.
+    /// Set while the oldest batch in flight is overdue.
     unacknowledged: Option<Stall>,
     rollback: Arc<Rollback>,
-    /// Why the changes of the last run could not be handed over. The task is rolled back once the runs before it are committed.
+    /// Why the state changes of the last batch could not be submitted. The task is rolled back once the earlier batches
+    /// are committed.
     oversized: Option<SendError>,
     /// How many refusals have rolled the task back since its last commit of a record.
     rollbacks: u32,
-    /// Whether the open run has a record that was skipped or dead-lettered.
+    /// Whether the open batch has a record that was skipped or dead-lettered.
     has_given_up: bool,
 }
 
@@ -174,7 +175,7 @@ impl<H: EngineTask> Worker<H> {
         Self::of(task, vec![(partition_state, task_context)], vec![record_queue])
     }
 
-    /// For the same partition of several topics, each with its records.
+    /// Creates a worker for the same partition of several topics, with a queue for each.
     pub(crate) fn of(
         task: Arc<H>,
         partitions: Vec<(Arc<PartitionState>, Arc<TaskContext>)>,
@@ -210,7 +211,7 @@ impl<H: EngineTask> Worker<H> {
         }
     }
 
-    /// Works until the partition is halted; then waits for the acknowledgements that are still due.
+    /// Runs until the partition is halted, then waits for the outstanding acknowledgements.
     pub(crate) async fn run(mut self) {
         let partition = self.partition_state().partition();
         loop {
@@ -239,10 +240,10 @@ impl<H: EngineTask> Worker<H> {
         }
     }
 
-    /// Waits for the acknowledgements that are still due, up to the first record that lost something.
+    /// Waits for the outstanding acknowledgements, up to the first record whose output has failed.
     async fn drain(&mut self) {
         while let Some(run) = self.in_flight.front() {
-            // Read first: the runs before a rollback are settled before it is requested.
+            // Read this first: the batches before a rollback are settled before it is requested.
             let is_rolled_back = self.rollback.cause().is_some();
             if !run.acks.is_settled() {
                 if is_rolled_back || self.partition_state().is_lost() {
@@ -263,7 +264,7 @@ impl<H: EngineTask> Worker<H> {
         }
     }
 
-    /// Everything of a run is done with.
+    /// Completes a fully acknowledged batch.
     fn finish(&mut self, run: &mut PendingBatch) {
         self.unacknowledged = None;
         if run.count > 0 {
@@ -274,12 +275,12 @@ impl<H: EngineTask> Worker<H> {
         self.topics.iter().zip(&run.counts).for_each(|(topic, count)| topic.metrics.done(*count));
     }
 
-    /// The lane that speaks for all.
+    /// The state of the first input, which represents all inputs.
     fn partition_state(&self) -> &PartitionState {
         &self.partition_states[0]
     }
 
-    /// Handles the records that are there, or waits for something to do.
+    /// Processes the available records, or waits for an event.
     async fn step(&mut self) -> Result<(), Halted> {
         if self.partition_state().is_halted() {
             return Err(Halted);
@@ -300,7 +301,8 @@ impl<H: EngineTask> Worker<H> {
         if let Some(run) = self.open.take_if(|_| lingers.is_none()) {
             return self.close(run).await;
         }
-        // The first commit of a task checkpoints offsets that were moved, recovered, or committed by an earlier release.
+        // The first commit of a task checkpoints offsets that were moved, recovered, or committed by an earlier
+        // release.
         let owes_checkpoint = self.partition_state().checkpointer.is_some() && self.sent.iter().all(Option::is_none);
         if has_room
             && lingers.is_none()
@@ -323,7 +325,7 @@ impl<H: EngineTask> Worker<H> {
         }
     }
 
-    /// Makes the service unready if the oldest run in flight is overdue. Returns when it will be, if it is not yet.
+    /// Makes the service unready if the oldest batch in flight is overdue. Otherwise returns when it will be.
     fn report_overdue(&mut self) -> Option<Instant> {
         let overdue = self.in_flight.front().filter(|_| self.unacknowledged.is_none())?.sent + ACK_OVERDUE;
         if overdue > Instant::now() {
@@ -336,7 +338,7 @@ impl<H: EngineTask> Worker<H> {
         None
     }
 
-    /// Passes on what a sequencer has found while it read ahead.
+    /// Reports the errors that a sequencer has found while reading ahead.
     fn check_supply(&mut self) -> Result<(), Halted> {
         let RecordQueue::Sequenced(sequencer) = &mut self.record_queue else { return Ok(()) };
         let checked = sequencer
@@ -351,7 +353,7 @@ impl<H: EngineTask> Worker<H> {
         if self.task_context.transactions.is_some() { MAX_UNCOMMITTED } else { MAX_IN_FLIGHT }
     }
 
-    /// Handles records one after the other.
+    /// Processes records sequentially.
     async fn work(&mut self, records: Arc<Records>) -> Result<(), Halted> {
         self.latency.restart();
         if let Some(Ok(raw)) = records.get(0)
@@ -385,7 +387,7 @@ impl<H: EngineTask> Worker<H> {
                 self.partition_states[raw.input].read_up_to(raw.resume());
             }
             if !self.task_context.delay.is_zero() {
-                // What was done before is not to wait with it.
+                // Earlier records must not wait for this record's delay.
                 outcome = self.close_for(&records, &mut run).await;
                 if outcome.is_ok() {
                     outcome = self.await_its_time(&raw).await;
@@ -413,7 +415,7 @@ impl<H: EngineTask> Worker<H> {
         self.latency.finish(&self.task_context.metrics);
         self.quiet.iter_mut().filter(|_| records.has_news()).for_each(IdleTimer::begin_anew);
         self.task.publish(&mut self.task_state);
-        // Who waits for an answer waits for no other records.
+        // A pending reply must not wait for more records.
         if outcome.is_ok() && self.gathers(&run) && !run.acks.is_awaited() {
             self.open = Some(run);
             return Ok(());
@@ -421,13 +423,13 @@ impl<H: EngineTask> Worker<H> {
         self.close(run).await.and(outcome)
     }
 
-    /// Whether a run may go on with the records that come next: the more records it has, the fewer changes and subtotals of one
-    /// key are written.
+    /// Whether a batch may stay open for later records. A larger batch writes fewer state changes and partial
+    /// aggregates per key.
     fn gathers(&self, run: &PendingBatch) -> bool {
         self.task_context.transactions.is_some() && (self.task.is_stateful() || run.acks.joins())
     }
 
-    /// A record succeeded: it is done with, or belongs to the run until that is.
+    /// Completes a successful record, or adds it to the batch if it must wait for acknowledgements.
     fn count(&mut self, raw: &RawRecord<'_>, run: &mut PendingBatch) {
         self.task.consume(raw, &mut self.task_state);
         let is_done = !run.acks.is_open() && self.in_flight.is_empty();
@@ -439,10 +441,10 @@ impl<H: EngineTask> Worker<H> {
         }
     }
 
-    /// Whether what the run has led to should not wait for the next record.
+    /// Whether the batch should be closed before the next record.
     fn is_over(&mut self, run: &PendingBatch) -> bool {
         let now = self.latency.tried(&self.task_context.metrics);
-        // A transaction holds back what others are to see, and the next handler may take as long as it likes.
+        // Transactional output is invisible until it is committed, and the next handler call may take arbitrarily long.
         (self.task_context.transactions.is_some() && self.task.may_wait())
             || self.weight(run) >= MAX_UNCOMMITTED
             // The record that a rollback has found is committed at once, so that the next refusal does not undo it.
@@ -450,7 +452,7 @@ impl<H: EngineTask> Worker<H> {
             || now.is_some_and(|now| now - run.began > LONGEST_RUN)
     }
 
-    /// For how many records a run counts until it is acknowledged.
+    /// How many records a batch counts as towards the in-flight limit.
     fn weight(&self, run: &PendingBatch) -> usize {
         let is_state = self.task_context.transactions.is_some() && self.task.is_stateful();
         if is_state { run.acks.kept().clamp(run.count / WEIGHTLESS, run.count) } else { run.count }
@@ -460,18 +462,18 @@ impl<H: EngineTask> Worker<H> {
         PendingBatch::new(Arc::clone(records), AckTracker::new(&self.settled), self.partition_states.len())
     }
 
-    /// Closes a run and begins another.
+    /// Closes a batch and starts another.
     async fn close_for(&mut self, records: &Arc<Records>, run: &mut PendingBatch) -> Result<(), Halted> {
         let next = self.run_of(records);
         self.close(std::mem::replace(run, next)).await
     }
 
-    /// All that the run has sent is known now.
+    /// Closes a batch, and submits it unless it is empty.
     async fn close(&mut self, run: PendingBatch) -> Result<(), Halted> {
         if run.count == 0 { Ok(()) } else { self.send_off(run).await }
     }
 
-    /// Lets a run wait for its acknowledgements, with what state has changed by.
+    /// Flushes the state changes of a batch, and adds the batch to those in flight.
     async fn send_off(&mut self, mut run: PendingBatch) -> Result<(), Halted> {
         let partition = self.partition_state().partition();
         self.has_given_up = false;
@@ -506,21 +508,22 @@ impl<H: EngineTask> Worker<H> {
         Ok(())
     }
 
-    /// The records of a run, if the output of each can be taken back singly. State, subtotals and the output of a batch cannot.
+    /// The input records of a batch, if the output of each can be withdrawn individually. That is impossible with
+    /// state, partial aggregates and batch handlers.
     fn origins(&self, run: &PendingBatch) -> Option<Origins> {
         let topics = || (0..self.partition_states.len()).map(|input| self.task.topic(input)).collect();
         (!self.task.is_stateful() && !run.acks.joins() && run.together.len() <= 1)
             .then(|| Origins::new(topics(), Arc::clone(&run.records), Arc::clone(&self.task_context)))
     }
 
-    /// Moves the offset over the runs at the front that have their acknowledgements, and repeats the records of which
-    /// something was not written. Those behind them may be in their topics already.
+    /// Advances the offset over the oldest settled batches, and reprocesses records whose output has failed. The output
+    /// of later records may already be written.
     async fn settle(&mut self) -> Result<(), Halted> {
         while let Some(mut run) = self.in_flight.pop_front_if(|run| run.acks.is_settled()) {
             let mut refused: Vec<_> =
                 run.acks.refused().into_iter().map(|(place, error)| (place, Some(error))).collect();
             if let Some((_, error)) = refused.first().filter(|_| run.together.len() > 1) {
-                // Which record of a batch has caused a refusal shows when each is handled alone.
+                // Processing each record on its own shows which one caused a refusal.
                 let error = error.clone().filter(|error| !matches!(error, SendError::Refused { .. }));
                 refused = run.together.iter().map(|place| (*place, error.clone())).collect();
             }
@@ -529,7 +532,7 @@ impl<H: EngineTask> Worker<H> {
                     self.partition_states[raw.input].advance_to(raw.offset);
                     let repaired = self.repair(&raw, error, run.records.arrived).await;
                     if repaired.is_err() {
-                        // Nothing behind it may be committed either.
+                        // No later record may be committed either.
                         self.in_flight.clear();
                         self.has_failed = true;
                         return repaired;
@@ -541,7 +544,7 @@ impl<H: EngineTask> Worker<H> {
         if self.rollback.cause().is_some() { Err(Halted) } else { Ok(()) }
     }
 
-    /// Sends the outputs of a record again, until they are all written. `error` is why they were not, if that is known.
+    /// Reprocesses a record until all of its output is written. `error` is the previous failure, if it is known.
     async fn repair(
         &mut self,
         raw: &RawRecord<'_>,
@@ -569,7 +572,7 @@ impl<H: EngineTask> Worker<H> {
         }
     }
 
-    /// Tries a record until it succeeds or is given up.
+    /// Processes a record until it succeeds or `on_error` applies.
     async fn handle(&mut self, raw: &RawRecord<'_>, arrived: Instant, acks: &mut AckTracker) -> Result<(), Halted> {
         match self.try_once(raw, 1, acks).await {
             Ok(()) => {
@@ -580,9 +583,9 @@ impl<H: EngineTask> Worker<H> {
         }
     }
 
-    /// Waits until one more call of the handler is allowed, where their number is limited.
+    /// Waits for a permit to call the handler, if concurrency is limited.
     async fn permit(&self) -> Option<OwnedSemaphorePermit> {
-        // It is never closed.
+        // The semaphore is never closed.
         Arc::clone(self.task_context.permits.as_ref()?).acquire_owned().await.ok()
     }
 

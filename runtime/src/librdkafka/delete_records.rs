@@ -1,4 +1,4 @@
-//! Deletes the beginnings of partitions whose records nobody needs any more.
+//! Deletes processed records from the start of partitions.
 
 use std::ffi::CStr;
 use std::ptr;
@@ -10,10 +10,10 @@ use rdkafka::error::RDKafkaErrorCode;
 
 use super::offsets::Offsets;
 
-/// Asks a cluster to delete records without waiting for the answer: what is not deleted now is asked for again.
+/// Sends `DeleteRecords` requests asynchronously. The next request covers any records that were not deleted.
 pub(crate) struct DeleteRecords<'a, C: ClientContext> {
     client: &'a Client<C>,
-    /// Where answers arrive; destroyed with this value, which the client outlives.
+    /// The response queue. It is destroyed with this value, which the client outlives.
     answers: *mut bindings::rd_kafka_queue_t,
 }
 
@@ -24,13 +24,14 @@ impl<'a, C: ClientContext> DeleteRecords<'a, C> {
         Self { client, answers }
     }
 
-    /// Sends the question: everything before these offsets.
+    /// Requests the deletion of all records before these offsets.
     pub(crate) fn ask(&self, offsets: &[(&str, i32, i64)]) {
         if offsets.is_empty() {
             return;
         }
         let offsets = Offsets::of(offsets);
-        // SAFETY: the question copies the offsets, the request copies the question, and null stands for the defaults.
+        // SAFETY: the `DeleteRecords` object copies the offsets, the request copies that object, and null selects the
+        // default options.
         unsafe {
             let mut question = bindings::rd_kafka_DeleteRecords_new(offsets.as_ptr());
             bindings::rd_kafka_DeleteRecords(self.client.native_ptr(), &raw mut question, 1, ptr::null(), self.answers);
@@ -38,12 +39,12 @@ impl<'a, C: ClientContext> DeleteRecords<'a, C> {
         }
     }
 
-    /// The topic and the error of each partition that the answers since the last call report as failed. The topic is empty where a
-    /// whole request has failed.
+    /// The topic and the error of each partition that has failed since the last call. The topic is empty if a whole
+    /// request has failed.
     pub(crate) fn failures(&self) -> Vec<(String, RDKafkaErrorCode)> {
         let mut failures = Vec::new();
         loop {
-            // SAFETY: the queue lives as long as `self`; null means that nothing is in it, and each event is ours.
+            // SAFETY: the queue lives as long as `self`; null means that it is empty, and we own each event.
             unsafe {
                 let event = bindings::rd_kafka_queue_poll(self.answers, 0);
                 if event.is_null() {
@@ -58,14 +59,14 @@ impl<'a, C: ClientContext> DeleteRecords<'a, C> {
     }
 }
 
-/// The topic and the error code of each partition in an answer.
+/// The topic and the error code of each partition in a response.
 ///
 /// # Safety
 ///
 /// `event` must be a live event.
 unsafe fn outcomes(event: *mut bindings::rd_kafka_event_t) -> Vec<(String, RDKafkaErrorCode)> {
-    // SAFETY: the result is null for another kind of event, and has no offsets if the request has failed. The list and its names
-    // live as long as the event, and are copied here.
+    // SAFETY: the result is null for another kind of event, and has no offsets if the request has failed. The list and
+    // its names live as long as the event, and are copied here.
     unsafe {
         let result = bindings::rd_kafka_event_DeleteRecords_result(event);
         if result.is_null()
@@ -85,7 +86,7 @@ unsafe fn outcomes(event: *mut bindings::rd_kafka_event_t) -> Vec<(String, RDKaf
 
 impl<C: ClientContext> Drop for DeleteRecords<'_, C> {
     fn drop(&mut self) {
-        // SAFETY: it was made in `new`, is destroyed once, and the client still lives.
+        // SAFETY: the queue was created in `new`, is destroyed once, and the client is still alive.
         unsafe { bindings::rd_kafka_queue_destroy(self.answers) };
     }
 }

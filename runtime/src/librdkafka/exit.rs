@@ -2,6 +2,6 @@
 
 /// Exits at once. Unlike [`std::process::exit`] it runs no exit handlers, which would free what those threads use.
 pub(crate) fn exit(code: u8) -> ! {
-    // SAFETY: it takes a number and does not return.
+    // SAFETY: `_exit` takes an integer and does not return.
     unsafe { libc::_exit(code.into()) }
 }

@@ -1,12 +1,13 @@
-//! Takes what partitions have fetched, many records at a time.
+//! Takes fetched records in batches.
 //!
-//! The Rust client hands out one record a call and allocates for each. Here every assigned partition keeps a queue of its
-//! own, so that its records never pass through the thread that polls the client: that one sees events only. Records stay
-//! where the client has put them, and are read from there.
+//! The Rust client returns one record per call and allocates for each. Here every assigned partition has its own queue,
+//! so its records bypass the polling thread, which sees only events. Records are read in place from the client's
+//! buffers.
 //!
-//! librdkafka's `INTRODUCTION.md` calls batch calls from several threads undefined beside a seek, a pause or a rebalance. Two effects
-//! are known in 2.16.0, and `group/supply/once.rs` corrects both: a batch that meets a rebalance is fetched again, and the position at
-//! which a rebalance resumes never moves back without a seek. `Cargo.toml` pins that version.
+//! librdkafka's `INTRODUCTION.md` says that batch calls from several threads are undefined during a seek, a pause or a
+//! rebalance. Two effects are known in 2.16.0, and `engine/queue/fetched.rs` corrects both: a batch that races with a
+//! rebalance is fetched again, and the position at which a rebalance resumes never moves back without a seek.
+//! `Cargo.toml` pins that version.
 
 use std::any::Any;
 use std::ffi::{CString, c_void};
@@ -27,13 +28,13 @@ use super::headers::Headers;
 use super::offsets::Offsets;
 use super::write::milliseconds;
 
-/// What keeps a client alive, whatever its context is.
+/// A type-erased reference that keeps a client alive.
 type Client = Arc<dyn Any + Send + Sync>;
 
-/// The records of one assigned partition that are fetched and not taken yet.
+/// The prefetched records of one assigned partition.
 pub(crate) struct PartitionQueue {
     queue: NonNull<rd_kafka_queue_t>,
-    /// Rung by the client when records come into the empty queue.
+    /// Notified by the client when the queue becomes non-empty.
     filled: Arc<Notify>,
     topic: CString,
     partition: i32,
@@ -48,8 +49,8 @@ unsafe impl Send for PartitionQueue {}
 unsafe impl Sync for PartitionQueue {}
 
 impl PartitionQueue {
-    /// Keeps the records of a partition out of the queue that `client` polls. To be called before the client is told to
-    /// fetch the partition; the client remembers it for later assignments.
+    /// Detaches a partition's records from the queue that `client` polls. Call this before the partition is assigned;
+    /// the client remembers it for later assignments.
     pub(crate) fn open<C: ConsumerContext + 'static>(
         client: &Arc<BaseConsumer<C>>,
         topic: &str,
@@ -61,7 +62,7 @@ impl PartitionQueue {
         let queue = unsafe { bindings::rd_kafka_queue_get_partition(handle, topic.as_ptr(), partition) };
         let queue = NonNull::new(queue)?;
         let filled = Arc::new(Notify::new());
-        // SAFETY: the queue is ours until `drop`, which takes the callback back before `filled` can go.
+        // SAFETY: we own the queue until `drop`, which unregisters the callback before `filled` can be freed.
         unsafe {
             bindings::rd_kafka_queue_forward(queue.as_ptr(), ptr::null_mut());
             let opaque = Arc::as_ptr(&filled).cast_mut().cast();
@@ -70,10 +71,10 @@ impl PartitionQueue {
         Some(Self { queue, filled, topic, partition, handle, client: Arc::clone(client) as Client })
     }
 
-    /// Up to `limit` records that are there. Never waits.
+    /// Takes up to `limit` available records. Never waits.
     pub(crate) fn take(&self, limit: usize) -> Batch {
         let mut messages: Vec<*mut rd_kafka_message_t> = Vec::with_capacity(limit);
-        // SAFETY: there is room for `limit` pointers, and as many are written as the call says.
+        // SAFETY: the vector has capacity for `limit` pointers, and the call returns how many it has written.
         unsafe {
             let count = bindings::rd_kafka_consume_batch_queue(self.queue.as_ptr(), 0, messages.as_mut_ptr(), limit);
             messages.set_len(usize::try_from(count).unwrap_or_default());
@@ -86,12 +87,12 @@ impl PartitionQueue {
         Batch { messages: Vec::new(), headers: OnceLock::new(), _client: Arc::clone(&self.client) }
     }
 
-    /// Resolves when records have come since the queue was last found empty. Cancel-safe.
+    /// Resolves when records have arrived since the queue was last found empty. Cancel-safe.
     pub(crate) async fn filled(&self) {
         self.filled.notified().await;
     }
 
-    /// What resolves [`filled`](Self::filled) although no record has come.
+    /// A handle that resolves [`filled`](Self::filled) without a record.
     pub(crate) fn waker(&self) -> Arc<Notify> {
         Arc::clone(&self.filled)
     }
@@ -134,7 +135,8 @@ impl fmt::Debug for PartitionQueue {
 
 impl Drop for PartitionQueue {
     fn drop(&mut self) {
-        // SAFETY: the queue was got in `open` and is given back once. Taking the callback back waits for one that runs.
+        // SAFETY: the queue was acquired in `open` and is released once. Unregistering the callback waits for a running
+        // call.
         unsafe {
             bindings::rd_kafka_queue_cb_event_enable(self.queue.as_ptr(), None, ptr::null_mut());
             bindings::rd_kafka_queue_destroy(self.queue.as_ptr());
@@ -151,15 +153,15 @@ unsafe extern "C" fn ring(_: *mut rd_kafka_t, filled: *mut c_void) {
 /// Records that were taken together, in the order of their offsets.
 pub(crate) struct Batch {
     messages: Vec<*mut rd_kafka_message_t>,
-    /// The headers of each message. The client unpacks them into the message at the first call, without a lock, so this cell lets
-    /// only one thread make that call. They live as long as the messages, not for `'static`.
+    /// The headers of each message. The client unpacks them into the message at the first call, without a lock, so this
+    /// cell lets only one thread make that call. They live as long as the messages, not for `'static`.
     headers: OnceLock<Vec<Headers<'static>>>,
     /// Records must not outlive their client.
     _client: Client,
 }
 
-// SAFETY: the messages are owned by the batch and only written to while `headers` is initialised, in a field that nothing else reads;
-// the client counts references to them atomically.
+// SAFETY: the messages are owned by the batch and only written to while `headers` is initialised, in a field that
+// nothing else reads; the client counts references to them atomically.
 unsafe impl Send for Batch {}
 // SAFETY: as above.
 unsafe impl Sync for Batch {}
@@ -173,7 +175,7 @@ impl Batch {
         Some(Fetched { message: *self.messages.get(index)?, batch: self, index })
     }
 
-    /// Gives back to the client what is not wanted. `is_wanted` sees the messages in order.
+    /// Releases the messages for which `is_wanted` is false. It is called for the messages in order.
     pub(crate) fn retain(&mut self, is_wanted: impl FnMut(Fetched<'_>) -> bool) {
         let wanted: Vec<bool> = (0..self.len()).filter_map(|index| self.get(index)).map(is_wanted).collect();
         let mut wanted = wanted.into_iter();
@@ -190,8 +192,8 @@ impl Batch {
 
     fn headers(&self) -> &[Headers<'_>] {
         let unpack = |fetched: Fetched<'_>| match fetched.error() {
-            // SAFETY: the message lives until `retain` or `drop`, which no borrow of the result outlasts, and the cell runs this on
-            // one thread.
+            // SAFETY: the message lives until `retain` or `drop`, which no borrow of the result outlasts, and the cell
+            // runs this on one thread.
             None => unsafe { Headers::of(fetched.message) },
             Some(_) => Headers::NONE,
         };
@@ -212,13 +214,13 @@ impl fmt::Debug for Batch {
 impl Drop for Batch {
     fn drop(&mut self) {
         for message in self.messages.drain(..) {
-            // SAFETY: each was handed out to us once, and is given back once.
+            // SAFETY: each message was handed out to us once, and is released once.
             unsafe { bindings::rd_kafka_message_destroy(message) };
         }
     }
 }
 
-/// One record of a batch, or what went wrong with the partition in its place.
+/// One record of a batch, or a partition error in its place.
 #[derive(Clone, Copy)]
 pub(crate) struct Fetched<'a> {
     message: *const rd_kafka_message_t,
@@ -237,7 +239,7 @@ impl<'a> Fetched<'a> {
         unsafe { &*self.message }
     }
 
-    /// What went wrong, if this is no record.
+    /// The error, if this is not a record.
     pub(crate) fn error(self) -> Option<RDKafkaErrorCode> {
         let code = RDKafkaErrorCode::from(self.message().err);
         (code != RDKafkaErrorCode::NoError).then_some(code)
@@ -251,7 +253,7 @@ impl<'a> Fetched<'a> {
         self.message().offset
     }
 
-    /// Milliseconds since 1970, if the record has a time.
+    /// The timestamp in milliseconds since the Unix epoch, if the record has one.
     pub(crate) fn timestamp(self) -> Option<i64> {
         let mut kind = bindings::rd_kafka_timestamp_type_t::RD_KAFKA_TIMESTAMP_NOT_AVAILABLE;
         // SAFETY: the message is alive.

@@ -1,5 +1,5 @@
-//! The headers of consumed records as bytes. Brokers do not check their names, and the Rust client panics at one that is
-//! not UTF-8.
+//! The headers of consumed records as bytes. Brokers do not validate header names, and the Rust client panics on a name
+//! that is not UTF-8.
 
 use std::ffi::CStr;
 use std::marker::PhantomData;
@@ -15,7 +15,7 @@ pub(crate) type Header<'a> = (&'a [u8], Option<&'a [u8]>);
 /// The headers of one record, in order.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Headers<'a> {
-    /// Null where the record has none.
+    /// Null if the record has no headers.
     list: *mut bindings::rd_kafka_headers_t,
     record: PhantomData<&'a [u8]>,
 }
@@ -32,18 +32,18 @@ impl<'a> Headers<'a> {
         self.list.is_null()
     }
 
-    /// The client unpacks them when they are asked for first.
+    /// The headers of a message, which the client parses on first access.
     ///
     /// # Safety
     ///
-    /// `message` must be a record that is alive for `'a`, and nobody else may ask for its headers at the same time.
+    /// `message` must be a record that is alive for `'a`, and no other call may request its headers at the same time.
     pub(super) unsafe fn of(message: *const bindings::rd_kafka_message_t) -> Self {
         let mut list = ptr::null_mut();
-        // SAFETY: the caller's promise.
+        // SAFETY: guaranteed by the caller.
         if unsafe { has_none(message) } {
             return Self::NONE;
         }
-        // SAFETY: the caller's promise; the list belongs to the message and is only read.
+        // SAFETY: guaranteed by the caller; the list belongs to the message and is only read.
         let answer = unsafe { bindings::rd_kafka_message_headers(message, &raw mut list) };
         let has_some = answer == RDKafkaRespErr::RD_KAFKA_RESP_ERR_NO_ERROR;
         Self { list: if has_some { list } else { ptr::null_mut() }, record: PhantomData }
@@ -58,15 +58,15 @@ impl<'a> Headers<'a> {
             return None;
         }
         let (mut name, mut value, mut length) = (ptr::null(), ptr::null(), 0);
-        // SAFETY: the list belongs to a message that is alive for `'a`; an index beyond its end is an error and nothing else.
+        // SAFETY: the list belongs to a message that is alive for `'a`; an index beyond its end only returns an error.
         let answer = unsafe {
             bindings::rd_kafka_header_get_all(self.list, index, &raw mut name, &raw mut value, &raw mut length)
         };
         if answer != RDKafkaRespErr::RD_KAFKA_RESP_ERR_NO_ERROR {
             return None;
         }
-        // SAFETY: a name ends with a zero byte, a value that is not null has `length` bytes, and both live as long as the
-        // message.
+        // SAFETY: a name ends with a zero byte, a value that is not null has `length` bytes, and both live as long as
+        // the message.
         unsafe {
             let value = (!value.is_null()).then(|| slice::from_raw_parts(value.cast(), length));
             Some((CStr::from_ptr(name).to_bytes(), value))
@@ -74,27 +74,27 @@ impl<'a> Headers<'a> {
     }
 }
 
-/// Whether a record certainly has no headers. To ask the client costs several allocations for each record, a seventh of all
-/// that a consumer does; beside a value of many kilobytes that is nothing.
+/// Whether a record certainly has no headers. Asking the client costs several allocations per record, which is a
+/// seventh of a consumer's work, though negligible for values of many kilobytes.
 ///
-/// The client hands records out where they lie in the batch that it has fetched. In batches of the present format, which
-/// alone have an epoch, a value stands between its length and the number of headers. librdkafka does not promise that, so
+/// The client returns records in place within the fetched batch. In the current batch format, the only one with a
+/// leader epoch, a value lies between its length and the header count. librdkafka does not guarantee this, so
 /// `Cargo.toml` pins the version for which it was checked.
 ///
 /// # Safety
 ///
 /// `message` must be alive, and a record rather than an error.
 unsafe fn has_none(message: *const bindings::rd_kafka_message_t) -> bool {
-    // SAFETY: the caller's promise.
+    // SAFETY: guaranteed by the caller.
     let (epoch, value, length) =
         unsafe { (bindings::rd_kafka_message_leader_epoch(message), (*message).payload.cast::<u8>(), (*message).len) };
     if epoch < 0 || value.is_null() {
         return false;
     }
-    // Lengths are written twice as large, seven bits to a byte, the lowest first.
+    // Lengths are zigzag varints: doubled, seven bits per byte, least significant first.
     let twice = length << 1;
-    // SAFETY: a value in a batch has its length in front of it. Where that is found, the value lies in the batch, which does not
-    // end before the number of headers.
+    // SAFETY: a value in a batch is preceded by its length. If that length is found, the value lies in the batch, which
+    // does not end before the header count.
     unsafe {
         let is_in_place = match length {
             1..64 => usize::from(*value.sub(1)) == twice,

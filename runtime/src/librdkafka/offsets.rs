@@ -1,11 +1,11 @@
-//! Offsets of partitions, as librdkafka takes them.
+//! Partition offsets in librdkafka's list format.
 
 use std::ffi::CString;
 use std::ptr::NonNull;
 
 use rdkafka::bindings::{self, rd_kafka_topic_partition_list_t};
 
-/// A list that is the caller's.
+/// An owned topic partition list.
 pub(super) struct Offsets(NonNull<rd_kafka_topic_partition_list_t>);
 
 impl Offsets {
@@ -13,13 +13,14 @@ impl Offsets {
         Self::noted(offsets, "")
     }
 
-    /// The same with a note, which brokers keep beside an offset that is committed.
+    /// Creates a list with metadata, which brokers store with each committed offset.
     pub(super) fn noted(offsets: &[(&str, i32, i64)], note: &str) -> Self {
-        // SAFETY: the list is made here, and copies the names. It frees the notes with the allocator that they are from.
+        // SAFETY: the list is created here, and copies the names. It frees the metadata with the allocator that
+        // allocated it.
         unsafe {
             let list = bindings::rd_kafka_topic_partition_list_new(0);
             for (topic, partition, offset) in offsets {
-                // Names of topics hold no zero byte; Kafka would not take them.
+                // Kafka does not allow a zero byte in a topic name.
                 let topic = CString::new(*topic).unwrap_or_default();
                 let added = bindings::rd_kafka_topic_partition_list_add(list, topic.as_ptr(), *partition);
                 (*added).offset = *offset;
@@ -29,13 +30,13 @@ impl Offsets {
                     ((*added).metadata, (*added).metadata_size) = (copy, note.len());
                 }
             }
-            Self(NonNull::new(list).expect("librdkafka ends the process when there is no memory"))
+            Self(NonNull::new(list).expect("librdkafka aborts when it is out of memory"))
         }
     }
 
-    /// The notes beside the offsets, in their order; none where there is no offset.
+    /// The metadata of each element, in order; `None` for an element without an offset.
     pub(super) fn notes(&self) -> Vec<Option<String>> {
-        // SAFETY: the list is alive, and has as many elements as it says, with as many bytes beside each.
+        // SAFETY: the list is alive and has `cnt` elements, each with `metadata_size` bytes of metadata.
         unsafe {
             let list = self.0.as_ref();
             let count = usize::try_from(list.cnt).unwrap_or_default();
@@ -55,7 +56,7 @@ impl Offsets {
 
     /// The offset of the first element, unless it is a logical one.
     pub(super) fn first(&self) -> Option<i64> {
-        // SAFETY: the list is alive, and has as many elements as it says.
+        // SAFETY: the list is alive and has `cnt` elements.
         let offset = unsafe { (self.0.as_ref().cnt > 0).then(|| (*self.0.as_ref().elems).offset) };
         offset.filter(|offset| *offset >= 0)
     }
@@ -67,7 +68,7 @@ impl Offsets {
 
 impl Drop for Offsets {
     fn drop(&mut self) {
-        // SAFETY: it was made in `noted` and is given back once.
+        // SAFETY: the list was created in `with_metadata` and is released once.
         unsafe { bindings::rd_kafka_topic_partition_list_destroy(self.0.as_ptr()) };
     }
 }

@@ -1,4 +1,4 @@
-//! A record on its way to a client, as the arguments of the call that takes it.
+//! An outgoing record, and its conversion to the arguments of `rd_kafka_produceva`.
 
 use std::ffi::c_void;
 use std::ptr;
@@ -9,42 +9,42 @@ use rdkafka::types::RDKafkaRespErr;
 
 use super::headers::Header;
 
-/// A record as bytes, on its way to the client's queue.
+/// An encoded record to enqueue.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Outgoing<'a> {
-    /// The number of the topic among those that the writer was made with.
+    /// The index of the topic among those that the writer was created with.
     pub(crate) topic: usize,
-    /// None lets the partitioner decide.
+    /// `None` lets the partitioner decide.
     pub(crate) partition: Option<i32>,
     pub(crate) key: Option<&'a [u8]>,
     pub(crate) value: Option<&'a [u8]>,
-    /// None is now.
+    /// `None` means the current time.
     pub(crate) timestamp: Option<i64>,
     pub(crate) headers: &'a [Header<'a>],
-    /// What becomes of an earlier record of its key that was not written yet.
+    /// How it affects an earlier buffered record with the same key.
     pub(crate) earlier: Compaction,
 }
 
-/// What becomes of a record that is not written yet when another of its key comes.
+/// What happens to a buffered record when another record with its key arrives.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) enum Compaction {
     /// Both are written.
     #[default]
     Stays,
-    /// The new one takes its place.
+    /// The new record replaces it.
     IsReplaced,
-    /// One is written that stands for both.
+    /// The two are combined into one record.
     IsJoined(CombineFn),
 }
 
-/// Appends the value that stands for an earlier and a later one. Says whether there is one.
+/// Appends the combination of an earlier and a later value. Returns whether they could be combined.
 pub(crate) type CombineFn = fn(&[u8], &[u8], &mut Vec<u8>) -> bool;
 
 impl Outgoing<'_> {
-    /// How large it is, about.
+    /// The approximate size in bytes.
     pub(crate) fn bytes(&self) -> usize {
         let length = |bytes: Option<&[u8]>| bytes.map_or(0, <[u8]>::len);
-        // Two lengths of up to 5 bytes are before each header.
+        // Each header has two length prefixes of up to 5 bytes.
         let headers = self.headers.iter().map(|(name, value)| name.len() + length(*value) + 10);
         length(self.key) + length(self.value) + headers.sum::<usize>()
     }
@@ -76,7 +76,7 @@ impl Values {
             values.push(Type::RD_KAFKA_VTYPE_PARTITION, Value { i32_: partition });
         }
         if let Some(timestamp) = record.timestamp {
-            // The client takes 0 for the current time, which would move a record from 1970 into today's windows.
+            // The client treats 0 as the current time, which would move a record from 1970 into today's windows.
             values.push(Type::RD_KAFKA_VTYPE_TIMESTAMP, Value { i64_: if timestamp == 0 { 1 } else { timestamp } });
         }
         if let Some(headers) = headers {
@@ -96,7 +96,7 @@ fn memory(bytes: Option<&[u8]>) -> bindings::rd_kafka_vu_s__bindgen_ty_1__bindge
     bindings::rd_kafka_vu_s__bindgen_ty_1__bindgen_ty_1 { ptr, size }
 }
 
-/// Headers as librdkafka takes them.
+/// Headers in librdkafka's format.
 pub(super) struct HeaderList(NonNull<bindings::rd_kafka_headers_t>);
 
 impl HeaderList {
@@ -123,7 +123,7 @@ impl HeaderList {
         }
     }
 
-    /// The client has taken the list over.
+    /// Releases ownership, because the client has taken the list over.
     pub(super) fn taken(self) {
         std::mem::forget(self);
     }
@@ -131,7 +131,7 @@ impl HeaderList {
 
 impl Drop for HeaderList {
     fn drop(&mut self) {
-        // SAFETY: it was made in `of`, and nobody has taken it over.
+        // SAFETY: the list was created in `of`, and its ownership was not transferred.
         unsafe { bindings::rd_kafka_headers_destroy(self.0.as_ptr()) };
     }
 }

@@ -1,4 +1,4 @@
-//! Where things are: the partition of a key, and what a group has noted beside its positions.
+//! The partition of a key, and the metadata of a group's committed offsets.
 
 use std::ptr;
 use std::time::Duration;
@@ -10,16 +10,16 @@ use rdkafka::error::KafkaError;
 use super::offsets::Offsets;
 use super::write::milliseconds;
 
-/// The partition that producers choose for a key, ours and Java's.
+/// The partition that this runtime's producers and the Java producer choose for a key.
 pub(crate) fn partition_of(key: &[u8], count: i32) -> i32 {
     let nobody = ptr::null_mut();
-    // SAFETY: it reads the key and nothing else.
+    // SAFETY: the call reads only the key.
     unsafe {
         bindings::rd_kafka_msg_partitioner_murmur2(ptr::null(), key.as_ptr().cast(), key.len(), count, nobody, nobody)
     }
 }
 
-/// What whoever has committed these partitions last has noted; none where nobody has. Blocks.
+/// The metadata of the last commit in each partition; `None` for a partition without a commit. Blocks.
 pub(crate) fn notes<C: ConsumerContext>(
     consumer: &BaseConsumer<C>,
     partitions: &[(&str, i32)],
@@ -42,7 +42,7 @@ mod tests {
 
     #[test]
     fn a_key_has_the_partition_that_java_gives_it() {
-        // As `Utils.murmur2` of Kafka's client has it.
+        // The expected values are those of the Java client's `Utils.murmur2`.
         assert_eq!(["tea", "rice", "foobar"].map(|key| partition_of(key.as_bytes(), 12)), [2, 5, 6]);
     }
 }

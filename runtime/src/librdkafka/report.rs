@@ -1,4 +1,4 @@
-//! What a client says of the records that it has taken: many at a time, each with the receipt that was given with it.
+//! Batched delivery reports, each with the receipt that was passed with its record.
 
 use std::ffi::c_void;
 use std::marker::PhantomData;
@@ -13,19 +13,19 @@ use rdkafka::types::RDKafkaRespErr;
 use super::headers::{Header, Headers};
 use super::outgoing::{Compaction, Outgoing};
 
-/// What comes back with the report of a record.
+/// A value that is passed with a record and returned with its delivery report.
 #[derive(Debug)]
 pub(crate) enum Receipt<T> {
-    /// Nobody waits for this record alone.
+    /// The record is not awaited individually.
     None,
-    /// A number, of which the highest bit is lost.
+    /// A number, whose highest bit is lost.
     Number(usize),
-    /// Whatever somebody waits with.
+    /// The channel of a waiting sender.
     Ticket(Box<T>),
 }
 
 impl<T> Receipt<T> {
-    /// Tickets are pointers, which are even; numbers are made odd.
+    /// Encodes the receipt as a pointer. Tickets are aligned, and therefore even; numbers are tagged as odd.
     pub(super) fn into_opaque(self) -> *mut c_void {
         const { assert!(align_of::<T>() > 1, "the lowest bit of a pointer to a ticket is free") };
         match self {
@@ -37,18 +37,18 @@ impl<T> Receipt<T> {
 
     /// # Safety
     ///
-    /// `opaque` must be of [`into_opaque`](Self::into_opaque), and each is taken back once.
+    /// `opaque` must come from [`into_opaque`](Self::into_opaque), and each value must be converted back once.
     pub(super) unsafe fn from_opaque(opaque: *mut c_void) -> Self {
         match opaque.addr() {
             0 => Self::None,
             number if number & 1 == 1 => Self::Number(number >> 1),
-            // SAFETY: the caller's promise, and neither of the other two.
+            // SAFETY: guaranteed by the caller, and the value is neither null nor a number.
             _ => Self::Ticket(unsafe { Box::from_raw(opaque.cast()) }),
         }
     }
 }
 
-/// The reports of one batch or more. Each has to be taken: dropping this takes the rest.
+/// The delivery reports of one or more batches. Every report must be consumed, so dropping this consumes the rest.
 pub(crate) struct Reports<'a, T> {
     event: *mut rd_kafka_event_t,
     topics: &'a [NonNull<rd_kafka_topic_t>],
@@ -58,7 +58,7 @@ pub(crate) struct Reports<'a, T> {
 impl<'a, T> Reports<'a, T> {
     /// # Safety
     ///
-    /// `event` must be one about records, and alive for `'a`.
+    /// `event` must be a delivery report event, and alive for `'a`.
     pub(super) unsafe fn of(event: *mut rd_kafka_event_t, topics: &'a [NonNull<rd_kafka_topic_t>]) -> Self {
         Self { event, topics, tickets: PhantomData }
     }
@@ -68,7 +68,7 @@ impl<'a, T> Iterator for Reports<'a, T> {
     type Item = (Report<'a>, Receipt<T>);
 
     fn next(&mut self) -> Option<Self::Item> {
-        // SAFETY: the event is alive for `'a`, and gives each message once.
+        // SAFETY: the event is alive for `'a`, and yields each message once.
         unsafe {
             let message = NonNull::new(bindings::rd_kafka_event_message_next(self.event).cast_mut())?;
             let timestamp = timestamp_if_failed(message.as_ptr());
@@ -80,14 +80,14 @@ impl<'a, T> Iterator for Reports<'a, T> {
     }
 }
 
-/// The timestamp of a record that was not written. librdkafka tells it only of a message without an error.
+/// The timestamp of a failed record. librdkafka returns a timestamp only for a message without an error.
 ///
 /// # Safety
 ///
 /// `message` must be alive, and nothing else may refer to it.
 unsafe fn timestamp_if_failed(message: *mut rd_kafka_message_t) -> Option<i64> {
     let mut kind = bindings::rd_kafka_timestamp_type_t::RD_KAFKA_TIMESTAMP_NOT_AVAILABLE;
-    // SAFETY: the caller's promise; `err` is a public field, and has its value again afterwards.
+    // SAFETY: guaranteed by the caller; `err` is a public field, and is restored afterwards.
     unsafe {
         let error = (*message).err;
         if error == RDKafkaRespErr::RD_KAFKA_RESP_ERR_NO_ERROR {
@@ -106,18 +106,18 @@ impl<T> Drop for Reports<'_, T> {
     }
 }
 
-/// What became of one record.
+/// The delivery report of one record.
 #[derive(Clone, Copy)]
 pub(crate) struct Report<'a> {
-    /// The number of its topic.
+    /// The index of its topic.
     pub(crate) topic: usize,
-    /// Known if it was not written.
+    /// Known only if the delivery failed.
     timestamp: Option<i64>,
     message: &'a rd_kafka_message_t,
 }
 
 impl<'a> Report<'a> {
-    /// Its partition and offset, or why it has none.
+    /// The record's partition and offset, or the error.
     pub(crate) fn outcome(self) -> Result<(i32, i64), RDKafkaErrorCode> {
         match RDKafkaErrorCode::from(self.message.err) {
             RDKafkaErrorCode::NoError => Ok((self.message.partition, self.message.offset)),
@@ -127,11 +127,11 @@ impl<'a> Report<'a> {
 
     /// The headers of the record, for [`record`](Self::record).
     pub(crate) fn headers(self) -> Vec<Header<'a>> {
-        // SAFETY: the message is alive for `'a`, and only the thread that polls sees it.
+        // SAFETY: the message is alive for `'a`, and only the polling thread sees it.
         unsafe { Headers::of(self.message) }.iter().collect()
     }
 
-    /// The record itself, to be written once more into the same partition.
+    /// The record itself, for resending to the same partition.
     pub(crate) fn record<'h>(self, headers: &'h [Header<'h>]) -> Outgoing<'h>
     where
         'a: 'h,

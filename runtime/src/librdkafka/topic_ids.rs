@@ -1,4 +1,4 @@
-//! Asks a cluster what it knows topics by.
+//! Fetches topic ids.
 
 use std::collections::HashMap;
 use std::ffi::{CStr, CString};
@@ -11,14 +11,14 @@ use rdkafka::types::RDKafkaRespErr;
 
 use super::write::milliseconds;
 
-/// What a cluster knows a topic by. One that was deleted and recreated has the same name and another id. Brokers
-/// older than Kafka 2.8 report zero for every topic.
+/// The id of a topic. A recreated topic has the same name and a new id. Brokers older than Kafka 2.8 report zero for
+/// every topic.
 pub(crate) type TopicId = (i64, i64);
 
-/// Asks for the ids of topics without waiting for the answer.
+/// Requests topic ids asynchronously.
 pub(crate) struct TopicIds<'a, C: ClientContext> {
     client: &'a Client<C>,
-    /// Where answers arrive; destroyed with this value, which the client outlives.
+    /// The response queue. It is destroyed with this value, which the client outlives.
     answers: *mut bindings::rd_kafka_queue_t,
 }
 
@@ -29,12 +29,13 @@ impl<'a, C: ClientContext> TopicIds<'a, C> {
         Self { client, answers }
     }
 
-    /// Sends the question.
+    /// Sends a request.
     pub(crate) fn ask(&self, topics: &[&str]) {
-        // Names of topics hold no zero byte; Kafka would not take them.
+        // Kafka does not allow a zero byte in a topic name.
         let names: Vec<CString> = topics.iter().filter_map(|topic| CString::new(*topic).ok()).collect();
         let mut pointers: Vec<_> = names.iter().map(|name| name.as_ptr()).collect();
-        // SAFETY: the collection copies the names, the request copies the collection, and null stands for the defaults.
+        // SAFETY: the collection copies the names, the request copies the collection, and null selects the default
+        // options.
         unsafe {
             let collection = bindings::rd_kafka_TopicCollection_of_topic_names(pointers.as_mut_ptr(), pointers.len());
             bindings::rd_kafka_DescribeTopics(self.client.native_ptr(), collection, ptr::null(), self.answers);
@@ -42,16 +43,16 @@ impl<'a, C: ClientContext> TopicIds<'a, C> {
         }
     }
 
-    /// The answer, if it arrives within `timeout`: the id of each topic, or none if the topic does not exist. Topics that the cluster
-    /// could not describe are omitted.
+    /// The response, if it arrives within `timeout`: the id of each topic, or `None` if the topic does not exist.
+    /// Topics that the cluster could not describe are omitted.
     pub(crate) fn answer(&self, timeout: Duration) -> Option<HashMap<String, Option<TopicId>>> {
-        // SAFETY: the queue lives as long as `self`; null means that nothing is in it.
+        // SAFETY: the queue lives as long as `self`; null means that it is empty.
         let event = unsafe { bindings::rd_kafka_queue_poll(self.answers, milliseconds(timeout)) };
         if event.is_null() {
             return None;
         }
-        // SAFETY: what is read here belongs to the event, which is destroyed after everything was copied out of it. An event
-        // of another type, or of a failure, has no result or no topics.
+        // SAFETY: all data read here belongs to the event, which is destroyed after the data is copied. An event of
+        // another type, or for a failure, has no result or no topics.
         unsafe {
             let result = bindings::rd_kafka_event_DescribeTopics_result(event);
             let mut topics = HashMap::new();
@@ -76,9 +77,9 @@ impl<'a, C: ClientContext> TopicIds<'a, C> {
 
 /// # Safety
 ///
-/// `topic` must be of a result that is alive.
+/// `topic` must belong to a result that is alive.
 unsafe fn id(topic: *const bindings::rd_kafka_TopicDescription_t) -> Option<(String, Option<TopicId>)> {
-    // SAFETY: the caller's promise; the name and the id belong to the topic.
+    // SAFETY: guaranteed by the caller; the name and the id belong to the topic.
     unsafe {
         let name = CStr::from_ptr(bindings::rd_kafka_TopicDescription_name(topic)).to_string_lossy().into_owned();
         match bindings::rd_kafka_error_code(bindings::rd_kafka_TopicDescription_error(topic)) {
@@ -94,7 +95,7 @@ unsafe fn id(topic: *const bindings::rd_kafka_TopicDescription_t) -> Option<(Str
 
 impl<C: ClientContext> Drop for TopicIds<'_, C> {
     fn drop(&mut self) {
-        // SAFETY: it was made in `new`, is destroyed once, and the client still lives.
+        // SAFETY: the queue was created in `new`, is destroyed once, and the client is still alive.
         unsafe { bindings::rd_kafka_queue_destroy(self.answers) };
     }
 }

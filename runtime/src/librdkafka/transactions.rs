@@ -1,4 +1,4 @@
-//! Transactions of a writer, with the offsets of a consumer in them.
+//! The transactions of a writer, which include a consumer's offsets.
 
 use std::ffi::CStr;
 use std::fmt;
@@ -11,45 +11,46 @@ use rdkafka::consumer::{BaseConsumer, Consumer as _, ConsumerContext};
 use super::offsets::Offsets;
 use super::write::{Writer, WriterContext, milliseconds};
 
-/// Who a consumer is in its group at the moment: brokers refuse the offsets of one that is not in it any more.
+/// A consumer's current member id and generation. Brokers refuse the offsets of a consumer that has left its group.
 pub(crate) struct GroupMetadata(NonNull<rd_kafka_consumer_group_metadata_t>);
 
 impl GroupMetadata {
-    /// None while the consumer is no member: brokers take the offsets of a transaction that names nobody, whoever has the
-    /// partitions by then.
+    /// Returns `None` while the consumer is not a member. Brokers accept transactional offsets without a member id
+    /// regardless of who owns the partitions.
     pub(crate) fn of<C: ConsumerContext>(consumer: &BaseConsumer<C>) -> Option<Self> {
-        // SAFETY: the consumer is alive; what is returned is ours.
+        // SAFETY: the consumer is alive; we own the returned object.
         let metadata = unsafe { bindings::rd_kafka_consumer_group_metadata(consumer.client().native_ptr()) };
         NonNull::new(metadata).map(Self).filter(Self::names_a_member)
     }
 
-    /// Of a group whose positions are committed by somebody who never joins it: brokers take them while it has no members.
+    /// The metadata for committing offsets without joining the group. Brokers accept them while the group has no
+    /// members.
     #[cfg(feature = "outbox")]
     pub(crate) fn without_members(group: &str) -> Self {
-        // Names of groups hold no zero byte; Kafka would not take them.
+        // Kafka does not allow a zero byte in a group id.
         let group = std::ffi::CString::new(group).unwrap_or_default();
-        // SAFETY: the name is copied; what is returned is ours.
+        // SAFETY: the name is copied; we own the returned object.
         let metadata = unsafe { bindings::rd_kafka_consumer_group_metadata_new(group.as_ptr()) };
-        Self(NonNull::new(metadata).expect("librdkafka ends the process when there is no memory"))
+        Self(NonNull::new(metadata).expect("librdkafka aborts when it is out of memory"))
     }
 
-    /// That of a member of a model.
+    /// The metadata of a simulated member.
     #[cfg(test)]
     pub(crate) fn of_member(member: &str, generation: i32) -> Self {
         let [group, member] = ["group", member].map(|text| std::ffi::CString::new(text).expect("it has no zero byte"));
-        // SAFETY: the texts are copied; what is returned is ours.
+        // SAFETY: the strings are copied; we own the returned object.
         let metadata = unsafe {
             let (group, member) = (group.as_ptr(), member.as_ptr());
             bindings::rd_kafka_consumer_group_metadata_new_with_genid(group, generation, member, std::ptr::null())
         };
-        Self(NonNull::new(metadata).expect("librdkafka ends the process when there is no memory"))
+        Self(NonNull::new(metadata).expect("librdkafka aborts when it is out of memory"))
     }
 
-    /// Who it names, and the generation of the group in which that was a member.
+    /// The member id and the generation.
     #[cfg(test)]
     pub(crate) fn member(&self) -> (String, i32) {
         let metadata = self.0.as_ptr();
-        // SAFETY: the metadata is alive, and what `of_member` has made has a member id.
+        // SAFETY: the metadata is alive, and metadata created by `of_member` has a member id.
         unsafe {
             let member = CStr::from_ptr(bindings::rd_kafka_consumer_group_metadata_member_id(metadata));
             let generation = bindings::rd_kafka_consumer_group_metadata_generation_id(metadata);
@@ -59,7 +60,7 @@ impl GroupMetadata {
 
     fn names_a_member(&self) -> bool {
         let metadata = self.0.as_ptr();
-        // SAFETY: the metadata is alive, and its member id is a text or null.
+        // SAFETY: the metadata is alive, and its member id is a C string or null.
         unsafe {
             let member = bindings::rd_kafka_consumer_group_metadata_member_id(metadata);
             let has_id = !member.is_null() && !CStr::from_ptr(member).is_empty();
@@ -70,18 +71,18 @@ impl GroupMetadata {
 
 impl Drop for GroupMetadata {
     fn drop(&mut self) {
-        // SAFETY: it was got in `of` and is given back once.
+        // SAFETY: the metadata was acquired by a constructor and is released once.
         unsafe { bindings::rd_kafka_consumer_group_metadata_destroy(self.0.as_ptr()) };
     }
 }
 
-/// Why a step of a transaction was not done, and what follows from that.
+/// The error of a transactional call.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct TransactionError {
     pub(crate) reason: String,
-    /// The client can do nothing any more.
+    /// The client is permanently unusable.
     pub(crate) is_fatal: bool,
-    /// The same step can be done again.
+    /// The call can be retried.
     pub(crate) is_retryable: bool,
 }
 
@@ -92,7 +93,7 @@ impl fmt::Display for TransactionError {
 }
 
 impl<C: WriterContext> Writer<C> {
-    /// Ends what an earlier process with the same transactional id has left open, and keeps it from going on.
+    /// Fences any earlier process with the same transactional id, and ends its open transaction.
     pub(crate) fn init_transactions(&self, timeout: Duration) -> Result<(), TransactionError> {
         // SAFETY: the client is alive.
         outcome(unsafe { bindings::rd_kafka_init_transactions(self.client().native_ptr(), milliseconds(timeout)) })
@@ -103,7 +104,7 @@ impl<C: WriterContext> Writer<C> {
         outcome(unsafe { bindings::rd_kafka_begin_transaction(self.client().native_ptr()) })
     }
 
-    /// Adds the offsets up to which a consumer has handled its partitions, each with a note.
+    /// Adds a consumer's offsets to the transaction, each with the same metadata.
     pub(crate) fn send_offsets(
         &self,
         offsets: &[(&str, i32, i64)],
@@ -132,7 +133,7 @@ fn outcome(error: *mut rd_kafka_error_t) -> Result<(), TransactionError> {
     if error.is_null() {
         return Ok(());
     }
-    // SAFETY: the error is ours and alive until it is destroyed here; its text is copied before.
+    // SAFETY: we own the error, which is alive until it is destroyed here; its message is copied first.
     unsafe {
         let told = TransactionError {
             reason: CStr::from_ptr(bindings::rd_kafka_error_string(error)).to_string_lossy().into_owned(),

@@ -1,7 +1,7 @@
-//! A client that writes records, and is told of their fate many at a time.
+//! A producer with batched delivery reports.
 //!
-//! The Rust client wants the name of the topic as a new C string for each record, and counts references for each
-//! acknowledgement. Here a topic is looked up once, and the reports of a whole batch are one call.
+//! The Rust client allocates the topic name as a C string for each record, and updates a reference count for each
+//! acknowledgement. Here a topic is looked up once, and the reports of a whole batch arrive in one call.
 
 use std::ffi::{CStr, CString};
 use std::fmt;
@@ -18,26 +18,26 @@ use rdkafka::types::RDKafkaType;
 use super::outgoing::{HeaderList, Outgoing, Values};
 use super::report::{Receipt, Reports};
 
-/// How long records that are given up may take to say so when a client goes.
+/// How long a dropped client waits for the delivery reports of purged records.
 const PURGE: Duration = Duration::from_millis(500);
 
-/// A record that the client did not take, with its receipt.
+/// A record that the client did not accept, with its receipt.
 #[derive(Debug)]
 pub(crate) struct Refused<T> {
     pub(crate) code: RDKafkaErrorCode,
     pub(crate) receipt: Receipt<T>,
 }
 
-/// What a writer tells: all that any client does, and what became of records.
+/// The callbacks of a writer: those of any client, and delivery reports.
 pub(crate) trait WriterContext: ClientContext {
-    /// What records that somebody waits for carry.
+    /// The value that accompanies an awaited record.
     type Ticket: Send;
 
-    /// Called on the thread that polls.
+    /// Receives delivery reports, on the polling thread.
     fn settled(&self, reports: Reports<'_, Self::Ticket>);
 }
 
-/// A client that writes to a few topics.
+/// A producer for a fixed set of topics.
 pub(crate) struct Writer<C: WriterContext> {
     topics: Vec<NonNull<rd_kafka_topic_t>>,
     queue: NonNull<rd_kafka_queue_t>,
@@ -53,10 +53,10 @@ impl<C: WriterContext> Writer<C> {
     pub(crate) fn connect(config: &ClientConfig, topics: &[&str], context: C) -> KafkaResult<Self> {
         let native = config.create_native_config()?;
         let events = bindings::RD_KAFKA_EVENT_DR | bindings::RD_KAFKA_EVENT_STATS | bindings::RD_KAFKA_EVENT_ERROR;
-        // SAFETY: the configuration is alive; the client that is made of it takes it over.
+        // SAFETY: the configuration is alive; the client that is created from it takes ownership.
         unsafe { bindings::rd_kafka_conf_set_events(native.ptr(), events) };
         let client = Client::new(config, native, RDKafkaType::RD_KAFKA_PRODUCER, context)?;
-        // SAFETY: the client is alive; its main queue always exists, and is given back in `drop`.
+        // SAFETY: the client is alive; its main queue always exists, and is released in `drop`.
         let queue = unsafe { NonNull::new_unchecked(bindings::rd_kafka_queue_get_main(client.native_ptr())) };
         let mut writer = Self { topics: Vec::with_capacity(topics.len()), queue, client };
         for topic in topics {
@@ -66,14 +66,14 @@ impl<C: WriterContext> Writer<C> {
     }
 
     fn open(&self, topic: &str) -> KafkaResult<NonNull<rd_kafka_topic_t>> {
-        let refused = || KafkaError::ClientCreation(format!("`{topic}` cannot be the name of a topic"));
+        let refused = || KafkaError::ClientCreation(format!("`{topic}` is not a valid topic name"));
         let name = CString::new(topic).map_err(|_| refused())?;
-        // SAFETY: the client is alive, copies the name, and takes its own settings where there are none.
+        // SAFETY: the client is alive, copies the name, and uses its default topic configuration for null.
         let opened = unsafe { bindings::rd_kafka_topic_new(self.client.native_ptr(), name.as_ptr(), ptr::null_mut()) };
         NonNull::new(opened).ok_or_else(refused)
     }
 
-    /// The client itself, for questions to the cluster.
+    /// The underlying client, for metadata requests.
     pub(crate) fn client(&self) -> &Client<C> {
         &self.client
     }
@@ -90,8 +90,8 @@ impl<C: WriterContext> Writer<C> {
         let headers = HeaderList::of(record.headers);
         let opaque = receipt.into_opaque();
         let values = Values::of(topic.as_ptr(), record, headers.as_ref(), opaque);
-        // SAFETY: topic, key, value and headers are alive during the call, which copies the bytes; it takes the headers over
-        // if, and only if, it takes the record.
+        // SAFETY: topic, key, value and headers are alive during the call, which copies the bytes; it takes ownership
+        // of the headers if, and only if, it accepts the record.
         let code = unsafe {
             let error = bindings::rd_kafka_produceva(self.client.native_ptr(), values.list.as_ptr(), values.count);
             let code = bindings::rd_kafka_error_code(error);
@@ -104,13 +104,13 @@ impl<C: WriterContext> Writer<C> {
             }
             return Ok(());
         }
-        // SAFETY: the opaque was made above, and the client did not take it.
+        // SAFETY: the opaque pointer was created above, and the client did not take it.
         Err(Refused { code, receipt: unsafe { Receipt::from_opaque(opaque) } })
     }
 
     /// Waits for the next event of the client and hands it to the context.
     pub(crate) fn poll(&self, timeout: Duration) {
-        // SAFETY: the queue is alive; the event is ours, and is destroyed after everybody has read it.
+        // SAFETY: the queue is alive; we own the event, and destroy it after all callbacks have read it.
         unsafe {
             let event = bindings::rd_kafka_queue_poll(self.queue.as_ptr(), milliseconds(timeout));
             if !event.is_null() {
@@ -122,9 +122,9 @@ impl<C: WriterContext> Writer<C> {
 
     /// # Safety
     ///
-    /// `event` must be alive and of this client.
+    /// `event` must be alive and belong to this client.
     unsafe fn tell(&self, event: *mut rd_kafka_event_t) {
-        // SAFETY: the caller's promise; each type of event has what is read of it.
+        // SAFETY: guaranteed by the caller; each event type has the fields that are read from it.
         unsafe {
             match bindings::rd_kafka_event_type(event) {
                 bindings::RD_KAFKA_EVENT_DR => {
@@ -150,14 +150,14 @@ impl<C: WriterContext> Writer<C> {
         }
     }
 
-    /// Makes a [`poll`](Self::poll) that waits return.
+    /// Interrupts a blocked [`poll`](Self::poll).
     pub(crate) fn wake(&self) {
         // SAFETY: the queue is alive.
         unsafe { bindings::rd_kafka_queue_yield(self.queue.as_ptr()) };
     }
 
-    /// Sends what is queued at once, and waits until everything was reported; somebody else has to poll. Says how many
-    /// records are left.
+    /// Sends the queued records immediately, and waits for all delivery reports. Another thread must poll. Returns the
+    /// number of records still in flight.
     pub(crate) fn flush(&self, timeout: Duration) -> usize {
         // SAFETY: the client is alive.
         let outcome = unsafe { bindings::rd_kafka_flush(self.client.native_ptr(), milliseconds(timeout)) };
@@ -179,9 +179,9 @@ impl<C: WriterContext> fmt::Debug for Writer<C> {
 }
 
 impl<C: WriterContext> Drop for Writer<C> {
-    /// Gives up what was not sent, so that everybody who waits for a record is told.
+    /// Purges unsent records, so that every waiting sender gets a result.
     fn drop(&mut self) {
-        // SAFETY: the client is alive until after this.
+        // SAFETY: the client is alive until after this method.
         unsafe {
             let all = bindings::RD_KAFKA_PURGE_F_QUEUE | bindings::RD_KAFKA_PURGE_F_INFLIGHT;
             bindings::rd_kafka_purge(self.client.native_ptr(), all);
@@ -190,7 +190,7 @@ impl<C: WriterContext> Drop for Writer<C> {
         while self.in_flight() > 0 && Instant::now() < deadline {
             self.poll(Duration::from_millis(10));
         }
-        // SAFETY: both were got in `connect`, and are given back once.
+        // SAFETY: the topics and the queue were acquired in `connect`, and are released once.
         unsafe {
             self.topics.drain(..).for_each(|topic| bindings::rd_kafka_topic_destroy(topic.as_ptr()));
             bindings::rd_kafka_queue_destroy(self.queue.as_ptr());
@@ -202,7 +202,7 @@ pub(super) fn milliseconds(time: Duration) -> i32 {
     i32::try_from(time.as_millis()).unwrap_or(i32::MAX)
 }
 
-/// The levels of syslog.
+/// Converts a syslog level.
 fn log_level(level: i32) -> RDKafkaLogLevel {
     match level {
         0 => RDKafkaLogLevel::Emerg,

@@ -1,7 +1,7 @@
-//! Counts what a run of consumed records has sent, until all of it is acknowledged.
+//! Tracks the output of a batch of input records until all of it is acknowledged.
 //!
-//! Sending costs no lock and no shared counter: a [`AckTracker`] counts for itself, and publishes the sum when the run ends.
-//! Acknowledgements are subtracted many at a time.
+//! Sending takes no lock and touches no shared counter: an [`AckTracker`] counts locally, and publishes the total when
+//! its batch closes. Acknowledgements are subtracted in bulk.
 
 use std::collections::HashMap;
 use std::fmt;
@@ -15,34 +15,34 @@ use super::buffer::RecordBuffer;
 use crate::librdkafka::Outgoing;
 use crate::record::error::SendError;
 
-/// How many bits of a receipt say which record of the run it is for; the others are the number of the tally.
+/// The number of low bits in a receipt that hold the input record's index. The other bits hold the tracker's id.
 const PLACE_BITS: u32 = 10;
-/// How many records a run may have.
+/// The maximum number of input records that a tracker can distinguish.
 pub(crate) const MAX_RECORDS: usize = 1 << PLACE_BITS;
 
 /// Called once everything that a tracker has counted is committed.
 pub(crate) type CommitCallback = Box<dyn FnOnce() + Send + Sync>;
 
-/// All tallies that something was sent for.
+/// The trackers that have sent at least one record.
 #[derive(Debug, Default)]
 pub(crate) struct AckRegistry {
     open: RwLock<HashMap<usize, Arc<AckCount>>>,
     last: AtomicUsize,
 }
 
-/// What the sender and the thread with the acknowledgements share.
+/// The state that the sender shares with the delivery report thread.
 #[derive(Debug)]
 struct AckCount {
-    /// What was sent less what was acknowledged; below 0 while the former is not published.
+    /// Records sent minus records acknowledged. It can be negative until the sender publishes its count.
     outstanding: AtomicI64,
     refused: Mutex<Vec<(usize, SendError)>>,
-    /// Whom to wake when nothing is outstanding.
+    /// Notified when no record is outstanding.
     settled: Arc<Notify>,
 }
 
 impl AckRegistry {
     fn open(&self, settled: &Arc<Notify>) -> (usize, Arc<AckCount>) {
-        // Numbers come round again after so long that no tally is still open then.
+        // Ids wrap around only long after their previous trackers have closed.
         let number = self.last.fetch_add(1, Ordering::Relaxed) & (usize::MAX >> (PLACE_BITS + 1));
         let count =
             AckCount { outstanding: AtomicI64::new(0), refused: Mutex::default(), settled: Arc::clone(settled) };
@@ -56,7 +56,7 @@ impl AckRegistry {
     }
 }
 
-/// Gathers acknowledgements, and subtracts those of one tally together.
+/// Collects acknowledgements, and subtracts consecutive ones of the same tracker together.
 pub(crate) struct AckBatch<'a> {
     ack_registry: &'a AckRegistry,
     number: usize,
@@ -68,7 +68,7 @@ impl<'a> AckBatch<'a> {
         Self { ack_registry, number: 0, acknowledged: 0 }
     }
 
-    /// The record with this receipt has its fate.
+    /// Records the delivery result of the record with this receipt.
     pub(crate) fn settle(&mut self, receipt: usize, outcome: Result<(), SendError>) {
         let number = receipt >> PLACE_BITS;
         if number != self.number {
@@ -87,7 +87,7 @@ impl<'a> AckBatch<'a> {
     fn publish(&mut self) {
         let acknowledged = std::mem::take(&mut self.acknowledged);
         if acknowledged > 0
-            // Nobody waits any more for a tally that is gone.
+            // The tracker may have been dropped.
             && let Some(count) = self.ack_registry.get(self.number)
             && count.outstanding.fetch_sub(acknowledged, Ordering::AcqRel) == acknowledged
         {
@@ -102,15 +102,15 @@ impl Drop for AckBatch<'_> {
     }
 }
 
-/// What one run of records has sent. It is open from the first record that is sent.
+/// Tracks the output of one batch of input records. It is open once the first record is sent.
 pub(crate) struct AckTracker {
     settled: Arc<Notify>,
     place: usize,
     open: Option<OpenTracker>,
-    /// What waits for a transaction.
+    /// The records that wait for a transaction.
     kept: RecordBuffer,
     pub(crate) broadcasts: Vec<Broadcast>,
-    /// What callers are told when everything is committed.
+    /// Callbacks that send replies after the commit.
     on_commit: Vec<CommitCallback>,
 }
 
@@ -122,7 +122,7 @@ struct OpenTracker {
 }
 
 impl AckTracker {
-    /// Begins a run. `settled` is rung when all that it has sent has its fate.
+    /// Starts tracking a batch. `settled` is notified when all of its output is acknowledged or has failed.
     pub(crate) fn new(settled: &Arc<Notify>) -> Self {
         Self {
             settled: Arc::clone(settled),
@@ -134,12 +134,12 @@ impl AckTracker {
         }
     }
 
-    /// What is sent from here on is for the record at `place` of the run, below [`MAX_RECORDS`].
+    /// Attributes subsequent output to the input record at this index, which is below [`MAX_RECORDS`].
     pub(crate) fn at(&mut self, place: usize) {
         self.place = place;
     }
 
-    /// Counts one record, and gives its receipt.
+    /// Counts one record, and returns its receipt.
     pub(crate) fn count(&mut self, ack_registry: &Arc<AckRegistry>) -> usize {
         let open = self.open.get_or_insert_with(|| {
             let (number, count) = ack_registry.open(&self.settled);
@@ -149,27 +149,27 @@ impl AckTracker {
         (open.number << PLACE_BITS) | self.place
     }
 
-    /// Keeps a record for a transaction.
+    /// Buffers a record for a transaction.
     pub(crate) fn keep(&mut self, record: &Outgoing<'_>) {
         self.kept.push(self.place, record);
     }
 
-    /// Whether a record that is kept may stand for several, which follow from others than that at its place.
+    /// Whether a buffered record may combine the output of several input records.
     pub(crate) fn joins(&self) -> bool {
         self.kept.joins()
     }
 
-    /// How many records are kept for a transaction.
+    /// The number of records that are buffered for a transaction.
     pub(crate) fn kept(&self) -> usize {
         self.kept.len()
     }
 
-    /// Marks how far what is kept can be taken back from now on.
+    /// Sets the savepoint to which the buffer can be rolled back.
     pub(crate) fn mark(&mut self) -> usize {
         self.kept.mark()
     }
 
-    /// Forgets what was kept after the last mark.
+    /// Discards the records that were buffered after the last savepoint.
     pub(crate) fn keep_only(&mut self, first: usize) {
         self.kept.truncate(first);
     }
@@ -178,22 +178,22 @@ impl AckTracker {
         std::mem::take(&mut self.kept)
     }
 
-    /// Keeps an answer until everything is committed.
+    /// Registers a callback that runs after the commit.
     pub(crate) fn on_commit(&mut self, callback: CommitCallback) {
         self.on_commit.push(callback);
     }
 
-    /// Whether somebody waits for the commit.
+    /// Whether a caller is waiting for the commit.
     pub(crate) fn is_awaited(&self) -> bool {
         !self.on_commit.is_empty()
     }
 
-    /// Everything is committed.
+    /// Runs the callbacks. Called once all output is committed.
     pub(crate) fn run_commit_callbacks(&mut self) {
         self.on_commit.drain(..).for_each(|callback| callback());
     }
 
-    /// The record that was counted last was not taken.
+    /// Removes the last record from the count, because the client did not accept it.
     pub(crate) fn take_back(&mut self) {
         if let Some(open) = &mut self.open {
             open.unpublished -= 1;
@@ -205,19 +205,19 @@ impl AckTracker {
         self.open.is_some()
     }
 
-    /// The run is over: all that was sent is known.
+    /// Publishes the count. The batch sends no more records.
     pub(crate) fn close(&mut self) {
         if let Some(open) = &mut self.open {
             open.count.outstanding.fetch_add(std::mem::take(&mut open.unpublished), Ordering::AcqRel);
         }
     }
 
-    /// Whether everything has its fate. To be asked once the tally is closed.
+    /// Whether all output is acknowledged or has failed. Valid only after [`close`](Self::close).
     pub(crate) fn is_settled(&self) -> bool {
         self.open.as_ref().is_none_or(|open| open.count.outstanding.load(Ordering::Acquire) == 0)
     }
 
-    /// The records of the run of which something was not written, each once with the first reason, in order.
+    /// The indexes of the input records whose output has failed, in order, each with its first error.
     pub(crate) fn refused(&self) -> Vec<(usize, SendError)> {
         let Some(open) = &self.open else { return Vec::new() };
         let mut refused = std::mem::take(&mut *open.count.refused.lock().unwrap_or_else(PoisonError::into_inner));
@@ -229,7 +229,7 @@ impl AckTracker {
 
 impl fmt::Debug for AckTracker {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Tally").field("is_settled", &self.is_settled()).finish_non_exhaustive()
+        f.debug_struct("AckTracker").field("is_settled", &self.is_settled()).finish_non_exhaustive()
     }
 }
 

@@ -1,6 +1,6 @@
-//! Transactions that are written one at a time by whoever waits for them: each whole, or not at all.
+//! Synchronous transactions, which the caller writes and commits one at a time.
 //!
-//! A running service has its own way, which handles records meanwhile: `transactions`.
+//! Consumers and processors use `engine::transactions` instead, which commits while records are processed.
 
 use std::time::{Duration, Instant};
 
@@ -11,27 +11,27 @@ use super::transactor::Transactor;
 use crate::librdkafka::{GroupMetadata, Outgoing, TransactionError};
 use crate::record::error::SendError;
 
-/// How long one step may take before it is done again.
+/// The timeout of one attempt at a transactional call.
 const STEP: Duration = Duration::from_secs(5);
-/// For how long it is.
+/// How long a transactional call is retried.
 const PATIENCE: Duration = Duration::from_secs(60);
-/// How long a full queue is given at a time.
+/// How long to wait for a full queue before the next attempt.
 const TICK: Duration = Duration::from_millis(10);
 
-/// Writes transactions. Everything blocks.
+/// Writes transactions. All methods block.
 pub(crate) struct TransactionWriter {
     producer: Producer,
 }
 
 impl TransactionWriter {
-    /// Ends what another process with the same transactional id has left open, and keeps it from writing.
+    /// Fences any earlier process with the same transactional id, and ends its open transaction.
     pub(crate) fn begin(producer: Producer) -> Result<Self, TransactionError> {
         let new = Self { producer };
         persist(|| new.writer().init(STEP))?;
         Ok(new)
     }
 
-    /// Begins with the next transaction.
+    /// Begins the next transaction.
     pub(crate) fn open(&self) -> Result<(), TransactionError> {
         self.writer().begin()
     }
@@ -47,13 +47,13 @@ impl TransactionWriter {
         Ok(())
     }
 
-    /// Waits until everything that was written has its fate.
+    /// Waits until all written records are acknowledged or have failed.
     pub(crate) fn flush(&self) -> Result<(), SendError> {
         while self.writer().flush(STEP) > 0 {}
         self.producer.shared.client.lost().take().map_or(Ok(()), |(_, error)| Err(error))
     }
 
-    /// Commits what was written together with positions of a group, which have a note beside them.
+    /// Commits the written records together with a group's offsets and their metadata.
     pub(crate) fn commit(
         &self,
         positions: &[(&str, i32, i64)],
@@ -64,7 +64,7 @@ impl TransactionWriter {
         persist(|| self.writer().commit(STEP))
     }
 
-    /// Takes back what was written.
+    /// Aborts the transaction.
     pub(crate) fn abort(&self) -> Result<(), TransactionError> {
         persist(|| self.writer().abort(STEP))?;
         self.producer.shared.client.lost().take();
@@ -72,16 +72,18 @@ impl TransactionWriter {
     }
 
     fn writer(&self) -> &dyn Transactor {
-        self.producer.shared.client.transactional().expect("it is on a cluster")
+        self.producer.shared.client.transactional().expect("the producer has a transactional client")
     }
 }
 
-/// Does a step until it is done, cannot be, or takes too long.
+/// Retries a call until it succeeds, fails permanently, or times out.
 fn persist(step: impl Fn() -> Result<(), TransactionError>) -> Result<(), TransactionError> {
     let began = Instant::now();
     loop {
         match step() {
-            Err(error) if error.is_retryable && began.elapsed() < PATIENCE => tracing::debug!("{error}; once more"),
+            Err(error) if error.is_retryable && began.elapsed() < PATIENCE => {
+                tracing::debug!("retrying a transactional call: {error}")
+            }
             outcome => return outcome,
         }
     }

@@ -24,7 +24,7 @@ pub(crate) enum BroadcastContent {
 }
 
 impl Broadcast {
-    /// The record for each partition. `topic` is the producer's number for the topic.
+    /// The record for each partition. `topic` is the producer's index for the topic.
     pub(crate) fn records<'a>(&'a self, topic: usize, headers: &'a [Header<'a>]) -> impl Iterator<Item = Outgoing<'a>> {
         let (key, value) = match &self.content {
             BroadcastContent::Header { .. } => (None, None),
@@ -44,14 +44,14 @@ impl Broadcast {
 }
 
 impl AckTracker {
-    /// Adds a control record to the transaction that commits this tally.
+    /// Adds a control record to the transaction that commits this tracker's records.
     pub(crate) fn broadcast(&mut self, broadcast: Broadcast) {
         self.broadcasts.push(broadcast);
     }
 }
 
 impl Producer {
-    /// Writes broadcasts after all other records of `tally`.
+    /// Writes broadcasts after all other records of `acks`.
     pub(crate) async fn broadcast(&self, broadcasts: Vec<Broadcast>, acks: &mut AckTracker) -> Result<(), SendError> {
         if self.shared.is_transactional {
             acks.broadcasts = broadcasts;

@@ -1,7 +1,7 @@
-//! Records that are kept until they are written together.
+//! Buffers records until they are written in one transaction.
 //!
-//! Of several updates of a key only the last one is written: nobody could read one of them alone. Subtotals of a key are joined
-//! to one as they come.
+//! Only the last update of each key is written, because a transaction becomes visible atomically. The partial
+//! aggregates of a key are combined as they arrive.
 
 use std::convert::Infallible;
 use std::hash::BuildHasher as _;
@@ -12,42 +12,43 @@ use hashbrown::{DefaultHashBuilder, HashTable};
 use super::Span;
 use crate::librdkafka::{CombineFn, Compaction, Header, Outgoing};
 
-/// Records as bytes, in one buffer.
+/// Encoded records in one contiguous buffer.
 #[derive(Debug, Default)]
 pub(crate) struct RecordBuffer {
     bytes: Vec<u8>,
     records: Vec<BufferedRecord>,
-    /// The last update of each key and its subtotal, by their places among the records.
+    /// The index in `records` of each key's last update or partial aggregate.
     updates: HashTable<usize>,
     hasher: DefaultHashBuilder,
     joined: CombinedRecords,
 }
 
-/// The records that stand for several.
+/// The state needed to combine partial aggregates.
 #[derive(Debug, Default)]
 struct CombinedRecords {
     has_any: bool,
-    /// What they were at the last mark, as far as they have changed since, by their places.
+    /// The undo log: the index and previous content of each record that has changed since the last savepoint.
     before: Vec<(usize, Content)>,
-    /// A value that is made of two.
+    /// A scratch buffer for the combined value.
     value: Vec<u8>,
 }
 
 #[derive(Debug)]
 struct BufferedRecord {
-    /// Which record of its run has led to it.
+    /// The index of the input record that produced it.
     place: usize,
     topic: usize,
     partition: Option<i32>,
     key: Span,
     content: Content,
-    /// Whether a later update of its key is there.
+    /// Whether the buffer has a later update of its key.
     is_superseded: bool,
-    /// What it is an update of: none where it is no update, and an update of nothing where it is the first.
+    /// The index of the update that it supersedes: `None` if it is not an update, `Some(None)` if it is the key's
+    /// first.
     update_of: Option<Option<usize>>,
 }
 
-/// What a record says of its key.
+/// The parts of a record that combining replaces.
 #[derive(Debug)]
 struct Content {
     timestamp: Option<i64>,
@@ -56,7 +57,7 @@ struct Content {
 }
 
 impl RecordBuffer {
-    /// Copies what the record at `place` has led to.
+    /// Copies an output record of the input record at this index.
     pub(crate) fn push(&mut self, place: usize, record: &Outgoing<'_>) {
         if let Compaction::IsJoined(join) = record.earlier
             && self.join(record, join)
@@ -66,7 +67,7 @@ impl RecordBuffer {
         let Outgoing { topic, partition, .. } = *record;
         let key = Span::copied(&mut self.bytes, record.key);
         let content = self.content(record, record.value);
-        // Without a key there is nothing that it could be the value of.
+        // A record without a key is never an update.
         let update_of =
             (!matches!(record.earlier, Compaction::Stays) && record.key.is_some()).then(|| self.supersede(topic, key));
         if let (Compaction::IsJoined(_), Some(Some(apart))) = (record.earlier, update_of) {
@@ -82,7 +83,8 @@ impl RecordBuffer {
         Content { timestamp: record.timestamp, value, headers }
     }
 
-    /// Lets the subtotal of a key stand for one more record, if it has one. It gets the headers of that, and the latest time.
+    /// Combines a record into its key's partial aggregate, if there is one. The result has the new record's headers and
+    /// the later timestamp.
     fn join(&mut self, record: &Outgoing<'_>, join: CombineFn) -> bool {
         self.joined.has_any = true;
         let Self { bytes, records, updates, hasher, joined } = self;
@@ -103,18 +105,18 @@ impl RecordBuffer {
         true
     }
 
-    /// Whether a record may stand for several.
+    /// Whether the buffer may contain combined records.
     pub(crate) fn joins(&self) -> bool {
         self.joined.has_any
     }
 
-    /// Marks how far it can be taken back from now on, by [`truncate`](Self::truncate).
+    /// Sets the savepoint for [`truncate`](Self::truncate).
     pub(crate) fn mark(&mut self) -> usize {
         self.joined.before.clear();
         self.records.len()
     }
 
-    /// Takes note that the next record is the update of a key. Gives the one before it.
+    /// Registers the next record as the latest update of a key. Returns the index of the previous update.
     fn supersede(&mut self, topic: usize, key: Span) -> Option<usize> {
         let Self { bytes, records, updates, hasher, .. } = self;
         let (new, subject) = (records.len(), (topic, key.of(bytes)));
@@ -131,7 +133,7 @@ impl RecordBuffer {
         Some(old)
     }
 
-    /// The last record is forgotten, and what it was an update of holds again.
+    /// Removes the last record, and restores the update that it superseded.
     fn revive(&mut self) {
         let Some(record) = self.records.pop() else { return };
         let Some(old) = record.update_of else { return };
@@ -150,7 +152,7 @@ impl RecordBuffer {
         self.records.len()
     }
 
-    /// Forgets all that came after the last [`mark`](Self::mark), which was this one.
+    /// Rolls back to the last savepoint. `first` is the value that [`mark`](Self::mark) returned.
     pub(crate) fn truncate(&mut self, first: usize) {
         while self.records.len() > first {
             self.revive();
@@ -161,7 +163,7 @@ impl RecordBuffer {
         self.records.truncate(first);
     }
 
-    /// Hands every record to `write` with the place of what has led to it, until that fails.
+    /// Calls `write` with each record and the index of its input record. Stops at the first error.
     pub(crate) fn each<E>(&self, mut write: impl FnMut(usize, &Outgoing<'_>) -> Result<(), E>) -> Result<(), E> {
         self.records.iter().filter(|record| !record.is_superseded).try_for_each(|record| {
             let bytes = |span: Span| span.of(&self.bytes);
@@ -181,7 +183,7 @@ impl RecordBuffer {
         })
     }
 
-    /// Forgets what the record at `replaced` has led to, and keeps `instead`.
+    /// Replaces the output of the input record at `replaced` with `instead`.
     pub(crate) fn replace(&mut self, replaced: usize, instead: &Self) {
         let mut kept = Self::default();
         let Ok(()) = self.each(|place, record| {
@@ -213,7 +215,7 @@ mod tests {
         let written = |kept: &RecordBuffer| {
             let mut all = String::new();
             let Ok(()) = kept.each(|_, record| {
-                all += std::str::from_utf8(record.value.unwrap_or_default()).expect("it is a text");
+                all += std::str::from_utf8(record.value.unwrap_or_default()).expect("the value is UTF-8");
                 Ok::<(), Infallible>(())
             });
             all

@@ -1,8 +1,8 @@
-//! The client of librdkafka, the thread that hears of its records' fate, and a second client for refused batches.
+//! The librdkafka producer, its delivery report thread, and a second client that resends rejected batches.
 //!
-//! A broker refuses a whole batch, for its size or for one of its records, and the client then fails every record in it. So
-//! each is sent once more in a batch of its own, and only what is refused then has failed. That costs the order of these
-//! records among those that were sent later.
+//! A broker rejects a whole batch, for its size or because of one record, and the client then fails every record in it.
+//! Each of these records is therefore resent in its own batch, and fails only if it is rejected again. Resent records
+//! can be reordered with records that were sent later.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -29,11 +29,11 @@ use crate::service::metrics::ProducedTopic;
 use crate::service::readiness::Readiness;
 use crate::service::{Service, ServiceError, Shutdown, ShutdownDeadline};
 
-/// How long the thread sleeps at most when nothing happens.
+/// The maximum time that the delivery report thread blocks in one poll.
 const POLL: Duration = Duration::from_millis(500);
-/// How long a sender sleeps at most before it looks again whether the client's queue has room.
+/// The maximum time that a sender waits before it checks a full queue again.
 const ROOM_CHECK: Duration = Duration::from_millis(50);
-/// The errors that a record can get because of another one in its batch.
+/// The errors that a record can get because of another record in its batch.
 const REFUSED_BATCH: [RDKafkaErrorCode; 4] = [
     RDKafkaErrorCode::MessageSizeTooLarge,
     RDKafkaErrorCode::InvalidDifferentRecord,
@@ -41,29 +41,29 @@ const REFUSED_BATCH: [RDKafkaErrorCode; 4] = [
     RDKafkaErrorCode::InvalidTimestamp,
 ];
 
-/// The client of one service.
+/// The producer client of one service.
 pub(crate) struct ProducerClient {
     writer: PolledWriter,
     told: Arc<ClientState>,
     config: ClientConfig,
 }
 
-/// What the thread with the acknowledgements tells others, and whom.
+/// The state that the delivery report thread shares with senders.
 pub(crate) struct ClientState {
     topics: Vec<(&'static str, Arc<ProducedTopic>)>,
     pub(crate) ack_registry: Arc<AckRegistry>,
     pub(crate) lost: Lost,
     pub(crate) limits: Limits,
-    /// The offset behind the last record that was written to a partition, by the number of its topic.
+    /// The offset after the last written record, by topic index and partition.
     ends: Mutex<HashMap<(usize, i32), i64>>,
     pub(crate) readiness: Arc<Readiness>,
     room: QueueCapacity,
-    /// Rung after every error of the client.
+    /// Notified after every client error.
     alarm: Notify,
 }
 
 impl ProducerClient {
-    /// A client that writes to these topics; a record names its topic by its number among them.
+    /// Creates a client for these topics. A record refers to its topic by its index in `topics`.
     pub(crate) fn connect(
         config: &ClientConfig,
         topics: &[&'static str],
@@ -80,11 +80,11 @@ impl ProducerClient {
             alarm: Notify::new(),
         });
         let singly = SingleRecordWriter { config: config.clone(), told: Arc::clone(&told), writer: OnceLock::new() };
-        // A second client has no part in the transactions of the first.
+        // A second client cannot take part in the transactions of the first.
         let singly = config.get("transactional.id").is_none().then_some(singly);
         let callbacks = Callbacks { told: Arc::clone(&told), singly };
         let writer = PolledWriter::new(config, topics, callbacks)?;
-        // Who commits transactions learns it there, and may go on with another client.
+        // For a transactional client, the commit thread handles fatal errors, and may replace the client.
         if config.get("transactional.id").is_none() {
             tokio::spawn(end_when_fatal(Arc::downgrade(&writer.writer), Arc::clone(&told), service.ending().clone()));
             service.watch().spawn(fail_when_unacknowledged(Arc::downgrade(&writer.writer), service.ending().clone()));
@@ -92,7 +92,7 @@ impl ProducerClient {
         Ok(Self { writer, told, config: config.clone() })
     }
 
-    /// Another client with the same settings, for transactions.
+    /// Creates another transactional client with the same settings.
     pub(crate) fn transactor(&self, turn: Turn) -> Result<PolledWriter, ServiceError> {
         let mut config = self.config.clone();
         if let Some(id) = self.config.get("transactional.id") {
@@ -110,42 +110,42 @@ impl ProducerClient {
         &self.told
     }
 
-    /// The client itself, for questions to the cluster.
+    /// The underlying client, for metadata requests.
     pub(crate) fn inner(&self) -> &rdkafka::client::Client<Callbacks> {
         self.writer.writer.client()
     }
 
-    /// Hands a record over, if there is room for it.
+    /// Enqueues a record, unless the queue is full.
     pub(crate) fn write(&self, record: &Outgoing<'_>, receipt: Receipt<Ticket>) -> Result<(), Refused<Ticket>> {
         self.writer.writer.write(record, receipt)
     }
 
-    /// Resolves when the queue may have room again.
+    /// Resolves when the queue may have space again.
     pub(crate) async fn room(&self) {
         self.told.room.wanted.store(true, Ordering::Release);
-        // Another sender may take the room that woke us; the time limit keeps that from becoming a hang.
+        // Another sender may take the space that caused the notification; the timeout prevents a hang.
         timeout(ROOM_CHECK, self.told.room.made.notified()).await.ok();
     }
 
-    /// Waits until everything sent was acknowledged or refused. Blocks.
+    /// Waits until all sent records are acknowledged or have failed. Blocks.
     pub(crate) fn flush(&self, limit: Duration) -> Result<(), ServiceError> {
-        // What a transaction holds is awaited by who commits it, and a client that was fenced may never settle it.
+        // The commit thread waits for transactional records, and a fenced client may never report them.
         if self.config.get("transactional.id").is_some() {
             return Ok(());
         }
         let deadline = Instant::now() + limit;
         let flush = |client: &Writer<Callbacks>| client.flush(deadline.saturating_duration_since(Instant::now()));
-        // The second client gets its records from the first, and may be made only then.
+        // The second client gets its records from the first, and may be created during this flush.
         let records = flush(&self.writer.writer) + self.writer.writer.context().singly().map_or(0, flush);
         if records == 0 { Ok(()) } else { Err(ServiceError::Unflushed { records, waited: limit }) }
     }
 }
 
-/// Who waits for room in the client's queue.
+/// Wakes senders that wait for space in the client's queue.
 struct QueueCapacity {
     wanted: AtomicBool,
     made: Notify,
-    /// With so many records or fewer there is room worth waking for.
+    /// Senders are woken when the queue has at most this many records.
     enough: usize,
 }
 
@@ -191,14 +191,14 @@ impl Drop for PolledWriter {
     fn drop(&mut self) {
         self.ending.store(true, Ordering::Release);
         self.writer.wake();
-        // It panics only for a fault of this crate, which has been reported then.
+        // The thread panics only on a bug in this crate, and the panic has already been reported.
         self.thread.take().map(JoinHandle::join);
     }
 }
 
-/// Ends the service once the client has given up for good: it would refuse every record from then on.
+/// Stops the service after a fatal client error, since the client rejects every record from then on.
 ///
-/// The client calls back with the cause of that and not with the fact, so it is asked after every error.
+/// The error callback reports the cause but not that it is fatal, so the client is checked after every error.
 async fn end_when_fatal(writer: Weak<Writer<Callbacks>>, told: Arc<ClientState>, ending: Shutdown) {
     loop {
         told.alarm.notified().await;
@@ -227,7 +227,7 @@ async fn fail_when_unacknowledged(writer: Weak<Writer<Callbacks>>, ending: Shutd
 /// Receives acknowledgements and the client's errors, on the client's polling thread.
 pub(crate) struct Callbacks {
     told: Arc<ClientState>,
-    /// Where the records of a refused batch go; none when they were alone in theirs.
+    /// Resends the records of a rejected batch. `None` for a client that is transactional or sends single records.
     singly: Option<SingleRecordWriter>,
 }
 
@@ -279,19 +279,19 @@ impl WriterContext for Callbacks {
 }
 
 impl ClientState {
-    /// The offset behind the last record that was written to a partition since this was last called; none if none was.
+    /// The offset after the last record that was written to a partition since the last call, if there is one.
     pub(crate) fn take_end(&self, topic: usize, partition: i32) -> Option<i64> {
         self.ends.lock().unwrap_or_else(PoisonError::into_inner).remove(&(topic, partition))
     }
 
-    /// Why a record was not even queued.
+    /// Counts a record that could not be enqueued, and returns its error.
     pub(crate) fn refused_at_once(&self, topic: usize, code: RDKafkaErrorCode) -> SendError {
         let (name, metrics) = &self.topics[topic];
         metrics.failed();
         refusal(name, code)
     }
 
-    /// Tells whoever has the receipt that its record was not written.
+    /// Reports a delivery failure to the holder of the receipt.
     fn refuse(&self, topic: usize, code: RDKafkaErrorCode, receipt: Receipt<Ticket>, settling: &mut AckBatch<'_>) {
         let Some((name, metrics)) = self.topics.get(topic) else { return };
         metrics.failed();
@@ -309,7 +309,7 @@ impl ClientState {
     }
 }
 
-/// Counts written records partition by partition, and publishes each count once.
+/// Counts consecutive written records of a partition, and publishes each count once.
 struct WrittenRange<'a> {
     topic: usize,
     partition: i32,
@@ -324,7 +324,7 @@ impl WrittenRange<'_> {
             self.publish();
             (self.topic, self.partition, self.end) = (topic, partition, 0);
         }
-        // One that was written twice by mistake of the connection has none.
+        // A record that was reported as a duplicate after a retry has no offset.
         self.end = self.end.max(offset + 1);
         self.count += 1;
     }
@@ -346,7 +346,7 @@ impl Drop for WrittenRange<'_> {
     }
 }
 
-/// Sends each record in a batch of its own. Its client is made for the first one.
+/// Sends each record in its own batch. Its client is created on first use.
 struct SingleRecordWriter {
     config: ClientConfig,
     told: Arc<ClientState>,
@@ -376,8 +376,8 @@ impl SingleRecordWriter {
         if code == RDKafkaErrorCode::MessageSizeTooLarge {
             tracing::warn!(
                 topic = topics.get(topic),
-                "the topic refused a batch as too large; the records of such batches are sent one by one. To avoid that, name \
-                 the topic's `max.message.bytes` in the manifest and generate the service again"
+                "the topic refused a batch as too large; the records of such batches are resent one at a time. To \
+                 avoid this, set the topic's `max.message.bytes` in the manifest and regenerate the service"
             );
         }
         let mut config = self.config.clone();
@@ -386,7 +386,7 @@ impl SingleRecordWriter {
         match PolledWriter::new(&config, &topics, callbacks) {
             Ok(polled) => Some(polled),
             Err(error) => {
-                tracing::error!("the client for single records cannot be created: {error}");
+                tracing::error!("cannot create the producer that resends the records of a refused batch: {error}");
                 None
             }
         }

@@ -1,23 +1,23 @@
-//! What becomes of a record that was handed to the client: a place in a partition, or a reason.
+//! The result of sending a record: its partition and offset, or an error.
 
 use rdkafka::error::RDKafkaErrorCode;
 use tokio::sync::oneshot;
 
 use crate::record::error::SendError;
 
-/// Where an acknowledged record stands.
+/// The partition and offset of an acknowledged record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Delivery {
-    /// The partition that it was written to.
+    /// The partition that the record was written to.
     pub partition: i32,
-    /// Its offset there.
+    /// The record's offset in that partition.
     pub offset: i64,
 }
 
-/// What travels through the client with a record that somebody waits for, and comes back with its fate.
+/// The channel that accompanies an awaited record through the client, and carries its delivery result.
 pub(crate) type Ticket = oneshot::Sender<Result<Delivery, SendError>>;
 
-/// Why a record was not written, in our words.
+/// Converts a librdkafka error code to a [`SendError`].
 pub(crate) fn refusal(topic: &str, code: RDKafkaErrorCode) -> SendError {
     use RDKafkaErrorCode::{
         InvalidRecord, InvalidTimestamp, MessageSizeTooLarge, MessageTimedOut, PurgeInflight, PurgeQueue,

@@ -1,8 +1,9 @@
-//! Predicts whether a topic accepts a record, so that the input record behind it can fail before its transaction does.
+//! Predicts whether a topic accepts a record, so that its input record can fail before the transaction does.
 //!
-//! A service may not read the configuration of its topics, and a broker compares sizes after compression. So limits are learned from
-//! refusals: a record that resembles a refused one is probed, which means that it is written in a transaction of its own that is
-//! always aborted. Until a topic has refused a record or has received a very large one, a record costs one comparison.
+//! A service may lack permission to read its topics' configuration, and brokers check sizes after compression. Limits
+//! are therefore learned from refusals. A record that resembles a refused one is probed: it is written in a separate
+//! transaction that is always aborted. Until a topic has refused a record or received a very large one, the check costs
+//! one comparison per record.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
@@ -17,16 +18,17 @@ use crate::librdkafka::Outgoing;
 use crate::record::error::SendError;
 use crate::record::time;
 
-/// How long a refusal also applies to records that exceed the refused one. After that the topic may have been reconfigured.
+/// How long a refusal also applies to records that exceed the refused one. After that the topic may have been
+/// reconfigured.
 const REFUSAL_TTL: Duration = Duration::from_secs(1);
 /// How long a size stays suspect although a larger record was accepted, which may have compressed better.
 const SIZE_TTL: Duration = Duration::from_mins(10);
-/// How many records in a row are probed at most after a refusal for an unknown cause.
+/// The maximum number of consecutive probes after a refusal with an unknown cause.
 const MAX_UNEXPLAINED: usize = 100_000;
 
 /// What one producer knows about the limits of its topics.
 pub(crate) struct Limits {
-    /// By the number of the topic.
+    /// Indexed by topic.
     topics: Vec<TopicLimits>,
     watches_any: AtomicBool,
     /// The first refusal in the open transaction.
@@ -41,7 +43,7 @@ struct TopicLimits {
     rules: Mutex<Rules>,
 }
 
-/// A topic has refused a record or a batch for its content.
+/// A topic's refusal of a record or a batch because of its content.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Refusal {
     pub(crate) topic: usize,
@@ -57,17 +59,18 @@ enum Dimension {
     Lead,
 }
 
-/// The value of a record in each [`Dimension`]. A higher one is closer to a refusal.
+/// The value of a record in each [`Dimension`]. Higher values are closer to a refusal.
 #[derive(Clone, Copy)]
 struct Measures([i64; 3]);
 
 #[derive(Default)]
 struct Rules {
-    /// By [`Dimension`].
+    /// Indexed by [`Dimension`].
     bounds: [Bound; 3],
-    /// How many more records are probed after a refusal that no dimension explains: of a missing key, or by a schema validation.
+    /// The remaining probes after a refusal that no dimension explains, such as a missing key or failed schema
+    /// validation.
     unexplained: usize,
-    /// How many it was at that refusal.
+    /// The value of `unexplained` right after that refusal.
     last_unexplained: usize,
 }
 
@@ -108,7 +111,8 @@ impl Producer {
         !self.shared.is_transactional || self.shared.client.limits().watches_any.load(Ordering::Relaxed)
     }
 
-    /// Whether those of this changelog have to. Without transactions nothing can be rolled back later, so all are checked.
+    /// Whether the entries of this changelog must be checked. Without transactions there is no rollback, so all are
+    /// checked.
     pub(crate) fn watches(&self, topic: usize) -> bool {
         !self.shared.is_transactional || self.shared.client.limits().is_watched(topic)
     }
@@ -123,7 +127,7 @@ impl Producer {
         size <= self.room() && (!self.shared.is_transactional || predict() == Prediction::Accepted)
     }
 
-    /// Checks a record, and asks the broker if what is known about its topic leaves a doubt.
+    /// Checks a record against the known limits of its topic, and probes the broker if they are inconclusive.
     ///
     /// # Errors
     ///
@@ -147,13 +151,13 @@ impl Producer {
                 limits.rules(record.topic).refused(measures, refusal.code);
                 return Err(self.error_of(refusal));
             }
-            // The transaction of the record finds out.
+            // The record's own transaction will detect a refusal.
             None => {}
         }
         Ok(())
     }
 
-    /// Watches the topic of a record that is being written, if the next one of its key may be too large.
+    /// Starts watching a record's topic if the next record of its key may be too large.
     #[inline]
     pub(crate) fn note_size(&self, record: &Outgoing<'_>) {
         if record.bytes() > self.declared_size(record.topic) / 2 {
@@ -189,14 +193,14 @@ impl Limits {
         self.watches_any.store(true, Ordering::Relaxed);
     }
 
-    /// Learns from a record that was refused although it was not doubted, or was admitted. It was one of `records` that are
-    /// processed again.
+    /// Learns from a record that was refused although it was predicted to pass. `records` is the number of records that
+    /// are processed again.
     pub(crate) fn learn(&self, record: &Outgoing<'_>, code: RDKafkaErrorCode, records: usize) {
         self.rules(record.topic).mispredicted(Measures::of(record), code, records);
         self.watch(record.topic);
     }
 
-    /// Notes a delivery report. The other records of a refused batch, and those behind it, fail with other codes.
+    /// Records a refusal from a delivery report. The other records of the batch, and later ones, fail with other codes.
     pub(crate) fn note_refusal(&self, refusal: Refusal) {
         self.refusal.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert(refusal);
     }
@@ -252,7 +256,8 @@ impl Rules {
             if value >= refused.latest && refused.at.elapsed() < REFUSAL_TTL {
                 return Prediction::Refused(refused.code);
             }
-            // The limit is somewhere below the refused value. Doubting half of that range bounds the number of mispredictions.
+            // The limit is somewhere below the refused value. Probing the upper half of that range bounds the number of
+            // mispredictions.
             is_unknown |= value >= refused.lowest || (value > bound.accepted && value >= refused.lowest / 2);
         }
         if is_unknown { Prediction::Unknown } else { Prediction::Accepted }

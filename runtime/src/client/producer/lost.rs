@@ -1,14 +1,14 @@
-//! Records that were queued and then not written, while nobody waited for them.
+//! Collects the delivery failures of queued records that no caller awaits.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 use crate::record::error::SendError;
 
-/// What was lost since somebody was told last.
+/// The delivery failures since the last report.
 #[derive(Debug, Default)]
 pub(crate) struct Lost {
-    /// Whether there is anything: looked at for every record that is queued.
+    /// Whether there are any failures. This lock-free flag is checked for every queued record.
     any: AtomicBool,
     records: Mutex<Option<(u64, SendError)>>,
 }
@@ -23,7 +23,7 @@ impl Lost {
         self.any.store(true, Ordering::Release);
     }
 
-    /// How many records were lost since this was last called, and why the first one was.
+    /// Takes the number of failures since the last call, and the first error.
     pub(crate) fn take(&self) -> Option<(u64, SendError)> {
         if !self.any.load(Ordering::Acquire) {
             return None;

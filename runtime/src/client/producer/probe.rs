@@ -6,7 +6,7 @@ use super::buffer::RecordBuffer;
 use super::limits::Refusal;
 use crate::librdkafka::Outgoing;
 
-/// Hands a probe to the thread that writes transactions, or drops it if that thread has ended.
+/// Sends a probe to the commit thread, or drops it if that thread has exited.
 pub(crate) struct Prober(pub(crate) Box<dyn Fn(Probe) + Send + Sync>);
 
 /// A record that is written in a transaction of its own, which is aborted.
@@ -17,7 +17,7 @@ pub(crate) struct Probe {
 }
 
 impl Prober {
-    /// The broker's answer; none if the probe has failed for another reason.
+    /// Returns the broker's verdict, or `None` if the probe failed for another reason.
     pub(crate) async fn probe(&self, record: &Outgoing<'_>) -> Option<Result<(), Refusal>> {
         let ((answer, answered), mut buffer) = (oneshot::channel(), RecordBuffer::default());
         buffer.push(0, record);

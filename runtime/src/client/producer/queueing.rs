@@ -1,4 +1,4 @@
-//! A record on its way into the client's queue.
+//! The future that enqueues a record.
 
 use std::borrow::Borrow as _;
 use std::cell::RefCell;
@@ -13,19 +13,19 @@ use crate::record::error::SendError;
 use crate::schema::format::Format;
 use crate::schema::topic::Topic;
 
-/// A buffer that has grown beyond this is not kept.
+/// The encoding buffer is freed if it grows beyond this size.
 const KEPT_BYTES: usize = 64 << 10;
 
 thread_local! {
-    /// Where records are encoded; the client copies them from there.
+    /// The encoding buffer. The client copies each record from it.
     static BUFFER: RefCell<Vec<u8>> = const { RefCell::new(Vec::new()) };
 }
 
-/// A key or a value of a record to be queued: lent by its owner, or given away.
+/// The key or the value of a record to queue, either borrowed or owned.
 pub enum Payload<'a, F: Format> {
-    /// It stays its owner's.
+    /// A borrowed key or value.
     Lent(&'a F::Borrowed),
-    /// It goes with the record.
+    /// An owned key or value.
     Given(F::Value),
 }
 
@@ -47,7 +47,7 @@ impl<F: Format> fmt::Debug for Payload<'_, F> {
     }
 }
 
-/// A record that is put into the client's queue by `.await`.
+/// A future that adds a record to the client's queue.
 ///
 /// ```no_run
 /// # use topology_runtime::producer::Payload::Lent;
@@ -66,7 +66,7 @@ pub struct Queueing<'a, K: Format, V: Format> {
     partition: Option<i32>,
     timestamp: Option<i64>,
     headers: Vec<(&'a [u8], Option<&'a [u8]>)>,
-    /// The wait for room in the client's queue.
+    /// The pending wait for space in the client's queue.
     room: Option<Pin<Box<dyn Future<Output = ()> + Send + 'a>>>,
 }
 
@@ -81,19 +81,19 @@ impl<'a, K: Format, V: Format> Queueing<'a, K, V> {
         self
     }
 
-    /// Names the record's time, in milliseconds since 1970. Default: now.
+    /// Sets the record's timestamp, in milliseconds since the Unix epoch. Default: the current time.
     pub fn timestamp(mut self, milliseconds: i64) -> Self {
         self.timestamp = Some(milliseconds);
         self
     }
 
-    /// Names the partition. Default: that of the key.
+    /// Sets the partition. Default: the partition of the key.
     pub fn partition(mut self, partition: i32) -> Self {
         self.partition = Some(partition);
         self
     }
 
-    /// Queues the record if there is room, and says whether there was.
+    /// Enqueues the record. Returns `false` if the queue is full.
     fn try_queue(&self) -> Result<bool, SendError> {
         self.producer.report_lost()?;
         BUFFER.with_borrow_mut(|buffer| {
@@ -117,7 +117,7 @@ impl<'a, K: Format, V: Format> Queueing<'a, K, V> {
     }
 }
 
-// Nothing in it refers to itself.
+// The future is not self-referential.
 impl<K: Format, V: Format> Unpin for Queueing<'_, K, V> {}
 
 impl<K: Format, V: Format> Future for Queueing<'_, K, V> {

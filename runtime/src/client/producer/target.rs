@@ -1,4 +1,4 @@
-//! Where a producer's records go: to a cluster, or to whoever tests the service.
+//! The destination of a producer's records: a cluster, or an in-memory sink for tests.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -17,27 +17,27 @@ use crate::record::owned::OwnedRecord;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::ServiceError;
 
-/// Takes records.
+/// Where a producer writes.
 pub(crate) enum Target {
     Cluster(ProducerClient),
     Memory(MemorySink),
 }
 
-/// Keeps records, and acknowledges each at once.
+/// Stores records in memory, and acknowledges each immediately.
 pub(crate) struct MemorySink {
     topics: Vec<&'static str>,
     written: Mutex<Vec<(usize, OwnedRecord)>>,
     ack_registry: Arc<AckRegistry>,
     lost: Lost,
     limits: Limits,
-    /// Up to where the model of a test has written, by topic and partition.
+    /// The end offsets that a simulation has written, by topic and partition.
     ends: Mutex<std::collections::BTreeMap<(usize, i32), i64>>,
-    /// What transactions are written with, where a test has them, and how another such client is made.
+    /// The transactional client of a simulation, and the factory for more of them.
     transactor: Option<Box<dyn Transactor>>,
     connect: Option<Connect>,
 }
 
-/// Makes a client of a model.
+/// Creates a simulated transactional client.
 pub(crate) type Connect = Box<dyn Fn(Turn) -> Box<dyn Transactor> + Send + Sync>;
 
 impl Target {
@@ -51,14 +51,14 @@ impl Target {
         }
     }
 
-    /// Resolves when there may be room for a record that was not taken.
+    /// Resolves when a full queue may have space again.
     pub(crate) async fn room(&self) {
         if let Self::Cluster(client) = self {
             client.room().await;
         }
     }
 
-    /// The client for the thread that commits transactions.
+    /// The client for the commit thread.
     pub(crate) fn transactional(&self) -> Option<&dyn Transactor> {
         match self {
             Self::Cluster(client) => Some(client.writer()),
@@ -66,12 +66,12 @@ impl Target {
         }
     }
 
-    /// Another client for that thread.
+    /// Creates another client for the commit thread.
     pub(crate) fn transactor(&self, turn: Turn) -> Result<Box<dyn Transactor>, ServiceError> {
         match self {
             Self::Cluster(client) => Ok(Box::new(client.transactor(turn)?)),
             Self::Memory(memory) => {
-                let connect = memory.connect.as_ref().expect("transactions are of a cluster");
+                let connect = memory.connect.as_ref().expect("the producer supports transactions");
                 Ok(connect(turn))
             }
         }
@@ -113,7 +113,7 @@ impl Target {
         }
     }
 
-    /// Why a record was not even queued.
+    /// The error for a record that could not be enqueued.
     pub(crate) fn refused_at_once(&self, topic: usize, code: RDKafkaErrorCode) -> SendError {
         match self {
             Self::Cluster(client) => client.told().refused_at_once(topic, code),
@@ -121,7 +121,7 @@ impl Target {
         }
     }
 
-    /// The offset behind the last record that was written to a partition since this was last called.
+    /// The offset after the last record that was written to a partition since the last call.
     pub(crate) fn take_end(&self, topic: usize, partition: i32) -> Option<i64> {
         match self {
             Self::Cluster(client) => client.told().take_end(topic, partition),
@@ -131,7 +131,7 @@ impl Target {
         }
     }
 
-    /// How many partitions a topic has, or why it cannot be written to.
+    /// The partition count of a topic, or the reason why it cannot be written to.
     pub(crate) fn partition_count(&self, topic: &str) -> Result<i32, String> {
         match self {
             Self::Cluster(client) => crate::client::config::partition_count(client.inner(), topic),
@@ -159,7 +159,7 @@ impl MemorySink {
         self.ends.lock().unwrap_or_else(PoisonError::into_inner).insert((topic, partition), end);
     }
 
-    /// Writes transactions with the clients that `connect` makes.
+    /// Writes transactions with the clients that `connect` creates.
     #[cfg(test)]
     pub(crate) fn with(self, connect: Connect) -> Self {
         Self { transactor: Some(connect(Turn::First)), connect: Some(connect), ..self }
@@ -186,7 +186,7 @@ impl MemorySink {
         }
     }
 
-    /// What was written since this was last asked, each with the number of its topic.
+    /// Takes the records that were written since the last call, each with its topic index.
     pub(crate) fn take(&self) -> Vec<(usize, OwnedRecord)> {
         std::mem::take(&mut *self.written.lock().unwrap_or_else(PoisonError::into_inner))
     }

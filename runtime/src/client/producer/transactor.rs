@@ -1,4 +1,4 @@
-//! What transactions are written with: a client of a cluster, or the model of both that tests run against.
+//! The interface of a transactional client, implemented by librdkafka and by the simulation in tests.
 
 use std::time::{Duration, Instant};
 
@@ -7,20 +7,20 @@ use rdkafka::error::RDKafkaErrorCode;
 use super::client::PolledWriter;
 use crate::librdkafka::{GroupMetadata, Outgoing, Receipt, TransactionError};
 
-/// A client that writes transactions. Everything blocks, a step no longer than its `limit`.
+/// A client that writes transactions. All methods block; those with a `limit` block for at most that long.
 pub(crate) trait Transactor: Send + Sync {
-    /// Ends what an earlier process with the same transactional id has left open, and keeps it from going on.
+    /// Fences any earlier process with the same transactional id, and ends its open transaction.
     fn init(&self, limit: Duration) -> Result<(), TransactionError>;
 
     fn begin(&self) -> Result<(), TransactionError>;
 
-    /// Takes a record, if there is room for it.
+    /// Enqueues a record, unless the queue is full.
     fn write(&self, record: &Outgoing<'_>) -> Result<(), RDKafkaErrorCode>;
 
-    /// Waits until all that was written has its fate. Says how many records are left.
+    /// Waits until all written records are acknowledged or have failed. Returns the number still in flight.
     fn flush(&self, limit: Duration) -> usize;
 
-    /// Adds the offsets up to which a member of a group has handled its partitions, each with a note.
+    /// Adds a group member's offsets to the transaction, each with the same metadata.
     fn send_offsets(
         &self,
         offsets: &[(&str, i32, i64)],
@@ -33,10 +33,10 @@ pub(crate) trait Transactor: Send + Sync {
 
     fn abort(&self, limit: Duration) -> Result<(), TransactionError>;
 
-    /// Whether brokers take no more transactions of this client, because they have ended one or know a later client.
+    /// Whether the client is fenced, because the brokers have aborted one of its transactions or know a newer client.
     fn is_fenced(&self) -> bool;
 
-    /// Whether it has failed in a way that another client with the same configuration would too.
+    /// Whether the client has failed with an error that a new client with the same configuration would get too.
     fn is_rejected(&self) -> bool {
         false
     }
@@ -45,7 +45,7 @@ pub(crate) trait Transactor: Send + Sync {
         Instant::now()
     }
 
-    /// How much of a wait is left for the thread that waits: all of it, unless time passes by itself here.
+    /// How much of `time` the calling thread must really wait: all of it, unless the clock is simulated.
     fn wait(&self, time: Duration) -> Duration {
         time
     }
@@ -106,7 +106,7 @@ impl Transactor for PolledWriter {
     }
 }
 
-/// Whose turn it is.
+/// Which of the two alternating transactional clients is meant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Turn {
     First,
@@ -114,7 +114,7 @@ pub(crate) enum Turn {
 }
 
 impl Turn {
-    /// The transactional id of a client, given that of the first.
+    /// The transactional id of this client, given the id of the first.
     pub(crate) fn transactional_id(self, first: &str) -> String {
         match self {
             Self::First => first.to_owned(),

@@ -1,4 +1,4 @@
-//! Claims about flows that ask other systems, or look at headers.
+//! Tests of flows that call external systems or read headers.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -16,7 +16,7 @@ use crate::testing::{Harness, Outcome, message};
 const AMOUNTS: Topic<Utf8, Long> = Topic::new("amounts");
 const PRICES: Topic<Utf8, Long> = Topic::new("prices");
 
-/// Writes what `call` says about each amount above 0.
+/// A flow that writes the result of `call` for each positive amount.
 fn pricing<F>(concurrency: usize, call: impl Fn(i64) -> F + Send + Sync + 'static) -> Harness
 where
     F: Future<Output = Result<i64, HandlerError>> + Send + 'static,
@@ -47,7 +47,7 @@ fn prices(harness: &mut Harness, amounts: &[i64]) -> Vec<i64> {
 #[test]
 fn as_many_calls_are_under_way_as_may_be_and_records_keep_their_order() {
     static UNDER_WAY: AtomicUsize = AtomicUsize::new(0);
-    // Nobody passes it unless three wait there, and the last to come leaves first.
+    // The barrier opens only when three calls wait at it, and the last to arrive leaves first.
     let together = Arc::new(Barrier::new(3));
     let mut harness = pricing(3, move |amount| {
         let together = Arc::clone(&together);
@@ -68,7 +68,7 @@ fn a_call_that_fails_is_made_again_and_then_costs_its_record_alone() {
     let mut harness = pricing(8, |amount| async move {
         match amount {
             2 if CALLS.fetch_add(1, Ordering::SeqCst) == 0 => Err(HandlerError::retry("the other side is busy")),
-            3 => panic!("nobody knows 3"),
+            3 => panic!("no price for 3"),
             4 => std::future::pending().await,
             _ => Ok(amount * 10),
         }

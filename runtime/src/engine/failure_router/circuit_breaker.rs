@@ -1,4 +1,5 @@
-//! Notices when everything fails: then the fault is hardly the records', and they are set aside one by one, ever more rarely.
+//! Detects when all records fail. The records are then unlikely to be the cause, so they are routed to the failure
+//! topics one at a time, with exponential backoff.
 
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
@@ -6,32 +7,32 @@ use std::time::Duration;
 use tokio::sync::{Mutex, watch};
 use tokio::time::sleep;
 
-/// So many records that fail one after the other are no accident.
+/// The number of consecutive failed records that opens the circuit breaker.
 const MANY: u32 = 20;
-/// The longest pause between two records that are set aside all the same, unless a service wants longer ones.
+/// The maximum pause between two trial records, unless the service configures a longer backoff.
 const LONGEST: Duration = Duration::from_mins(1);
 
-/// How many records of a service have failed since the last one that succeeded.
+/// Counts the records of a service that have failed since the last success.
 #[derive(Debug, Default)]
 pub(crate) struct CircuitBreaker {
     failed: AtomicU32,
-    /// How many had their turn since there were too many.
+    /// The number of trial records since the breaker opened.
     turns: AtomicU32,
-    /// Held by the record whose turn is next; the others of the service queue up.
+    /// Held by the next trial record; the service's other records queue for it.
     next: Mutex<()>,
-    /// Told whenever a long streak ends.
+    /// Signalled whenever the breaker closes.
     ended: watch::Sender<()>,
 }
 
 impl CircuitBreaker {
-    /// A record was given up. Says whether so many were that something else must be wrong.
+    /// Counts a record that has exhausted its retries. Returns whether the breaker is open.
     pub(crate) fn failed(&self) -> bool {
         self.failed.fetch_add(1, Ordering::Relaxed) + 1 >= MANY
     }
 
-    /// A record succeeded. Says whether that ends a long streak.
+    /// Records a success. Returns whether it closes the breaker.
     pub(crate) fn succeeded(&self) -> bool {
-        // Read first: every record passes here, on all threads.
+        // Load before swapping, because every record on every thread passes here.
         let is_over = self.failed.load(Ordering::Relaxed) > 0 && self.failed.swap(0, Ordering::Relaxed) >= MANY;
         if is_over {
             self.turns.store(0, Ordering::Relaxed);
@@ -40,8 +41,8 @@ impl CircuitBreaker {
         is_over
     }
 
-    /// Waits until it is a record's turn to be tried for the last time: one of the service after each pause, which begins
-    /// at `least` and doubles. Says whether it is, or else another record has succeeded meanwhile.
+    /// Waits until a record may make its last attempt. One record per service is admitted after each pause, which
+    /// starts at `min_pause` and doubles. Returns `false` if another record has succeeded meanwhile.
     pub(crate) async fn turn(&self, least: Duration) -> bool {
         let mut ended = self.ended.subscribe();
         let turn = async {

@@ -1,4 +1,5 @@
-//! A record that was set aside, as it travels: its own key, value and headers, and behind those what happened to it.
+//! The format of records in retry and dead-letter topics: the original key, value and headers, followed by headers that
+//! describe the failure.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -20,18 +21,18 @@ const NAMES: [&str; OWN_HEADERS] = [
     "topology-service",
     "topology-failed-at",
 ];
-/// What is kept of a message.
+/// The maximum length of the error header, in characters.
 const LONGEST_ERROR: usize = 4000;
 
-/// Where a record was read first.
+/// The topic from which a failed record was first read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct SourcePosition<'a> {
     pub(crate) topic: &'a str,
-    /// How often it was tried before it was set aside.
+    /// The number of attempts before the record was written to a failure topic.
     pub(crate) tries: u32,
 }
 
-/// The record as it was when it was read first, if it was set aside since.
+/// Restores the original record from a record of a failure topic. Returns `None` if the failure headers are missing.
 pub(crate) fn restored<'a>(raw: &RawRecord<'a>) -> Option<(SourcePosition<'a>, RawRecord<'a>)> {
     let headers = raw.headers();
     let own = headers.get(headers.len().checked_sub(OWN_HEADERS)?..)?;
@@ -47,12 +48,12 @@ pub(crate) fn restored<'a>(raw: &RawRecord<'a>) -> Option<(SourcePosition<'a>, R
     Some((origin, original))
 }
 
-/// What is written about a record that is set aside.
+/// The values of a record's failure headers.
 #[derive(Debug)]
 pub(crate) struct FailureHistory(Vec<String>);
 
 impl FailureHistory {
-    /// `topic` is where the record was read just now, and `tries` how often it was tried there.
+    /// `topic` is the topic that the record was just read from, and `tries` is the number of attempts there.
     pub(crate) fn new(raw: &RawRecord<'_>, topic: &str, tries: u32, failure: &Failure, service: &str) -> Self {
         let before = restored(raw);
         let (origin, original) = before.unwrap_or((SourcePosition { topic, tries: 0 }, *raw));
@@ -71,13 +72,13 @@ impl FailureHistory {
         ])
     }
 
-    /// The same for a dead letter that lacks its value.
+    /// Marks a dead letter whose value was omitted.
     pub(crate) fn oversized(mut self) -> Self {
         "oversized".clone_into(&mut self.0[5]);
         self
     }
 
-    /// The headers of the record: its own, and this.
+    /// The record's original headers, followed by the failure headers.
     pub(crate) fn headers<'a>(&'a self, raw: &RawRecord<'a>) -> Vec<Header<'a>> {
         let mut headers = restored(raw).map_or_else(|| raw.headers(), |(_, original)| original.headers());
         headers.extend(NAMES.iter().zip(&self.0).map(|(name, value)| (name.as_bytes(), Some(value.as_bytes()))));
@@ -85,7 +86,7 @@ impl FailureHistory {
     }
 }
 
-/// One word for why a record failed.
+/// The value of the `topology-kind` header.
 fn kind(failure: &Failure) -> &'static str {
     match failure {
         Failure::Undecodable { .. } | Failure::UnknownSchema { .. } => "poison",
@@ -132,7 +133,7 @@ mod tests {
             ..given(&story.headers(&RawRecord::given(&second)))
         };
         let third = RawRecord::given(&third);
-        let (origin, original) = restored(&third).expect("it was set aside");
+        let (origin, original) = restored(&third).expect("it has failure headers");
         assert_eq!(origin, SourcePosition { topic: "orders", tries: 5 });
         assert_eq!((original.partition, original.offset, original.timestamp), (3, 17, Some(5)));
         assert_eq!(original.headers(), own);
@@ -144,6 +145,6 @@ mod tests {
         let raw = RawRecord::given(&first);
         let story = FailureHistory::new(&raw, "orders", 1, &Failure::Panicked("panicked: boom".to_owned()), "billing");
         let second = given(&story.headers(&raw));
-        assert_eq!(restored(&RawRecord::given(&second)).expect("it was set aside").1.timestamp, None);
+        assert_eq!(restored(&RawRecord::given(&second)).expect("it has failure headers").1.timestamp, None);
     }
 }

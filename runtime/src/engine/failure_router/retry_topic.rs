@@ -1,4 +1,4 @@
-//! Reads the records that are tried again, as what they were when they were read first.
+//! Consumes retry topics, and passes each original record to the route of its source topic.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -14,17 +14,17 @@ use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::context::Context;
 
-/// Who handles the records of which topic.
+/// The route of each source topic.
 type Routes = HashMap<&'static str, Arc<dyn Route>>;
 
-/// Handles the records of one topic in which they were set aside.
+/// Processes the records of one retry topic.
 struct RetryTask {
     schemas: TopicSchemas,
     delay: Duration,
     routes: Arc<Routes>,
 }
 
-/// A route for each topic.
+/// Creates a route for each retry topic.
 pub(super) fn routes(topics: &'static [(&'static str, Duration)], routes: &[Arc<dyn Route>]) -> Vec<Arc<dyn Route>> {
     let by_topic: Routes = routes.iter().map(|route| (route.schemas().topic, Arc::clone(route))).collect();
     let by_topic = Arc::new(by_topic);
@@ -59,7 +59,8 @@ impl Task for RetryTask {
     ) -> Result<(), Failure> {
         let Some((origin, original)) = restored(raw) else {
             return Err(unknown(
-                "it does not say which record it was; only `topology dlq replay` and services write here",
+                "it lacks valid `topology-*` failure headers; only services and `topology dlq replay` may write to a \
+                 retry topic",
             ));
         };
         match self.routes.get(origin.topic) {

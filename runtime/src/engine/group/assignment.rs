@@ -1,4 +1,4 @@
-//! The partitions that this member owns at the moment, each with its lane and task.
+//! The partitions that are currently assigned to this member, each with its state and task.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -18,19 +18,18 @@ use crate::service::readiness::Stuck;
 pub(crate) struct Owned {
     pub(crate) partition_state: Arc<PartitionState>,
     pub(crate) task: JoinHandle<()>,
-    /// Wakes the task as a record does.
+    /// Wakes the task, as a fetched record would.
     pub(crate) waker: Arc<Notify>,
-    /// What was handed to the client for committing.
+    /// The offset that was last stored in the client for committing.
     pub(crate) stored: Option<i64>,
-    /// What is committed, and the first record that the partition still has, as the client knows them. Of transactions it knows
-    /// nothing: there it is what was committed when the partition came.
+    /// The committed offset and the log start offset, as the client knows them. The client does not see transactional
+    /// commits, so with transactions this is the committed offset at the time of assignment.
     pub(crate) committed: Option<i64>,
     pub(crate) first: i64,
-    /// Where the partition ended when the client last fetched from it, and whether it fetches no more for now because
-    /// enough records wait.
+    /// The high watermark in the last fetch, and whether fetching is suspended because the prefetch queue is full.
     pub(crate) end: i64,
     pub(crate) is_full: bool,
-    /// Whether what is committed says that the partition is here.
+    /// Whether the committed offset's metadata names this instance as the owner.
     pub(crate) is_announced: bool,
     glance: Option<PartitionProgress>,
 }
@@ -52,15 +51,15 @@ impl Owned {
         }
     }
 
-    /// How many records are not done with if the partition ends at `end`. Without any progress or commit the group
-    /// begins where the partition does.
+    /// The number of unprocessed records if the partition ends at `end`. Without progress or a committed offset, the
+    /// group starts at the log start offset.
     pub(crate) fn lag(&self, end: i64) -> i64 {
         let next = self.partition_state.next().or(self.committed).unwrap_or(0).max(self.first);
         (end - next).max(0)
     }
 
-    /// Whether what is done with lies before what is committed. A topic that was made anew or cut has begun again at a
-    /// lower offset, and the client commits by itself only what is higher.
+    /// Whether the processed offset is below the committed one. A recreated or truncated topic restarts at a lower
+    /// offset, and the client auto-commits only higher offsets.
     fn has_gone_back(&self) -> bool {
         self.partition_state.next().zip(self.committed).is_some_and(|(next, committed)| next < committed)
     }
@@ -75,7 +74,7 @@ impl Assignment {
         self.0.entry(topic).or_default().insert(partition, owned);
     }
 
-    /// Takes the listed partitions out.
+    /// Removes the listed partitions.
     pub(crate) fn remove(&mut self, list: &TopicPartitionList) -> Vec<(&'static str, i32, Owned)> {
         let listed = list.elements();
         let mut removed = Vec::new();
@@ -103,7 +102,7 @@ impl Assignment {
         self.0.iter_mut().flat_map(|(topic, all)| all.iter_mut().map(|(partition, owned)| (*topic, *partition, owned)))
     }
 
-    /// The partitions that are not fetched from now, each as the question where it ends.
+    /// The partitions whose fetching is suspended, as a request for their end offsets.
     pub(crate) fn full_ends(&self) -> TopicPartitionList {
         let mut full = TopicPartitionList::new();
         for (topic, partition, _) in self.iter().filter(|(_, _, owned)| owned.is_full) {
@@ -112,7 +111,7 @@ impl Assignment {
         full
     }
 
-    /// The partitions of which nothing was committed since they came here.
+    /// The partitions for which nothing has been committed since they were assigned.
     pub(crate) fn unannounced(&self) -> TopicPartitionList {
         let mut list = TopicPartitionList::new();
         let is_new = |owned: &Owned| {
@@ -124,7 +123,7 @@ impl Assignment {
         list
     }
 
-    /// The offsets that moved since they were last taken; they count as stored from here on.
+    /// The offsets that have moved since the last call. They are marked as stored.
     pub(crate) fn take_progress(&mut self) -> TopicPartitionList {
         let mut progress = TopicPartitionList::new();
         for (topic, partition, owned) in self.iter_mut() {
@@ -139,7 +138,7 @@ impl Assignment {
         progress
     }
 
-    /// The offsets that the client would not commit by itself, because higher ones are committed.
+    /// The offsets that the client would not auto-commit, because higher ones are committed.
     pub(crate) fn take_gone_back(&mut self) -> TopicPartitionList {
         let mut gone_back = TopicPartitionList::new();
         for (topic, partition, owned) in self.iter_mut().filter(|(_, _, owned)| owned.has_gone_back()) {
@@ -149,14 +148,14 @@ impl Assignment {
                 partition,
                 committed,
                 next,
-                "the topic was made anew or cut: its offsets have gone back"
+                "the topic was recreated or truncated: its offsets have moved backwards"
             );
             add_offset(&mut gone_back, topic, partition, next.unwrap_or_default());
         }
         gone_back
     }
 
-    /// The positions of all partitions that have one, to be committed once more.
+    /// The offsets of all partitions that have one, for renewing the commit.
     pub(crate) fn positions(&self) -> TopicPartitionList {
         let mut positions = TopicPartitionList::new();
         for (topic, partition, owned) in self.iter() {
@@ -167,7 +166,7 @@ impl Assignment {
         positions
     }
 
-    /// The records that their handlers have been at for `limit` and longer.
+    /// The records whose handlers have been running for at least `limit`.
     pub(crate) fn stuck(&mut self, limit: Duration) -> Vec<Stuck> {
         let owned = self.iter_mut().filter_map(|(topic, partition, owned)| {
             let (offset, since) = owned.partition_state.stuck_at(&mut owned.glance, limit)?;
@@ -176,7 +175,7 @@ impl Assignment {
         owned.collect()
     }
 
-    /// The client did not take these: their offsets are taken again.
+    /// Marks offsets that the client failed to store, so that they are stored again.
     pub(crate) fn forget_stored(&mut self, list: &TopicPartitionList) {
         for element in list.elements() {
             let owned = self.0.get_mut(element.topic()).and_then(|all| all.get_mut(&element.partition()));
@@ -187,7 +186,7 @@ impl Assignment {
     }
 }
 
-/// Lets the tasks of partitions that are given up finish their record in work, and drops those that take too long.
+/// Waits for the tasks of revoked partitions to finish their current record, and aborts those that exceed `deadline`.
 /// Blocks. `clock` is a runtime whose threads no handler can block.
 pub(crate) fn finish(partitions: &mut [(&'static str, i32, Owned)], deadline: Duration, clock: &runtime::Handle) {
     if partitions.is_empty() {
@@ -199,13 +198,17 @@ pub(crate) fn finish(partitions: &mut [(&'static str, i32, Owned)], deadline: Du
     clock.block_on(async {
         let all = async {
             for (_, _, owned) in partitions.iter_mut() {
-                // A task panics only for a fault of this crate; what it finished before still counts.
+                // A task panics only on a bug in this crate; its earlier progress still counts.
                 (&mut owned.task).await.ok();
             }
         };
         if timeout(deadline, all).await.is_err() {
             for (topic, partition, owned) in partitions.iter().filter(|(_, _, owned)| !owned.task.is_finished()) {
-                tracing::warn!(topic, partition, "a record was still in work after {deadline:?}; it will come again");
+                tracing::warn!(
+                    topic,
+                    partition,
+                    "a record was still being processed after {deadline:?}; it will be redelivered"
+                );
                 owned.partition_state.lose();
                 owned.task.abort();
             }
@@ -213,9 +216,9 @@ pub(crate) fn finish(partitions: &mut [(&'static str, i32, Owned)], deadline: Du
     });
 }
 
-/// Adds an offset to a list. Only logical offsets can be refused, and these are numbers.
+/// Adds an offset to a list. This can fail only for logical offsets, and these are absolute.
 pub(crate) fn add_offset(list: &mut TopicPartitionList, topic: &str, partition: i32, offset: i64) {
     if let Err(error) = list.add_partition_offset(topic, partition, Offset::Offset(offset)) {
-        tracing::error!(topic, partition, offset, "the offset cannot be committed: {error}");
+        tracing::error!(topic, partition, offset, "cannot commit the offset: {error}");
     }
 }

@@ -1,4 +1,4 @@
-//! What the client calls back while the polling thread polls it: errors, statistics, rebalances, commits.
+//! The consumer's callbacks, which run on the polling thread: errors, statistics, rebalances and commits.
 
 use rdkafka::client::ClientContext;
 use rdkafka::config::RDKafkaLogLevel;
@@ -31,7 +31,7 @@ impl ClientContext for Member {
                 owned.committed = (told.committed_offset >= 0).then_some(told.committed_offset);
             }
             owned.first = told.lo_offset.max(0);
-            // The client learns a partition's end when it fetches from it, and does not while enough records wait.
+            // The client learns a partition's end offset from fetches, which stop while the prefetch queue is full.
             owned.is_full = told.fetchq_cnt > 0 && told.hi_offset == owned.end;
             owned.end = told.hi_offset;
             if told.hi_offset >= 0 && !owned.is_full {
@@ -43,14 +43,14 @@ impl ClientContext for Member {
     }
 }
 
-/// Whether the client has fetched up to the end and handed everything out. The ends of transactions have offsets too, and
-/// no record of theirs is ever handled.
+/// Whether the client has fetched and delivered everything up to the end offset. Transaction markers have offsets too,
+/// but are never processed.
 fn has_read_all(told: &statistics::Partition) -> bool {
     told.fetchq_cnt == 0 && told.next_offset >= told.hi_offset
 }
 
 impl ConsumerContext for Member {
-    /// As the client does by default, with the partitions that come with those that the group has divided.
+    /// Rebalances as the client does by default, but includes the co-partitioned topics that follow the assigned ones.
     fn rebalance(&self, client: &Client, code: RDKafkaRespErr, partitions: &mut TopicPartitionList) {
         self.beside.add_to(partitions);
         let is_cooperative = matches!(client.rebalance_protocol(), RebalanceProtocol::Cooperative);
@@ -59,11 +59,11 @@ impl ConsumerContext for Member {
             positions::fill(client, &mut positioned, &self.ending);
             let rebalance = Rebalance::Assign(&positioned);
             self.pre_rebalance(client, &rebalance);
-            // A client that commits by itself has to fetch the committed offsets too, or its statistics lack them.
+            // An auto-committing client must fetch the committed offsets itself, or its statistics lack them.
             let partitions = if self.transactions.is_some() { &positioned } else { &*partitions };
             let outcome =
                 if is_cooperative { client.incremental_assign(partitions) } else { client.assign(partitions) };
-            self.log_refused("taking", outcome);
+            self.log_refused("assign", outcome);
             return self.post_rebalance(client, &rebalance);
         }
         let rebalance = match code {
@@ -72,7 +72,7 @@ impl ConsumerContext for Member {
         };
         self.pre_rebalance(client, &rebalance);
         let outcome = if is_cooperative { client.incremental_unassign(partitions) } else { client.unassign() };
-        self.log_refused("giving up", outcome);
+        self.log_refused("unassign", outcome);
         self.post_rebalance(client, &rebalance);
     }
 
@@ -85,7 +85,7 @@ impl ConsumerContext for Member {
                 }
                 self.give_up(client, list);
             }
-            Rebalance::Error(error) => tracing::warn!(group = self.group, "rebalance: {error}"),
+            Rebalance::Error(error) => tracing::warn!(group = self.group, "the rebalance failed: {error}"),
         }
     }
 
@@ -103,6 +103,6 @@ impl ConsumerContext for Member {
             return;
         }
         self.metrics.commit_failed();
-        tracing::info!(group = self.group, "a commit failed and is repeated: {error}");
+        tracing::info!(group = self.group, "an offset commit failed and will be retried: {error}");
     }
 }

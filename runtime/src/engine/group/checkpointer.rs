@@ -11,8 +11,8 @@ use crate::service::ServiceError;
 
 /// Stores the input offsets of a stateful processor in its changelogs, and recovers them from there.
 pub(crate) trait Checkpointer: Debug + Send + Sync {
-    /// Checks that the group's offsets belong with the changelogs, before the group is joined. Returns the topics that the processor
-    /// has read before. After the outer error it can be called again. Blocks.
+    /// Checks that the group's offsets match the changelogs, before the member joins. Returns the topics that the
+    /// processor has read before. The outer error is retryable. Blocks.
     fn verify(&self) -> KafkaResult<Result<Vec<&'static str>, ServiceError>>;
 
     /// Replaces the offsets that are missing, or behind the state, with those of the checkpoints. Blocks.
@@ -22,7 +22,7 @@ pub(crate) trait Checkpointer: Debug + Send + Sync {
     fn record(&self, end: &ProcessedOffset, acks: &mut AckTracker);
 }
 
-/// What a group has committed in one partition.
+/// A group's committed offset in one partition.
 #[derive(Clone, Debug)]
 pub(crate) struct GroupOffset {
     pub(crate) topic: String,

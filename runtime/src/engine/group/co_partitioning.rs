@@ -1,7 +1,7 @@
-//! Topics that are read together: the same partition of each belongs to the same member.
+//! Assigns the same partition of all co-partitioned topics to the same member.
 //!
-//! A group divides partitions topic by topic, and no client lets one say how. So the group divides one topic of those that are
-//! read together, and whoever gets a partition of it takes that of the others as well.
+//! A group assigns partitions topic by topic, and the client has no custom assignors. So the member subscribes to one
+//! leading topic of each co-partitioned set, and adds the same partitions of the other topics to its assignment.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -10,12 +10,12 @@ use rdkafka::topic_partition_list::TopicPartitionList;
 
 use crate::engine::Route;
 
-/// The topics that come with others, by the one that the group divides.
+/// The following topics of each leading topic.
 #[derive(Debug, Default)]
 pub(crate) struct CoPartitioning(BTreeMap<&'static str, Vec<&'static str>>);
 
 impl CoPartitioning {
-    /// Of each set of topics that are read together, the first by its name leads: every member decides alike.
+    /// The first topic of each set in name order leads, so that all members choose the same one.
     pub(super) fn of(routes: &[Arc<dyn Route>]) -> Self {
         let sets: BTreeSet<Vec<&'static str>> = routes
             .iter()
@@ -36,12 +36,12 @@ impl CoPartitioning {
         self.0.is_empty()
     }
 
-    /// Whether a topic comes with another.
+    /// Whether a topic follows another.
     pub(super) fn has(&self, topic: &str) -> bool {
         self.0.values().flatten().any(|beside| *beside == topic)
     }
 
-    /// Adds the partitions that come with those of the list.
+    /// Adds the partitions that follow those in the list.
     pub(super) fn add_to(&self, partitions: &mut TopicPartitionList) {
         let others: Vec<(&'static str, i32)> = partitions
             .elements()

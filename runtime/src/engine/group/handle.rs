@@ -1,4 +1,4 @@
-//! What others ask a member: who it is in its group, and what that has committed.
+//! Gives other components access to a member's group metadata and committed offsets.
 
 use std::sync::Weak;
 use std::time::Duration;
@@ -11,10 +11,10 @@ use super::member::{Client, PATIENCE};
 use crate::engine::transactions::GroupOffsets;
 use crate::librdkafka::GroupMetadata;
 
-/// How long one answer may keep whoever asks what a processor keeps.
+/// The timeout of a request that is made for an interactive query.
 const ANSWER: Duration = Duration::from_secs(5);
 
-/// The member as whoever commits transactions sees it.
+/// A weak handle to the member's client.
 #[derive(Debug)]
 pub(crate) struct GroupHandle(pub(super) Weak<Client>);
 
@@ -30,7 +30,7 @@ impl GroupOffsets for GroupHandle {
             asked.add_partition(topic, *partition);
         }
         let told = client.committed_offsets(asked, PATIENCE).ok()?;
-        // A position that could not be told must not pass for one that was never committed.
+        // An offset that could not be fetched must not be mistaken for one that was never committed.
         told.elements().iter().try_for_each(TopicPartitionListElem::error).ok()?;
         let offset = |(topic, partition): &(&str, i32)| match told.find_partition(topic, *partition)?.offset() {
             Offset::Offset(offset) => Some(offset),

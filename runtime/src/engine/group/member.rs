@@ -1,4 +1,4 @@
-//! The thread that owns the client: polls, hands out, pauses, commits, and answers rebalances.
+//! The polling thread, which owns the consumer: it handles rebalances, starts and stops tasks, and commits offsets.
 
 use std::collections::HashMap;
 use std::num::NonZeroUsize;
@@ -36,33 +36,33 @@ use crate::service::readiness::{Need, Readiness, Stuck};
 use crate::service::settings::OnGap;
 use crate::service::{Service, ServiceError, Shutdown, ShutdownDeadline};
 
-/// How long the thread sleeps at most when nothing happens.
+/// The maximum time that the thread blocks in one poll.
 const POLL: Duration = Duration::from_millis(100);
-/// How often the tasks' progress is handed to the client, which commits it every second.
+/// How often the tasks' offsets are stored in the client, which commits them every second.
 const STORE_INTERVAL: Duration = Duration::from_millis(100);
-/// How often what is committed is committed again. Brokers forget positions some days after their last commit (7 by
-/// default), some of them also while the group is alive, and a partition without records has no other commits.
+/// How often committed offsets are committed again. Brokers expire offsets some days after their last commit (7 by
+/// default), some even while the group is active, and an idle partition has no other commits.
 const RENEW_INTERVAL: Duration = Duration::from_hours(1);
-/// How often the cluster is asked where partitions end that are not fetched from.
+/// How often end offsets are requested for partitions whose fetching is suspended.
 const ENDS_INTERVAL: Duration = Duration::from_secs(2);
 /// How long a client may take to close.
 const CLOSING: Duration = Duration::from_secs(10);
-/// How long one answer may keep this thread.
+/// The timeout of a request that blocks the polling thread.
 pub(super) const PATIENCE: Duration = Duration::from_secs(1);
 
-/// Which group, where it begins, and what happens to failing records.
+/// The configuration of a group member.
 #[derive(Clone, Debug)]
 pub(crate) struct Membership {
     pub(crate) group: &'static str,
     pub(crate) start: Start,
     pub(crate) on_error: OnError,
-    /// How many records are handled at a time, if not one of each partition.
+    /// The number of records that are processed concurrently. `None` means one per partition.
     pub(crate) concurrency: Option<NonZeroUsize>,
-    /// What commits, if a service wants what it reads and writes in one transaction.
+    /// Commits offsets and output together, if the service is exactly-once.
     pub(crate) transactions: Option<Arc<Transactions>>,
-    /// Where failing records can go.
+    /// Routes failed records to the retry and dead-letter topics.
     pub(crate) failure_router: Option<FailureRouter>,
-    /// The topics that nobody else reads: what is committed can go.
+    /// The topics that no other service reads. Their records are deleted once they are committed.
     pub(crate) own_topics: Vec<&'static str>,
     pub(crate) hooks: GroupHooks,
 }
@@ -78,10 +78,10 @@ pub(crate) struct GroupHooks {
     pub(crate) has_callers: bool,
 }
 
-/// The client as this module uses it.
+/// The consumer client of a member.
 pub(crate) type Client = BaseConsumer<Member>;
 
-/// Joins the group and handles records until the service ends.
+/// Joins the group and processes records until the service shuts down.
 pub(crate) async fn run(
     service: &Service,
     membership: Membership,
@@ -100,7 +100,7 @@ pub(crate) async fn run(
         config = config::reading_together(config, service);
     }
     if !beside.is_empty() || routes.iter().any(|route| route.needs_ends()) {
-        // Merging partitions, watermarks and the idle timeout all have to know when a partition has nothing more.
+        // Merging partitions, watermarks and the idle timeout all need to know when a partition is at its end.
         config.set("enable.partition.eof", "true");
     }
     let led: Vec<&'static str> = topics.iter().copied().filter(|topic| !beside.has(topic)).collect();
@@ -124,7 +124,7 @@ pub(crate) async fn run(
     let (ended, end) = oneshot::channel();
     let polling = move || {
         let outcome = poll_until_ended(&client, &led, &topics, &ending);
-        // Leaving the group happens here, on this thread, before the service is told.
+        // This thread leaves the group before it reports to the service.
         if stays {
             close(client)
         } else {
@@ -136,7 +136,8 @@ pub(crate) async fn run(
     end.await.unwrap_or_else(|_| Err(ServiceError::Fatal { reason: "the polling thread panicked".to_owned() }))
 }
 
-/// Leaves the group at once. A handler that never comes back holds the client, which would leave only when it is gone.
+/// Leaves the group immediately. A stuck handler holds a reference to the client, which would otherwise leave only when
+/// it is dropped.
 fn leave(client: Arc<Client>) {
     let Err(held) = Arc::try_unwrap(client) else { return };
     held.unsubscribe();
@@ -147,8 +148,8 @@ fn leave(client: Arc<Client>) {
     close(held);
 }
 
-/// A client closes when it goes, and waits for brokers then, however long. A service that is asked to end does so all the same. A static
-/// member keeps its place in the group.
+/// Drops the client on another thread, because closing waits for the brokers without a timeout and must not block the
+/// shutdown. A static member keeps its membership.
 fn close(client: Arc<Client>) {
     let (gone, going) = channel::<()>();
     let closing = move || {
@@ -160,7 +161,7 @@ fn close(client: Arc<Client>) {
     }
 }
 
-/// `led` are the topics whose partitions the group divides; the others come with them.
+/// The member subscribes to `leading_topics`; the other `topics` follow their assignment.
 fn poll_until_ended(client: &Client, led: &[&str], topics: &[&str], ending: &Shutdown) -> Result<(), ServiceError> {
     if ending.is_set() {
         return Ok(());
@@ -171,7 +172,7 @@ fn poll_until_ended(client: &Client, led: &[&str], topics: &[&str], ending: &Shu
     let mut purge = Purge::new(client.client());
     let (mut remade, mut fetches) = (RecreationWatch::new(client, topics), FetchWatch::new());
     while !ending.is_set() {
-        // Records do not come here: each partition has a queue of its own.
+        // Polling returns no records, because each partition has its own queue.
         if let Some(Err(error)) = client.poll(POLL) {
             member.judge(client, &error)?;
         }
@@ -200,10 +201,10 @@ fn poll_until_ended(client: &Client, led: &[&str], topics: &[&str], ending: &Shu
     Ok(())
 }
 
-/// Commits for the last time before partitions are given up. Blocks.
+/// Makes the final commit for revoked partitions. Blocks.
 ///
-/// The offsets are stored as well, because the client commits what it has stored once more when partitions go: an older
-/// offset there would take this commit back.
+/// The offsets are also stored, because the client commits its stored offsets again on revocation, and an older stored
+/// offset would undo this commit.
 fn commit_last(client: &Client, progress: &TopicPartitionList) -> KafkaResult<()> {
     client.store_offsets(progress)?;
     client.commit(progress, CommitMode::Sync)
@@ -226,10 +227,10 @@ impl PartitionClient for OwnedPartition {
     }
 }
 
-/// What the client calls back, and the state behind it.
+/// The consumer's callback context, and the member's state.
 pub(crate) struct Member {
     pub(super) group: &'static str,
-    /// The client that calls back; it owns this.
+    /// The client that owns this context.
     client: OnceLock<Weak<Client>>,
     pub(super) transactions: Option<Arc<Transactions>>,
     pub(super) checkpointer: Option<Arc<dyn Checkpointer>>,
@@ -239,13 +240,13 @@ pub(crate) struct Member {
     pub(super) beside: CoPartitioning,
     own_topics: Vec<&'static str>,
     routes: HashMap<&'static str, (Arc<dyn Route>, Arc<TaskContext>)>,
-    /// By the topics of the routes.
+    /// Keyed by the topics of the routes.
     identities: HashMap<&'static str, TopicIdentity>,
-    /// Where handlers run, and a runtime whose clock they cannot stop.
+    /// The runtime for handlers, and a runtime whose timers they cannot block.
     handlers: runtime::Handle,
     clock: runtime::Handle,
     stuck_after: Option<Duration>,
-    /// Whether others have to find it before any record has come.
+    /// Whether senders of commands must be able to find this instance before it has processed a record.
     is_called: bool,
     pub(super) metrics: Arc<Metrics>,
     pub(super) readiness: Arc<Readiness>,
@@ -295,12 +296,12 @@ impl Member {
         }
     }
 
-    /// The owned partitions. Never held across a call of the client that can call back.
+    /// The assigned partitions. Never hold this lock across a client call that can invoke a callback.
     pub(super) fn assignment(&self) -> MutexGuard<'_, Assignment> {
         self.assignment.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Begins the tasks of partitions that are about to be fetched.
+    /// Starts the tasks of newly assigned partitions, before they are fetched.
     pub(super) fn own(&self, list: &TopicPartitionList) {
         let Some(client) = self.client.get().and_then(Weak::upgrade) else { return };
         let topics: Vec<&str> = self.routes.keys().copied().collect();
@@ -341,7 +342,7 @@ impl Member {
         let mut partition_state = PartitionState::new(partition);
         partition_state.checkpointer.clone_from(&self.checkpointer);
         self.identities[topic].id().into_iter().for_each(|id| partition_state.topic.observe(id));
-        // A service that is ending has not waited for the offsets, and would read from the wrong ones.
+        // A service that is shutting down has not waited for the committed offsets, and would read from the wrong ones.
         if self.ending.is_set() {
             partition_state.halt();
         }
@@ -358,7 +359,7 @@ impl Member {
         self.release(client, removed);
     }
 
-    /// Finishes what is in work and commits it, unless the partitions are another's already.
+    /// Finishes the records in flight and commits them, unless the assignment was lost.
     fn release(&self, client: &Client, mut partitions: Vec<(&'static str, i32, Owned)>) {
         if client.assignment_lost() {
             partitions.iter().for_each(|(_, _, owned)| owned.partition_state.lose());
@@ -366,22 +367,25 @@ impl Member {
         assignment::finish(&mut partitions, ShutdownDeadline::WORK, &self.clock);
         let progress = self.last_offsets(client, &partitions);
         for (topic, partition, owned) in &partitions {
-            // No task waits for a position that is only renewed. Committed later, it would take back what the next owner has done.
+            // No task waits for an offset renewal. If it were committed later, it would undo the next owner's progress.
             owned.partition_state.lose();
             self.metrics.forget_lag(topic, *partition);
         }
         if client.assignment_lost() {
-            tracing::warn!(group = self.group, "partitions were lost; records since the last commit will come again");
+            tracing::warn!(group = self.group, "partitions were lost; uncommitted records will be redelivered");
         } else if progress.count() > 0
             && let Err(error) = commit_last(client, &progress)
         {
             self.metrics.commit_failed();
-            tracing::warn!(group = self.group, "the last commit failed, its records will come again: {error}");
+            tracing::warn!(
+                group = self.group,
+                "the final offset commit failed, so its records will be redelivered: {error}"
+            );
         }
     }
 
-    /// What is left to commit for partitions whose tasks have ended. A topic may have been recreated since its id was last polled,
-    /// and an offset of the old topic would skip records of the new one.
+    /// What is left to commit for partitions whose tasks have ended. A topic may have been recreated since its id was
+    /// last polled, and an offset of the old topic would skip records of the new one.
     fn last_offsets(&self, client: &Client, partitions: &[(&'static str, i32, Owned)]) -> TopicPartitionList {
         let mut offsets = TopicPartitionList::new();
         if partitions.is_empty() || client.assignment_lost() {
@@ -398,8 +402,8 @@ impl Member {
         offsets
     }
 
-    /// Hands progress to the client. Its own interval commits it and repeats commits that failed; an asynchronous
-    /// commit of ours would fail without a word, because librdkafka reports only its own to this callback.
+    /// Stores the tasks' offsets in the client, which auto-commits them and retries failed commits. An explicit
+    /// asynchronous commit would fail silently, because librdkafka reports only its own commits to the callback.
     fn store_progress(&self, client: &Client) {
         if self.transactions.is_some() {
             return;
@@ -412,27 +416,27 @@ impl Member {
             && let Err(error) = client.store_offsets(&progress)
         {
             self.assignment().forget_stored(&progress);
-            tracing::debug!(group = self.group, "offsets cannot be stored now: {error}");
+            tracing::debug!(group = self.group, "cannot store offsets: {error}");
         }
         // If it fails, the client's next statistics show the higher offset again.
         self.commit_in_background(client, &gone_back);
     }
 
-    /// How far the topics are committed that nobody else reads.
+    /// The committed offsets of the topics that no other service reads.
     fn committed_of_own(&self) -> Vec<(&'static str, i32, i64)> {
         let assignment = self.assignment();
         let own = assignment.iter().filter(|(topic, ..)| self.own_topics.contains(topic));
         own.filter_map(|(topic, partition, owned)| Some((topic, partition, owned.partition_state.next()?))).collect()
     }
 
-    /// Commits once more what is committed.
+    /// Commits the committed offsets again, so that they do not expire.
     fn renew(&self, client: &Client) {
         let Some(transactions) = &self.transactions else {
             let positions = self.assignment().positions();
             return self.commit_in_background(client, &positions);
         };
         for (topic, _, owned) in self.assignment().iter() {
-            // What is in work is committed soon, and in order.
+            // A partition with records in flight commits soon anyway, and in order.
             if let Some(end) =
                 owned.partition_state.next().or(owned.committed).filter(|_| owned.partition_state.is_idle())
             {
@@ -446,7 +450,7 @@ impl Member {
         }
     }
 
-    /// Lets what is committed say that partitions are here whose records do not, because none has come.
+    /// Commits this instance's offset metadata for assigned partitions that have had no record to commit it with.
     fn announce(&self, client: &Client) {
         let Some(transactions) = self.transactions.as_ref().filter(|transactions| transactions.has_note()) else {
             return;
@@ -458,16 +462,18 @@ impl Member {
         let committed = match client.committed_offsets(unannounced, PATIENCE) {
             Ok(committed) => committed,
             Err(error) => {
-                tracing::debug!(group = self.group, "positions cannot be asked for now: {error}");
+                tracing::debug!(group = self.group, "cannot fetch committed offsets: {error}");
                 return;
             }
         };
         for (topic, partition, owned) in self.assignment().iter_mut() {
-            // A position that could not be told is asked for again: it must not pass for one that was never committed.
+            // An offset that could not be fetched is requested again. It must not be mistaken for one that was never
+            // committed.
             let found = committed.find_partition(topic, partition).filter(|found| found.error().is_ok());
             let Some(found) = found else { continue };
             owned.is_announced = true;
-            // Where nothing was ever committed, nothing is kept. But the first command for an aggregate may come from anywhere.
+            // A partition without a committed offset has no state. But the first command for an aggregate can arrive at
+            // any instance.
             let first = (self.is_called && owned.partition_state.is_idle()).then_some(owned.first);
             let found = if let Offset::Offset(end) = found.offset() { Some(end) } else { None };
             // The offset of the assignment is ahead of the group's if it was recovered from a checkpoint.
@@ -482,12 +488,12 @@ impl Member {
         }
     }
 
-    /// Lets the tasks of a topic that was recreated read it from its beginning.
+    /// Records a topic's id, and makes its tasks restart from the beginning if the topic was recreated.
     fn observe(&self, topic: &str, id: TopicId, asked: i64) {
         let Some(identity) = self.identities.get(topic) else { return };
         identity.observe(id);
         if identity.is_outdated() {
-            const RECREATED: &str = "the topic was deleted and made anew; it is read from its beginning";
+            const RECREATED: &str = "the topic was deleted and recreated; reading it from the beginning";
             tracing::warn!(group = self.group, topic, "{RECREATED}");
             self.readiness.note_error(format!("{topic}: {RECREATED}"));
         }
@@ -504,26 +510,26 @@ impl Member {
         if offsets.count() > 0
             && let Err(error) = client.commit(offsets, CommitMode::Async)
         {
-            tracing::debug!(group = self.group, "offsets cannot be committed now: {error}");
+            tracing::debug!(group = self.group, "cannot commit offsets: {error}");
         }
     }
 
-    /// Says which handlers hang, each once in the log and for as long as it lasts in `/ready`.
+    /// Reports stuck handlers: once in the log, and in `/ready` for as long as they are stuck.
     fn report_stuck(&self) {
         let Some(limit) = self.stuck_after else { return };
         let stuck = self.assignment().stuck(limit);
         let before = self.readiness.set_stuck(stuck.clone());
         for one in stuck.iter().filter(|one| !before.contains(one)) {
-            tracing::warn!(group = self.group, "{one}; the records behind it wait (TOPOLOGY_STUCK_AFTER)");
+            tracing::warn!(group = self.group, "{one}; later records are blocked (TOPOLOGY_STUCK_AFTER)");
         }
         for one in before.iter().filter(|one| !stuck.contains(one)) {
             let Stuck { topic, partition, offset, since } = *one;
             let seconds = since.elapsed().as_secs();
-            tracing::info!(group = self.group, topic, partition, offset, "the handler has come back after {seconds} s");
+            tracing::info!(group = self.group, topic, partition, offset, "the handler returned after {seconds} s");
         }
     }
 
-    /// Counts what waits in partitions that are not fetched from, because enough of their records wait here.
+    /// Updates the lag of partitions whose fetching is suspended because their prefetch queue is full.
     fn count_full(&self, client: &Client) {
         let full = self.assignment().full_ends();
         if full.count() == 0 {
@@ -532,7 +538,7 @@ impl Member {
         let ends = match client.offsets_for_times(full, PATIENCE) {
             Ok(ends) => ends,
             Err(error) => {
-                tracing::debug!(group = self.group, "the ends of partitions cannot be asked for now: {error}");
+                tracing::debug!(group = self.group, "cannot fetch end offsets: {error}");
                 return;
             }
         };
@@ -543,7 +549,7 @@ impl Member {
         }
     }
 
-    /// Errors that polling returns: most pass by themselves, unless the client has given up for good.
+    /// Handles an error from polling. Errors are transient unless the client has failed fatally.
     fn judge(&self, client: &Client, error: &KafkaError) -> Result<(), ServiceError> {
         if let Some((_, reason)) = client.client().fatal_error() {
             return Err(ServiceError::Fatal { reason });
@@ -554,7 +560,7 @@ impl Member {
 
     pub(super) fn log_refused(&self, what: &str, outcome: KafkaResult<()>) {
         if let Err(error) = outcome {
-            tracing::warn!(group = self.group, "{what} partitions was refused: {error}");
+            tracing::warn!(group = self.group, "cannot {what} partitions: {error}");
         }
     }
 

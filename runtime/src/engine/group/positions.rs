@@ -1,11 +1,13 @@
-//! The offsets at which assigned partitions continue.
+//! Fetches the offsets at which assigned partitions resume.
 //!
-//! The client would ask for them itself. But a position that a transaction may still move is answered with "not yet", and when the
-//! group rebalances meanwhile, librdkafka (2.16, `rd_kafka_assignment_apply_offsets`) takes that for "none" and reads the partition
-//! from its beginning. So the member asks, and gives the client offsets. It takes part in no rebalance until it has them: for as
-//! long as brokers leave the transaction of a dead process open, or the group's coordinator is away.
+//! The client could fetch them itself. But an offset that an open transaction may still move is reported as unstable,
+//! and if the group rebalances meanwhile, librdkafka (2.16, `rd_kafka_assignment_apply_offsets`) treats it as missing
+//! and reads the partition from the beginning. So the member fetches the offsets and passes them to the client. It
+//! takes part in no rebalance until it has them, which lasts as long as a dead process's transaction stays open or the
+//! group coordinator is unavailable.
 //!
-//! Every member has to know the offsets, to notice a gap before the first record. A stateful processor also recovers missing ones.
+//! Every member needs the offsets to detect a gap before the first record. A stateful processor also recovers missing
+//! ones.
 
 use std::thread;
 use std::time::Duration;
@@ -19,23 +21,24 @@ use super::member::Client;
 use crate::service::Shutdown;
 use crate::service::readiness::Need;
 
-/// How long one question may take, and the pause before the next.
+/// The timeout of one request, and the pause before the next.
 const PATIENCE: Duration = Duration::from_secs(3);
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// Gives each partition its committed position, or its beginning. Blocks until it has them, or the service ends.
+/// Sets each partition to its committed offset, or to its beginning. Blocks until the offsets are known or the service
+/// shuts down.
 pub(super) fn fill(client: &Client, partitions: &mut TopicPartitionList, ending: &Shutdown) {
     let member = client.context();
     while partitions.count() > 0 && !ending.is_set() {
         let Err(error) = try_to_fill(client, partitions) else { return };
         let cause = match error.rdkafka_error_code() {
-            // The client asks again by itself until its time is up.
+            // The client retries internally until the timeout.
             Some(RDKafkaErrorCode::UnstableOffsetCommit | RDKafkaErrorCode::OperationTimedOut) => {
-                "a transaction with them is still open, or the group's coordinator is away".to_owned()
+                "a transaction that commits them is still open, or the group coordinator is unavailable".to_owned()
             }
             _ => error.to_string(),
         };
-        let reason = format!("waiting for the positions of partitions: {cause}");
+        let reason = format!("waiting for the committed offsets: {cause}");
         if member.readiness.waits(Need::Group, &reason) {
             tracing::warn!(group = member.group, "{reason}");
         }
@@ -43,7 +46,7 @@ pub(super) fn fill(client: &Client, partitions: &mut TopicPartitionList, ending:
     }
 }
 
-/// Where the position of a single partition is refused for good, the client asks again and says why.
+/// If the offset of a single partition fails permanently, the client is left to fetch it again and report the error.
 fn try_to_fill(client: &Client, partitions: &mut TopicPartitionList) -> KafkaResult<()> {
     let mut offsets = Vec::new();
     for told in client.committed_offsets(partitions.clone(), PATIENCE)?.elements() {

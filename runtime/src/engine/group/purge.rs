@@ -34,7 +34,7 @@ impl<'a, C: ClientContext> Purge<'a, C> {
         }
     }
 
-    /// Counts each failure, and warns once of each that does not pass by itself.
+    /// Counts each failure, and warns once about each permanent one.
     pub(super) fn report(&mut self, metrics: &Metrics, readiness: &Readiness) {
         for (topic, code) in self.requests.failures() {
             metrics.purge_failed();

@@ -1,7 +1,8 @@
-//! Notices topics that are deleted and recreated under the same name while they are read.
+//! Detects topics that are deleted and recreated under the same name while they are read.
 //!
-//! The client continues at its old offset. If the new topic is shorter, that offset is out of range, and the client starts over; if
-//! it is longer, the records before that offset would be skipped. This module only tracks topic ids: `supply/once.rs` rewinds.
+//! The client continues at its old offset. If the new topic is shorter, that offset is out of range, and the client
+//! starts over; if it is longer, the records before that offset would be skipped. This module only tracks topic ids:
+//! `queue/fetched.rs` rewinds.
 
 use std::collections::{HashMap, VecDeque};
 use std::iter::{from_fn, repeat};
@@ -16,10 +17,10 @@ use crate::librdkafka::{TopicId, TopicIds};
 use crate::record::time;
 use crate::service::readiness::{Readiness, Stall};
 
-/// How often the cluster is asked.
+/// How often topic ids are requested.
 const INTERVAL: Duration = Duration::from_secs(1);
 
-/// After how long without a report an id is in doubt, as it is after a pause of the process or an outage.
+/// How long a reported id is trusted. It expires, for example, during a pause of the process or an outage.
 pub(crate) const LEASE: Duration = Duration::from_millis(2_500);
 
 /// Polls the ids of the topics that a member reads.
@@ -33,7 +34,7 @@ pub(super) struct RecreationWatch<'a> {
     missing: HashMap<String, Stall>,
 }
 
-/// Which topic a partition is read from, among those that have had its name.
+/// Tracks which incarnation of a topic is being read, by topic id.
 #[derive(Debug, Default)]
 pub(crate) struct TopicIdentity {
     /// Whether the cluster has reported another id than the one that is being read.
@@ -102,7 +103,8 @@ impl TopicIdentity {
         }
     }
 
-    /// Asks for the id unless it was reported within `max_age`. An attempt without an answer is not repeated for a whole lease.
+    /// Asks for the id unless it was reported within `max_age`. An attempt without an answer is not repeated for a
+    /// whole lease.
     pub(crate) fn confirm(&self, max_age: Duration, ask: impl FnOnce() -> Option<TopicId>) {
         let now = time::now();
         if now.saturating_sub(self.checked.load(Ordering::Relaxed)) > time::milliseconds(max_age) {
@@ -113,7 +115,8 @@ impl TopicIdentity {
         }
     }
 
-    /// Records the answer to a request that was sent at `asked`. The process may have been paused before it read the answer.
+    /// Records the answer to a request that was sent at `asked`. The process may have been paused before it read the
+    /// answer.
     pub(crate) fn observe_as_of(&self, id: TopicId, asked: i64) {
         self.observe(id);
         self.checked.fetch_max(asked, Ordering::Relaxed);

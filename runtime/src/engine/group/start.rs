@@ -1,9 +1,8 @@
-//! Where a group begins: `Start::Latest` as positions that are committed before the group exists.
+//! Implements `Start::Latest` by committing the end offsets before the group is joined.
 //!
-//! Kafka's own `auto.offset.reset=latest` forgets: a member that restarts before its first commit, or that finds its
-//! offset deleted, jumps over records. A committed position does not, as long as brokers keep it: they delete positions
-//! some days after the group's last member has left. A group that comes back later looks like a new one, so whoever begins
-//! at an end is told what that means.
+//! With Kafka's `auto.offset.reset=latest`, a member skips records if it restarts before its first commit or finds its
+//! offset out of range. A committed offset prevents that until it expires, some days after the group's last member has
+//! left. A group that returns later looks like a new one, so starting at the end always logs a warning.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,11 +19,11 @@ use crate::service::backoff::Backoff;
 use crate::service::readiness::Need;
 use crate::service::{Service, ServiceError};
 
-/// How long one question to the cluster may take.
+/// The timeout of one request.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Verifies the checkpoints of a stateful processor, and commits the ends of every topic that the group has never read, if it begins
-/// at the latest.
+/// Verifies the checkpoints of a stateful processor. With `Start::Latest`, also commits the end offsets of every topic
+/// that the group has never read.
 pub(crate) async fn position(
     service: &Service,
     client: &Arc<Client>,
@@ -41,7 +40,7 @@ pub(crate) async fn position(
         let (client, topics) = (Arc::clone(client), topics.clone());
         let asked = tokio::task::spawn_blocking(move || commit_ends(&client, &topics)).await;
         let Err(error) = asked.map_err(ServiceError::client)? else { break };
-        service.waits(Need::Topics, &format!("waiting to commit the group's first positions: {error}"));
+        service.waits(Need::Topics, &format!("waiting to commit the group's initial offsets: {error}"));
         service.pause(backoff.pause()).await;
     }
     service.readiness().met(Need::Topics);
@@ -83,7 +82,7 @@ fn commit_ends(client: &Client, topics: &[&str]) -> Result<(), KafkaError> {
     }
     let committed = client.committed_offsets(partitions, TIMEOUT)?;
     let elements = committed.elements();
-    // Where a position is not known now, there may be one.
+    // An offset that could not be fetched may still exist.
     elements.iter().try_for_each(TopicPartitionListElem::error)?;
     let is_known = |topic: &str| {
         elements.iter().any(|element| element.topic() == topic && matches!(element.offset(), Offset::Offset(_)))
@@ -99,15 +98,15 @@ fn commit_ends(client: &Client, topics: &[&str]) -> Result<(), KafkaError> {
         return Ok(());
     }
     match client.commit(&ends, CommitMode::Sync) {
-        // The group has members already: its first one has done this.
+        // The group already has members, and the first of them has committed the offsets.
         Err(error) if is_alive(&error) => Ok(()),
         Err(error) => Err(error),
         Ok(()) => {
             tracing::warn!(
                 group = client.context().group,
-                "no position in {}: reading begins at the end (`start: latest`), and records from before are not read. If \
-                 the group has run before, its positions have expired: brokers delete them some days after its last member \
-                 has left (`offsets.retention.minutes`, 7 days by default)",
+                "no committed offset in {}: starting at the end (`start: latest`) and skipping earlier records. If the \
+                 group has run before, its offsets have expired: brokers delete them some time after its last member \
+                 leaves (`offsets.retention.minutes`, 7 days by default)",
                 new.join(", ")
             );
             Ok(())

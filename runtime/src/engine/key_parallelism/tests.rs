@@ -1,4 +1,4 @@
-//! Claims about a partition whose records are handled several at a time.
+//! Tests of concurrent processing within a partition.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Mutex;
@@ -17,7 +17,7 @@ use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::context::{Context, ServiceInfo};
 use crate::service::metrics::Metrics;
 
-/// Takes a while that depends on the record, and checks what has to hold meanwhile.
+/// A task that yields for a time that depends on the record, and checks the invariants meanwhile.
 struct Watched {
     schemas: TopicSchemas,
     partition_state: Arc<PartitionState>,
@@ -57,7 +57,7 @@ impl Task for Watched {
         }
         let mut log = self.log.lock().unwrap();
         let committed = self.partition_state.next().unwrap_or_default();
-        assert!(log.in_work.first().is_none_or(|first| committed <= *first), "nothing in work is committed");
+        assert!(log.in_work.first().is_none_or(|first| committed <= *first), "no record in flight is committed");
         log.in_work.remove(&raw.offset);
         log.done += 1;
         Ok(())
@@ -84,7 +84,7 @@ async fn keeps_the_order_of_each_key_and_commits_without_gaps() {
         8,
     );
     let task = tokio::spawn(fan.run());
-    // Offsets have gaps, as behind transactions and compaction, and begin again once.
+    // Offsets have gaps, as with transactions and compaction, and restart once.
     for offset in (0..3000).map(|number| number * 2).chain(0..500) {
         if offset == 0 {
             watched.log.lock().unwrap().last.clear();

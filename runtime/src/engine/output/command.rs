@@ -16,48 +16,48 @@ pub(super) struct CommandContext {
 }
 
 impl Output {
-    /// Begins with a command, whose sender may have terms.
+    /// Starts processing a command, and reads its headers.
     pub(crate) fn command(&mut self, raw: &RawRecord<'_>) {
         self.command.headers = Some(CommandHeaders::of(raw));
     }
 
-    /// What came with the command in work.
+    /// The headers of the current command.
     pub(crate) fn terms(&self) -> CommandHeaders {
         self.command.headers.unwrap_or_default()
     }
 
-    /// Says what has become of the command in work.
+    /// Sets the reply to the current command.
     pub(crate) fn answer(&mut self, answer: CommandReply) {
         self.command.reply = Some(answer);
     }
 
-    /// How many bytes a record that is written has at most.
+    /// The maximum size of an output record, in bytes.
     pub(crate) fn room(&self) -> usize {
         self.producer.as_ref().map_or(usize::MAX, Producer::room)
     }
 
-    /// Whether the command in work found no earlier event of its aggregate.
+    /// Whether the current command found no earlier event of its aggregate.
     pub(crate) fn was_for_new_aggregate(&self) -> bool {
         self.command.reply.as_ref().is_some_and(|answer| answer.version <= self.records.len() as u64)
     }
 
-    /// Refuses the command in work after all, because an event that follows from it cannot be written.
+    /// Rejects the current command because one of its events cannot be written.
     pub(crate) fn refuse(&mut self, error: &SendError) {
         let events = std::mem::take(&mut self.records).len() as u64;
         let version = self.command.reply.take().map_or(0, |answer| answer.version.saturating_sub(events));
         self.command.reply = Some(CommandReply::rejected(version, format!("its effects cannot be written: {error}")));
     }
 
-    /// What its sender is told.
+    /// Takes the reply for the command's sender.
     pub(crate) fn take_answer(&mut self) -> Option<CommandReply> {
         self.command.reply.take()
     }
 
-    /// Writes an event that makes this version of its aggregate.
+    /// Runs `write`, and marks the events that it writes with this aggregate version.
     ///
     /// # Errors
     ///
-    /// As `write` does.
+    /// Returns the result of `write`.
     pub fn of_version<R>(&mut self, version: u64, write: impl FnOnce(&mut Self) -> R) -> R {
         self.command.version = Some(version);
         let written = write(self);

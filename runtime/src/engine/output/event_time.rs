@@ -6,18 +6,19 @@ use crate::record::error::HandlerError;
 use crate::record::time::{self, Moment};
 
 impl Output {
-    /// Begins with a record, which has a time in any case: those of brokers before 0.10 have none of their own.
+    /// Starts processing a record. A record without a timestamp, as from brokers before 0.10, gets the current time.
     pub(crate) fn begin(&mut self, raw: &RawRecord<'_>) {
         self.clear();
         self.time = Some(raw.timestamp.unwrap_or_else(time::now));
     }
 
-    /// The time of what is in work, in milliseconds since 1970: that of the record, or of the latest one that it is made of.
+    /// The current event time, in milliseconds since the Unix epoch: the time of the current record, or of the latest
+    /// record that contributed to the current result.
     pub fn time(&self) -> i64 {
         self.time.unwrap_or_default()
     }
 
-    /// Writes with another time for as long as `write` runs.
+    /// Runs `write` with `time` as the current event time.
     pub fn at<R>(&mut self, time: i64, write: impl FnOnce(&mut Self) -> R) -> R {
         let before = self.time.replace(time);
         let written = write(self);
@@ -25,11 +26,11 @@ impl Output {
         written
     }
 
-    /// Lets `stages` go by the time that the value of the record in work says, if it says any.
+    /// Runs `stages` with the event time extracted from the current record's value, if there is one.
     ///
     /// # Errors
     ///
-    /// When no record can have that time, and as `stages` does.
+    /// Fails if the time is out of range for a record, or if `stages` fails.
     pub fn timed(
         &mut self,
         moment: impl Moment,
@@ -42,22 +43,22 @@ impl Output {
         self.at(time, stages)
     }
 
-    /// The time of the record in work, by its value where a source says so.
+    /// The event time of the current record: the extracted time if the source defines one, otherwise the timestamp.
     pub(crate) fn time_of_record(&self) -> i64 {
         self.own_time.unwrap_or_else(|| self.time())
     }
 
-    /// Gives the collected records that have no timestamp that of the record which they follow from.
+    /// Gives the input record's timestamp to the collected records that have none.
     pub(crate) fn inherit_timestamp(&mut self, raw: &RawRecord<'_>) {
         self.records.iter_mut().for_each(|record| record.timestamp = record.timestamp.or(raw.timestamp));
     }
 
-    /// How many records are collected.
+    /// The number of collected records.
     pub(crate) fn staged(&self) -> usize {
         self.records.len()
     }
 
-    /// Stamps the records for `topic`, from number `first` on. Returns their latest timestamp.
+    /// Stamps the records for `topic`, from index `first` on. Returns their latest timestamp.
     pub(crate) fn stamp(&mut self, first: usize, topic: &'static str, write: impl FnOnce(&mut Vec<u8>)) -> Option<i64> {
         let records = self.records.get_mut(first..).filter(|records| !records.is_empty())?;
         let (topic, start) = (self.producer.as_ref()?.number(topic).ok()?, self.bytes.len());

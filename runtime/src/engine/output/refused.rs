@@ -1,7 +1,8 @@
 //! The checks of a stateful task that let a record fail before its changes to the state are final.
 //!
-//! A step of the task first emits the results that are due, such as closed windows, and then processes its record. A due result that
-//! is refused is no fault of that record, and would be due again before the next one. So `on_error` is applied to the result itself.
+//! A step of the task first emits the results that are due, such as closed windows, and then processes its record. A
+//! due result that is refused is no fault of that record, and would be due again before the next one. So `on_error` is
+//! applied to the result itself.
 
 use super::{Output, STAMP};
 use crate::client::producer::{AckTracker, Producer};
@@ -12,10 +13,11 @@ use crate::librdkafka::Outgoing;
 use crate::record::error::{DisplayKey, SendError};
 use crate::record::owned::OwnedRecord;
 
-/// Appended to a changelog entry that is checked. Some entries hold a time difference, which grows until they are written.
+/// Appended to a changelog entry that is checked. Some entries hold a time difference, which grows until they are
+/// written.
 const HEADROOM: &[u8] = b"0123456789abcdef";
 
-/// What is checked of the step in flight.
+/// The checks for the current step.
 #[derive(Default)]
 pub(super) struct StepChecks {
     /// How many of the staged records are due results, and the stage that fired last.
@@ -45,12 +47,12 @@ impl StepChecks {
         !self.entries.is_empty()
     }
 
-    /// Whether the staged record with this number is a due result.
+    /// Whether the staged record at this index is a due result.
     pub(super) fn is_due(&self, number: usize) -> bool {
         number < self.due
     }
 
-    /// The failure of something that was due. Without a record, the task adds that context itself.
+    /// The failure for a due result. Without a record, the task adds that context itself.
     fn due_failure(&self, error: SendError, raw: Option<&RawRecord<'_>>) -> Failure {
         if raw.is_some() { Failure::Due { stage: self.stage, cause: Box::new(error.into()) } } else { error.into() }
     }
@@ -75,13 +77,14 @@ impl Output {
         self.producer.as_ref().is_some_and(Producer::watches_any)
     }
 
-    /// The producer's number for a changelog that may refuse a record.
+    /// The producer's index for a changelog, if the changelog may refuse a record.
     pub(crate) fn watched(&self, changelog: &'static str) -> Option<usize> {
         let producer = self.producer.as_ref()?;
         producer.number(changelog).ok().filter(|topic| producer.watches(*topic))
     }
 
-    /// Has a changed value checked before the step's output is written, unless its changelog is certain to accept it.
+    /// Schedules a check of a changed value before the step's output is written, unless its changelog is certain to
+    /// accept it.
     pub(crate) fn check_entry(&mut self, topic: usize, key: &[u8], value: Option<&[u8]>, time: i64) {
         let Some(producer) = &self.producer else { return };
         let entry = Outgoing { topic, key: Some(key), value, timestamp: Some(time), ..Outgoing::default() };
@@ -147,7 +150,7 @@ impl Output {
     }
 }
 
-/// Adds to a refusal what the refused record is.
+/// Adds a description of the record to a refusal.
 fn explained(error: SendError, what: &str) -> SendError {
     match error {
         SendError::Refused { topic, reason } => SendError::Refused { topic, reason: format!("{reason}; {what}") },

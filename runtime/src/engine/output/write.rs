@@ -6,16 +6,16 @@ use crate::engine::{Failure, RawRecord};
 use crate::librdkafka::{Compaction, Header, Outgoing};
 use crate::record::headers::{CALL, COMMAND, EXPECTS, STAMP, VERSION};
 
-/// How many milliseconds ahead of the clock a record can be and still become part of a subtotal.
+/// How far in the future a record's timestamp may be, in milliseconds, for it to join a partial aggregate.
 const MAX_JOINED_LEAD: i64 = 60_000;
 
-/// What is said of one record, and is not true of those that follow from it.
+/// Headers that describe one specific record, and that its output does not inherit.
 const OWN_HEADERS: [&str; 5] = [CALL, EXPECTS, COMMAND, VERSION, STAMP];
 
 impl Output {
-    /// Hands what was collected to the producer.
+    /// Hands the collected records to the producer.
     ///
-    /// What follows from several records has no time and no headers of theirs, unless it says of which: [`Staged::follows`].
+    /// The output of a batch inherits no timestamp and no headers, unless [`Staged::follows`] names its input record.
     pub(crate) async fn write(&self, raw: Option<&RawRecord<'_>>, acks: &mut AckTracker) -> Result<(), Failure> {
         let Some(producer) = &self.producer else { return Ok(()) };
         if self.checks.has_entries() {
@@ -47,7 +47,8 @@ impl Output {
                 headers,
                 earlier: staged.earlier,
             };
-            // A subtotal has the latest time of its records, so a sink would refuse them all because of this one.
+            // A partial aggregate has the latest timestamp of its records, so a sink would refuse all of them because
+            // of this one.
             if let Compaction::IsJoined(_) = record.earlier
                 && record.timestamp
                     > Some(*latest_joined.get_or_insert_with(|| crate::record::time::now() + MAX_JOINED_LEAD))
@@ -56,7 +57,7 @@ impl Output {
             }
             let mut written = Ok(());
             if producer.doubts(&record) {
-                // A subtotal that is joined later would not be the record that was admitted.
+                // Combining the partial aggregate later would change the record that was admitted.
                 if let Compaction::IsJoined(_) = record.earlier {
                     record.earlier = Compaction::Stays;
                 }
@@ -78,7 +79,7 @@ impl Output {
                 }
                 (Err(error), _) => error.into(),
             };
-            // What a record has led to is written whole or not at all, where that can be.
+            // The output of a record is written completely or not at all, where the producer allows that.
             acks.keep_only(before);
             return Err(failure);
         }
@@ -86,10 +87,10 @@ impl Output {
         Ok(())
     }
 
-    /// The headers that what follows from a record has too.
+    /// The headers that the output of a record inherits.
     fn inherited<'r>(&self, raw: &RawRecord<'r>) -> Vec<Header<'r>> {
         let mut headers = raw.headers();
-        // The events of an aggregate say which command they follow from.
+        // The events of an aggregate carry the id of their command.
         let has_command = self.command.headers.is_some();
         let is_passed_on = |name: &[u8]| !OWN_HEADERS.iter().any(|own| own.as_bytes() == name);
         headers.retain(|(name, _)| is_passed_on(name) || (has_command && *name == COMMAND.as_bytes()));

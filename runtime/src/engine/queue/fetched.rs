@@ -1,11 +1,12 @@
-//! Hands out each record of a partition once, although the client does not, and notices the records that it skips.
+//! Delivers each fetched record once, although the client may not, and detects records that the client skips.
 //!
-//! While a group rebalances, librdkafka pauses the partitions that stay with a member, and goes on behind the last record
-//! that was taken. It notes that place only when a whole batch is taken. So a batch that another thread takes at that very
-//! moment is fetched a second time, and a processor would write its results twice, in transactions that both count.
+//! During a rebalance, librdkafka pauses the partitions that stay with a member, and resumes after the last record that
+//! was taken. It updates that position only once a whole batch is taken. A batch that another thread takes at that
+//! moment is therefore fetched again, and a processor would write its results twice, in two committed transactions.
 //!
-//! That place also never moves back, except by a seek. After the client has started over in a recreated topic, every rebalance would
-//! return to the offset of the old one. All seeks are made here, between two batches, so that none meets a batch.
+//! That position also never moves back, except by a seek. After the client has started over in a recreated topic, every
+//! rebalance would return to the offset of the old one. All seeks are made here, between two batches, so that none
+//! races with a batch.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -23,13 +24,13 @@ use crate::librdkafka::{Batch, Fetched, PartitionQueue, TopicId};
 /// How long the leader may take to confirm a gap.
 const QUERY_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Recreating and refilling a topic interrupts its records for longer than this. An exactly-once service confirms the topic id
-/// after such a silence, which adds one request to the several of a transaction.
+/// Recreating and refilling a topic interrupts its records for longer than this. An exactly-once service confirms the
+/// topic id after such a silence, which adds one request to the several of a transaction.
 const QUIET: Duration = Duration::from_millis(150);
 
 /// What a partition needs of its client besides the records. The calls block.
 pub(crate) trait PartitionClient: Send + Sync {
-    /// Makes the client fetch from an offset, and discards what it has fetched ahead.
+    /// Makes the client fetch from an offset, and discards its prefetched records.
     fn seek(&self, offset: Offset) -> KafkaResult<()>;
 
     /// The id that the topic has now.
@@ -40,24 +41,24 @@ pub(crate) trait PartitionClient: Send + Sync {
 pub(crate) struct Assigned {
     pub(crate) client: Box<dyn PartitionClient>,
     pub(crate) partition_state: Arc<PartitionState>,
-    /// The offset at which it is assigned; none at its beginning.
+    /// The offset at which the partition is assigned, or `None` for its beginning.
     pub(crate) start: Option<i64>,
     /// Whether the service itself deletes the records of the topic, up to the offset that it has committed.
     pub(crate) is_internal: bool,
     pub(crate) gaps: GapReporter,
 }
 
-/// The fetched records of a partition, without those that come again.
+/// The fetched records of a partition, without redeliveries.
 pub(crate) struct FetchedQueue {
     queue: PartitionQueue,
     assigned: Assigned,
-    /// What was handed out last. Nothing older comes again.
+    /// The last batch that was handed out. Older records are never redelivered.
     latest: Option<OffsetRange>,
     /// The offset after everything that was taken from the client.
     next: Option<i64>,
     /// The offset after the last record that was handed out.
     handed_out: Option<i64>,
-    /// Where the client has to continue before anything more is taken.
+    /// The offset that the client must seek to before more records are taken.
     pending_seek: Option<Offset>,
     /// Whether the client may have moved since the queue was last found empty.
     may_have_moved: bool,
@@ -67,7 +68,7 @@ pub(crate) struct FetchedQueue {
     duplicates: Option<Duplicates>,
 }
 
-/// Records that were handed out together.
+/// The offsets of a batch that was handed out.
 #[derive(Clone, Copy, Debug)]
 struct OffsetRange {
     first: i64,
@@ -110,8 +111,8 @@ impl FetchedQueue {
         self.pending_seek = Some(start.map_or(Offset::Beginning, Offset::Offset));
     }
 
-    /// Makes sure that no record before the `offset` of a checkpoint is handed out, unless the checkpoint is for an earlier topic of
-    /// this name. Returns whether it is for this one. To be called before the first batch.
+    /// Makes sure that no record before the `offset` of a checkpoint is handed out, unless the checkpoint is for an
+    /// earlier topic of this name. Returns whether it is for this one. To be called before the first batch.
     pub(crate) fn resume(&mut self, offset: i64, id: Option<TopicId>) -> bool {
         let Some((checkpointed, current)) = id.zip(self.assigned.partition_state.topic.id()) else { return true };
         if checkpointed != current {
@@ -131,7 +132,8 @@ impl FetchedQueue {
         true
     }
 
-    /// Up to `limit` records that are there; none only if the queue is empty. Waits only for a seek, and to confirm a gap or a topic id.
+    /// Takes up to `limit` available records; the batch is empty only if the queue is. Blocks only to seek, and to
+    /// confirm a gap or a topic id.
     pub(crate) fn take(&mut self, limit: usize) -> Batch {
         loop {
             if !self.is_positioned() {
@@ -174,13 +176,14 @@ impl FetchedQueue {
         }
     }
 
-    /// Resolves when records may have come since the queue was last found empty. Cancel-safe.
+    /// Resolves when records may have arrived since the queue was last found empty. Cancel-safe.
     pub(crate) async fn filled(&mut self) {
         self.queue.filled().await;
         self.may_have_moved = true;
     }
 
-    /// Makes the seek that is due. Returns whether records may be taken. The polling thread wakes the task for the next attempt.
+    /// Performs a pending seek. Returns whether records may be taken. The polling thread wakes the task for the next
+    /// attempt.
     fn is_positioned(&mut self) -> bool {
         if self.assigned.partition_state.topic.is_outdated() {
             self.read_new_topic();
@@ -275,7 +278,8 @@ impl FetchedQueue {
         !self.is_stopped
     }
 
-    /// The gap in a jump. The cached log start offset can be that of a deleted topic with the same name, so the leader is asked too.
+    /// The gap in a jump. The cached log start offset can be that of a deleted topic with the same name, so the leader
+    /// is asked too.
     fn confirmed(&self, jump: &Range<i64>, cached: i64) -> Option<Range<i64>> {
         gaps::deleted(jump, cached)?;
         gaps::deleted(jump, self.queue.query_log_start(QUERY_TIMEOUT).map_or(cached, |start| start.min(cached)))
@@ -289,7 +293,7 @@ impl FetchedQueue {
 
 impl std::fmt::Debug for FetchedQueue {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Once").field("latest", &self.latest).finish_non_exhaustive()
+        f.debug_struct("FetchedQueue").field("latest", &self.latest).finish_non_exhaustive()
     }
 }
 
@@ -299,7 +303,8 @@ impl OffsetRange {
         Some(Self { first: first.offset(), time_of_first: first.timestamp(), last: last.offset() })
     }
 
-    /// Whether this is one of the records. A topic that was made anew begins before them, or with a record of another time.
+    /// Whether a record belongs to this range. A recreated topic starts before the range, or with a different
+    /// timestamp.
     fn has(self, offset: i64, time: Option<i64>) -> bool {
         if offset == self.first { time == self.time_of_first } else { (self.first..=self.last).contains(&offset) }
     }
@@ -360,7 +365,7 @@ mod tests {
         offsets
     }
 
-    /// No broker can make a rebalance meet a batch on demand. A seek does to the queue what that meeting does.
+    /// No broker can make a rebalance race with a batch on demand. A seek has the same effect on the queue.
     #[test]
     fn a_batch_that_is_fetched_again_is_handed_out_once_and_a_new_beginning_is_not_held_back() {
         let cluster = MockCluster::new(1).unwrap();

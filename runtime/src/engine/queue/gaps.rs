@@ -1,7 +1,7 @@
 //! Finds and reports offsets that were deleted before they were read.
 //!
-//! The client continues at the log start offset without an error. Compaction and transactions also leave offsets without records, so
-//! a jump is a gap only if it begins before the log start offset.
+//! The client continues at the log start offset without an error. Compaction and transactions also leave offsets
+//! without records, so a jump is a gap only if it begins before the log start offset.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -27,7 +27,8 @@ pub(super) fn deleted(jump: &Range<i64>, log_start: i64) -> Option<Range<i64>> {
 }
 
 impl GapReporter {
-    /// Reports that the topic is not the one that a checkpoint was written for. How much of that was unread is not known.
+    /// Reports that the topic was recreated after a checkpoint. The number of unread records in the old topic is
+    /// unknown.
     pub(super) fn report_recreated(&self, read_up_to: i64) {
         let Self { topic, partition, task_context, .. } = self;
         let what = format!(

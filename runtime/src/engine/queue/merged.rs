@@ -14,19 +14,20 @@ use crate::record::owned::OwnedRecord;
 
 /// The inputs of a task, merged into one order that is not that of their offsets.
 pub(crate) trait MergedInputs: fmt::Debug + Send + Sync {
-    /// Gives the inputs back, and discards what was read from them.
+    /// Returns the inputs, and discards the records that were read from them.
     fn into_inputs(self: Box<Self>) -> Vec<RecordQueue>;
 
-    /// Releases all that has arrived from now on. A replay ends with this, because it cannot leave records in a shuffle.
+    /// From now on, releases items as soon as they arrive. A replay ends with this, because it cannot leave records in
+    /// a shuffle.
     fn force(&mut self);
 
-    /// Up to `limit` items whose turn has come. Never waits.
+    /// Takes up to `limit` items that are ready. Never waits.
     fn take(&mut self, limit: usize) -> MergedBatch;
 
-    /// Whether items wait for their turn.
+    /// Whether any items are buffered.
     fn has_items(&self) -> bool;
 
-    /// Whether a call of [`take`](Self::take) stopped reading before it had all that has arrived.
+    /// Whether [`take`](Self::take) stopped before it had read all available input.
     fn has_more(&self) -> bool;
 
     /// Whether this task and all upstream tasks have processed all their input.
@@ -35,8 +36,8 @@ pub(crate) trait MergedInputs: fmt::Debug + Send + Sync {
     /// The offset of each input that may be committed once all released items are processed.
     fn positions(&self) -> Vec<Option<i64>>;
 
-    /// Tells the lanes of shuffles how far they are read, and `report` what the client had to say about them. An error has to end the
-    /// service.
+    /// Updates the read positions of the repartition topics, and passes their client errors to `report`. An error must
+    /// stop the service.
     fn check(
         &mut self,
         partition_states: &[Arc<PartitionState>],
@@ -51,12 +52,12 @@ pub(crate) trait MergedInputs: fmt::Debug + Send + Sync {
 #[derive(Debug, Default)]
 pub(crate) struct MergedBatch {
     pub(crate) items: Vec<Item>,
-    /// For each item, one for each input; empty if the task does not track event time.
+    /// One bound per input for each item; empty if the task does not track event time.
     pub(crate) bounds: Vec<Bound>,
     pub(crate) partition: i32,
 }
 
-/// A record, or something else that happened in an input.
+/// A record or a control event of an input.
 #[derive(Debug)]
 pub(crate) struct Item {
     pub(crate) input: usize,
@@ -65,14 +66,15 @@ pub(crate) struct Item {
     pub(crate) offset: i64,
     /// The event time by which it was merged.
     pub(crate) time: i64,
-    /// The offset that may be committed once it is processed. For a shuffle, that of the oldest record that is still buffered.
+    /// The offset that may be committed once it is processed. For a shuffle, that of the oldest record that is still
+    /// buffered.
     pub(crate) resume: i64,
 }
 
 #[derive(Debug)]
 pub(crate) enum Payload {
     None,
-    /// A position in what was fetched.
+    /// An index into a fetched batch.
     Fetched(Arc<Records>, usize),
     Buffered(Box<OwnedRecord>),
 }
@@ -88,7 +90,7 @@ pub(crate) enum Kind {
     Skipped,
     /// The end of a direct input.
     End,
-    /// A record whose schema has to be fetched before its event time is known. It comes again after that.
+    /// A record whose schema must be fetched before its event time is known. It is delivered again afterwards.
     Probe,
 }
 
@@ -110,7 +112,7 @@ impl Bound {
     }
 }
 
-/// The place of a record in its batch.
+/// The position of a record in its merged batch.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Sequenced<'a> {
     batch: &'a MergedBatch,
@@ -138,7 +140,7 @@ impl MergedBatch {
         self.items.get(index).map_or(0, |item| item.input)
     }
 
-    /// Whether anything in it shows that the input has moved.
+    /// Whether any item shows that the input has advanced.
     pub(crate) fn has_news(&self) -> bool {
         self.items.iter().any(|item| !matches!(item.kind, Kind::Marker(Marker { is_repeat: true, .. })))
     }

@@ -1,7 +1,8 @@
 //! Fingerprints of the records that were handed out in the last seconds.
 //!
-//! If a recreated topic is longer than the old one, the client continues in the middle of it before the new topic id is known. The
-//! partition is then read from its beginning, and the fingerprints tell which records were processed already.
+//! If a recreated topic is longer than the old one, the client continues in the middle of it before the new topic id is
+//! known. The partition is then read from its beginning, and the fingerprints tell which records were processed
+//! already.
 
 use std::collections::VecDeque;
 use std::mem::take;
@@ -11,8 +12,8 @@ use crate::librdkafka::Fetched;
 
 /// How long a fingerprint is retained at least: several times the interval at which topic ids are polled.
 const RETENTION: Duration = Duration::from_secs(4);
-/// Only a reader that pauses for so long can find records of both topics in one batch. For a faster one, the first record stands for
-/// its batch.
+/// Only a reader that pauses for this long can find records of both topics in one batch. For a faster reader, the first
+/// record represents its batch.
 const SLOW: Duration = Duration::from_millis(20);
 
 /// Two generations of fingerprints, in offset order.
@@ -60,7 +61,7 @@ impl RecentRecords {
         self.added.is_none_or(|added| added.elapsed() >= time)
     }
 
-    /// What recognises these records, all of which lie before `end`.
+    /// Builds the detector for these records, all of which lie before `end`.
     pub(super) fn into_duplicates(self, end: i64) -> Duplicates {
         Duplicates { expected: self.older.into_iter().chain(self.newer).collect(), end, is_matching: false }
     }
@@ -82,7 +83,8 @@ impl Duplicates {
 }
 
 impl Fingerprint {
-    /// Hashes the timestamp, and the length and both ends of the key and the value, so that the cost does not grow with the record.
+    /// Hashes the timestamp, and the length and both ends of the key and the value, so that the cost does not grow with
+    /// the record.
     fn of(record: Fetched<'_>) -> Self {
         let mix = |hash: u64, word: u64| (hash.rotate_left(23) ^ word).wrapping_mul(0x9e37_79b9_7f4a_7c15);
         let mut hash = record.timestamp().unwrap_or_default().cast_unsigned();

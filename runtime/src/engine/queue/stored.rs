@@ -1,4 +1,4 @@
-//! A partition in memory that can be read again and reports its end, as one of a cluster does.
+//! An in-memory partition that supports seeks and reports its end offset, like a Kafka partition.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -7,23 +7,23 @@ use tokio::sync::Notify;
 
 use crate::record::owned::OwnedRecord;
 
-/// The writing and the reading side of such a partition; clones share it.
+/// A handle for writing and reading the partition. Clones share the same log.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct MemoryPartition(Arc<(Mutex<MemoryLog>, Notify)>);
 
 #[derive(Debug, Default)]
 struct MemoryLog {
     records: VecDeque<OwnedRecord>,
-    /// The position of the reader among them.
+    /// The reader's index into `records`.
     next: usize,
-    /// The end offset, if no more records are on their way.
+    /// The end offset, if no more records are pending.
     end: Option<i64>,
     /// Whether records stay after they are read, so that the reader can seek.
     is_retained: bool,
 }
 
 impl MemoryPartition {
-    /// One whose reader can seek.
+    /// Creates a partition whose reader can seek.
     #[cfg(test)]
     pub(crate) fn retained() -> Self {
         let new = Self::default();
@@ -43,7 +43,7 @@ impl MemoryPartition {
         self.0.1.notify_one();
     }
 
-    /// Says where the partition ends for now, or that more records are on their way.
+    /// Sets the current end offset, or `None` if more records are pending.
     pub(crate) fn set_end(&self, end: Option<i64>) {
         if std::mem::replace(&mut self.log().end, end) != end {
             self.0.1.notify_one();
@@ -65,7 +65,7 @@ impl MemoryPartition {
         log.next = log.records.partition_point(|record| record.offset < offset);
     }
 
-    /// The end offset, if the reader is there.
+    /// The end offset, if the reader has reached it.
     pub(super) fn end(&self) -> Option<i64> {
         let log = self.log();
         log.end.filter(|_| log.next == log.records.len())

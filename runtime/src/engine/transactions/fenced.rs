@@ -1,9 +1,9 @@
 //! Replaces transactional clients that are fenced or have failed, and finds out whether their last commit succeeded.
 //!
-//! Brokers fence a producer when its transaction times out, as after a pause or an outage, and when another process starts with its
-//! transactional id. The error is the same. A timeout fences only the client whose transaction was open, whereas another process
-//! fences both clients. The first fencing is always recovered. Between two processes with one id, the earlier one is therefore the
-//! first to be fenced twice, and it exits.
+//! Brokers fence a producer when its transaction times out, as after a pause or an outage, and when another process
+//! starts with its transactional id. The error is the same. A timeout fences only the client whose transaction was
+//! open, whereas another process fences both clients. The first fencing is always recovered. Between two processes with
+//! one id, the earlier one is therefore the first to be fenced twice, and it exits.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,7 +15,7 @@ use crate::engine::worker::RollbackCause;
 use crate::service::ServiceError;
 use crate::service::backoff::Backoff;
 
-/// A fencing within this time of the last recovery may be the work of another process.
+/// A fencing within this time of the last recovery may be caused by another process.
 const RIVALRY: Duration = Duration::from_mins(10);
 /// How long another process is given to initialize its second client.
 const RIVAL_START: Duration = Duration::from_secs(3);
@@ -26,7 +26,8 @@ const MIN_INTERVAL: Duration = Duration::from_secs(1);
 type Partition = (&'static str, i32);
 
 impl Committing {
-    /// Replaces both clients after `error`, which ends their open transaction. Returns an error if the service has to end.
+    /// Replaces both clients after `error`, which ends their open transaction. Returns an error if the service must
+    /// stop.
     pub(super) fn recover(&mut self, error: ServiceError) -> Result<(), ServiceError> {
         let ServiceError::Fatal { reason } = &error else { return Err(error) };
         // During a shutdown the id may belong to the process that succeeds this one.
@@ -82,8 +83,9 @@ impl Committing {
         writer.is_fenced()
     }
 
-    /// The last commit may have succeeded, with only its response lost. No transaction is open any more, so the group's offsets
-    /// tell, provided that the transaction moved one. If they do not, its tasks restart from what is committed.
+    /// Determines whether the last commit succeeded and only its response was lost. No transaction is open any more, so
+    /// the group's offsets decide, provided that the transaction moved one. If they are inconclusive, its tasks restart
+    /// from the committed offsets.
     fn resolve_attempted(&mut self) {
         let count = std::mem::take(&mut self.attempted).min(self.open.len());
         let attempted = &self.open[..count];

@@ -1,7 +1,7 @@
-//! Finds the record that a broker refuses, and probes doubtful records.
+//! Finds the record that a broker refuses, and probes records that may be refused.
 //!
-//! A broker refuses a whole batch, and that aborts the transaction. The units are then committed one at a time, first in small batches
-//! and then, from the refused batch on, record by record.
+//! A broker refuses a whole batch, which aborts the transaction. The pending commits are then committed one at a time,
+//! first in small batches and then, from the refused batch on, record by record.
 
 use super::{Aborted, Committing};
 use crate::client::producer::probe::Probe;
@@ -13,19 +13,19 @@ use crate::service::ServiceError;
 const BATCH_BYTES: usize = 16 << 10;
 const BATCH_RECORDS: usize = 128;
 
-/// The record of the first unit that a topic refuses.
+/// The record of the first pending commit that a topic refuses.
 pub(super) struct RefusedOutput {
-    /// The place of the input record behind it.
+    /// The index of its input record.
     place: usize,
     key: Option<Vec<u8>>,
     pub(super) error: SendError,
 }
 
 impl Committing {
-    /// Writes the first unit in small batches, and each record from number `singly_from` on in a batch of its own.
+    /// Writes the first pending commit in small batches, and each record from index `singly_from` on in its own batch.
     pub(super) fn write_first(&self, singly_from: usize) -> Result<(), Aborted> {
         let unit = &self.open[0];
-        // A unit with origins is short.
+        // A pending commit with origins is small.
         let singly_from = if unit.origins.is_some() { 0 } else { singly_from };
         let in_batch = |first| {
             move |aborted| {
@@ -56,10 +56,10 @@ impl Committing {
         self.flush().map_err(in_batch(first))
     }
 
-    /// Skips or dead-letters the input record behind a refused output.
+    /// Skips or dead-letters the input record of a refused output.
     ///
-    /// If that record cannot be separated from its unit, or has to stop the service, its task is rolled back. The record then fails
-    /// when it is processed again, and those before it are committed.
+    /// If that record cannot be separated from its batch, or must stop the service, its task is rolled back. The record
+    /// then fails when it is processed again, and the records before it are committed.
     pub(super) fn fail_origin(
         &mut self,
         RefusedOutput { place, key, error }: RefusedOutput,
@@ -75,7 +75,7 @@ impl Committing {
         Ok(())
     }
 
-    /// Answers the probes that wait. No transaction is open.
+    /// Answers the pending probes. No transaction is open.
     pub(super) fn answer_probes(&mut self) -> Result<(), ServiceError> {
         while let Some(Probe { record, answer }) = self.probes.pop() {
             self.attempted = 0;

@@ -1,4 +1,4 @@
-//! Records that were handled one after the other, and wait for what they have sent.
+//! A batch of consecutively processed records that waits for the acknowledgement of its output.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -8,21 +8,22 @@ use crate::engine::partition_state::PartitionState;
 use crate::engine::queue::Records;
 use crate::engine::raw::RawRecord;
 
-/// Such records. They are committed together.
+/// Processed records that are committed together.
 pub(super) struct PendingBatch {
     pub(super) records: Arc<Records>,
     pub(super) acks: AckTracker,
-    /// How many records it has.
+    /// The number of records.
     pub(super) count: usize,
-    /// For how many it counts among those in flight.
+    /// How many records it counts as towards the in-flight limit.
     pub(super) weight: usize,
-    /// How many records it has of each topic that is read together.
+    /// The number of records of each input.
     pub(super) counts: Vec<u64>,
-    /// For each topic that is read together the offset behind its last record.
+    /// For each input, the offset after its last record.
     pub(super) ends: Vec<Option<i64>>,
-    /// For each, whether a record has moved that offset.
+    /// For each input, whether a record has moved that offset.
     pub(super) has_moved: Vec<bool>,
-    /// The places of its records, if they were handled by one call: then nobody knows which of them has sent what.
+    /// The indexes of its records, if a batch handler processed them in one call. Their output cannot be attributed to
+    /// one record.
     pub(super) together: Vec<usize>,
     pub(super) began: Instant,
     /// When it began to wait for its acknowledgements.
@@ -30,7 +31,7 @@ pub(super) struct PendingBatch {
 }
 
 impl PendingBatch {
-    /// One without records, of so many topics.
+    /// Creates an empty batch for this many inputs.
     pub(super) fn new(records: Arc<Records>, acks: AckTracker, topics: usize) -> Self {
         let began = Instant::now();
         Self {
@@ -55,12 +56,12 @@ impl PendingBatch {
         self.ends[raw.input] = Some(raw.resume());
     }
 
-    /// The topics that it has records of, each with the offset behind the last one.
+    /// The inputs that have records in the batch, each with the offset after its last record.
     pub(super) fn ends(&self) -> impl Iterator<Item = (usize, i64)> {
         self.ends.iter().enumerate().filter_map(|(input, end)| Some((input, (*end)?)))
     }
 
-    /// Its records are done with.
+    /// Marks its records as complete.
     pub(super) fn advance(&self, partition_states: &[Arc<PartitionState>]) {
         self.ends().for_each(|(input, end)| partition_states[input].advance_to(end));
     }

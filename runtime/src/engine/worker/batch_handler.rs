@@ -1,4 +1,4 @@
-//! Records that a handler takes many at a time.
+//! Calls batch handlers.
 
 use std::sync::Arc;
 
@@ -10,8 +10,8 @@ use crate::engine::queue::Records;
 use crate::engine::raw::RawRecord;
 
 impl<H: EngineTask> Worker<H> {
-    /// Hands over up to `count` records at a time. When that fails they are handled one by one, so that the fault of one
-    /// record is not that of all.
+    /// Passes up to `count` records per call. If a call fails, its records are processed one at a time, so that one bad
+    /// record does not fail the others.
     pub(super) async fn work_together(&mut self, records: &Arc<Records>, count: usize) -> Result<(), Halted> {
         let mut index = 0;
         while index < records.len() {
@@ -40,11 +40,11 @@ impl<H: EngineTask> Worker<H> {
                 if raws.len() > 1 {
                     tracing::info!(
                         topic = self.task.topic(0),
-                        "{} records failed together and are tried one by one: {failure}",
+                        "a batch of {} records failed; retrying them one at a time: {failure}",
                         raws.len()
                     );
                 }
-                // A record that was alone has had its first try.
+                // For a single record, the failed call counts as its first attempt.
                 let mut first = Some(failure).filter(|_| raws.len() == 1);
                 run = self.run_of(records);
                 for (place, raw) in places.iter().zip(&raws) {
@@ -67,7 +67,7 @@ impl<H: EngineTask> Worker<H> {
         self.settle().await
     }
 
-    /// Tries all once, after asking the registry for whatever they need.
+    /// Makes one attempt at a batch, after fetching any unknown schemas from the registry.
     async fn try_together(
         &mut self,
         raws: &[RawRecord<'_>],

@@ -1,7 +1,7 @@
-//! Time that passes without records.
+//! Advances time while the input is idle.
 //!
-//! A task that has nothing to do asks its flow every second what is due. What follows is committed as if a record had led to it, with
-//! the positions as they are: by them the group tells whether the partition is still this member's.
+//! An idle task checks its flow for due results every second. They are committed like the output of a record, together
+//! with the unchanged offsets, by which the group verifies that this member still owns the partition.
 
 use std::future::pending;
 use std::sync::Arc;
@@ -15,15 +15,15 @@ use crate::engine::failure::Failure;
 use crate::engine::queue::Records;
 use crate::service::ServiceError;
 
-/// How often a flow is asked.
+/// How often an idle task checks for due results.
 const TICK: Duration = Duration::from_secs(1);
 
-/// Since when a task knows that no record has come.
+/// Tracks how long a task's input is known to have been idle.
 #[derive(Debug)]
 pub(super) struct IdleTimer {
     since: Instant,
     asked: Instant,
-    /// How often what is due has failed in a row.
+    /// The number of consecutive failures to emit due results.
     failures: u32,
 }
 
@@ -32,7 +32,7 @@ impl IdleTimer {
         Self { since: Instant::now(), asked: Instant::now(), failures: 0 }
     }
 
-    /// A record has come, or may have.
+    /// Restarts the idle period, because a record has arrived or may have.
     pub(super) fn begin_anew(&mut self) {
         self.since = Instant::now();
     }
@@ -42,7 +42,7 @@ impl IdleTimer {
     }
 }
 
-/// Resolves at a moment, or never.
+/// Resolves at `moment`, or never if it is `None`.
 pub(super) async fn until(moment: Option<Instant>) {
     match moment {
         Some(moment) => sleep_until(moment.into()).await,
@@ -51,11 +51,12 @@ pub(super) async fn until(moment: Option<Instant>) {
 }
 
 impl<H: EngineTask> Worker<H> {
-    /// Lets the time pass for which nothing has come. While the service lacks anything, or records are on their way, none does.
+    /// Advances time by the idle period. Time does not advance while the service is unready or records are still in
+    /// transit.
     pub(super) async fn tick(&mut self) -> Result<(), Halted> {
         let Some(quiet) = &mut self.quiet else { return Ok(()) };
         let is_drained = self.record_queue.is_drained() && self.task_context.readiness.report().reasons.is_empty();
-        // A process that has stood still has not seen what has come meanwhile.
+        // A process that was paused has not seen the records that arrived meanwhile.
         if !is_drained || quiet.asked.elapsed() > 3 * TICK {
             quiet.begin_anew();
         }
@@ -74,7 +75,8 @@ impl<H: EngineTask> Worker<H> {
         if run.ends().next().is_none() { Ok(()) } else { self.send_off(run).await }
     }
 
-    /// Whether an input has passed transaction markers, or was rewound to a recreated topic, since its last transaction.
+    /// Whether an input has passed transaction markers, or was rewound to a recreated topic, since its last
+    /// transaction.
     pub(super) fn has_moved_without_records(&self) -> bool {
         let mut inputs = self.record_queue.positions().into_iter().zip(&self.sent).zip(&self.partition_states);
         inputs.any(|((position, sent), partition_state)| {
@@ -85,7 +87,8 @@ impl<H: EngineTask> Worker<H> {
         })
     }
 
-    /// Does what is due when nothing has come for so long, and commits it with a position for each input that has one.
+    /// Emits the results that are due after this idle time, and commits them with the offset of each input that has
+    /// one.
     pub(super) async fn pass_time(&mut self, lasts: Duration, positions: Vec<Option<i64>>) -> Result<(), Halted> {
         let mut run = self.run_of(&Arc::new(Records::none()));
         run.ends = positions;
@@ -98,13 +101,13 @@ impl<H: EngineTask> Worker<H> {
         if is_due { self.send_off(run).await } else { Ok(()) }
     }
 
-    /// There is no record to give up: after its tries, one at each tick, the service stops.
+    /// Handles a failure without an input record to skip: it is retried at each tick, and then stops the service.
     fn fail_to_pass(&mut self, failure: &Failure) -> Result<(), Halted> {
         let Some(quiet) = &mut self.quiet else { return Ok(()) };
         quiet.failures += 1;
         let (tries, partition) = (quiet.failures, self.partition_states[0].partition());
         if failure.is_retryable() && tries <= self.task_context.on_error.retries {
-            tracing::warn!(partition, "try {tries} of what is due without a record failed: {failure}");
+            tracing::warn!(partition, "attempt {tries} to emit the due results of an idle partition failed: {failure}");
             return Ok(());
         }
         self.task_context.ending.fail(ServiceError::Record {
@@ -112,7 +115,7 @@ impl<H: EngineTask> Worker<H> {
                 "a result that was due in idle partition {}[{partition}] has failed: {failure}",
                 self.task.topic(0)
             ),
-            help: "fix the stage and start again: nothing was committed, and the result is due again".to_owned(),
+            help: "fix the stage and restart: nothing was committed, and the result is due again".to_owned(),
         });
         Err(Halted)
     }

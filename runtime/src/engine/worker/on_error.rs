@@ -1,7 +1,7 @@
-//! What follows when a record is given up: what the service's `on_error` says.
+//! Applies the service's `on_error` policy to a record that has failed permanently.
 //!
-//! Mostly that is known while the record is handled. With transactions a topic may refuse an output long after, when many
-//! records are written together by another thread; [`Origins`] leads from there back to the record.
+//! Usually the failure is known while the record is processed. With transactions, a topic may refuse an output much
+//! later, when the commit thread writes many records together. [`Origins`] traces that output back to its input record.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -21,7 +21,7 @@ use crate::record::error::{DisplayKey, SendError};
 use crate::service::ServiceError;
 
 impl TaskContext {
-    /// Does with a record what `on_error` says; it is done with when `tally` says so. An error has to end the service.
+    /// Applies `on_error` to a record, which is complete once `acks` is settled. An error must stop the service.
     pub(super) async fn give_up(
         &self,
         topic: &str,
@@ -66,15 +66,16 @@ impl TaskContext {
         }
         if place == FailedPosition::DeadLetters {
             self.metrics.dead();
-            self.tell(topic, raw, &format!("given up after {tries} tries, and written to the dead letters: {failure}"));
+            self.tell(topic, raw, &format!("dead-lettered after attempt {tries}: {failure}"));
         } else {
             self.metrics.postponed();
-            self.tell(topic, raw, &format!("set aside after {tries} tries, to be tried again later: {failure}"));
+            self.tell(topic, raw, &format!("sent to a retry topic after attempt {tries}: {failure}"));
         }
         Ok(())
     }
 
-    /// Skips or dead-letters a due result that `topic` has refused. Returns the text for [`report_result`](Self::report_result).
+    /// Skips or dead-letters a due result that `topic` has refused. Returns the text for
+    /// [`report_result`](Self::report_result).
     pub(crate) async fn give_up_result(
         &self,
         topic: &str,
@@ -111,37 +112,37 @@ impl TaskContext {
         self.readiness.note_error(report);
     }
 
-    /// Why the service ends at a record, which comes again at its next start.
+    /// The error that stops the service at a record. The record is delivered again after a restart.
     fn refusal(&self, topic: &str, raw: &RawRecord<'_>, failure: &Failure) -> ServiceError {
         let RawRecord { partition, offset, .. } = raw;
         let help = match failure {
             Failure::Timer { .. } => {
-                "fix the function and start again: nothing was committed, and the timer fires again before any record"
+                "fix the function and restart: nothing was committed, and the timer fires again before any record"
                     .to_owned()
             }
             Failure::Due { cause, .. } if matches!(**cause, Failure::Undelivered(_)) => {
-                "raise the limit of that topic or fix the stage, and start again: nothing was committed, and the result is due \
+                "raise the limit of that topic or fix the stage, and restart: nothing was committed, and the result is due \
                  again. With `on_error: { then: dead_letter }`, a result that a sink refuses is dead-lettered"
                     .to_owned()
             }
             Failure::Due { .. } => {
-                "fix the stage and start again: nothing was committed, and the result is due again".to_owned()
+                "fix the stage and restart: nothing was committed, and the result is due again".to_owned()
             }
             _ if crate::record::partial_aggregate::is_subtotal(topic, raw.value) => format!(
-                "fix the cause and start again: nothing was committed. This record is a subtotal of one or more source records, \
-                 and `topology offsets skip {} {topic}:{partition}:{offset}` would drop all of them",
+                "fix the cause and restart: nothing was committed. This record is a partial aggregate of one or \
+                 more source records, and `topology offsets skip {} {topic}:{partition}:{offset}` would drop all of them",
                 self.context.service().name
             ),
             _ if !raw.is_in_order() => format!(
-                "fix the cause and start again: the record was not committed and comes again. To continue without it, set \
-                 `on_error: {{ then: dead_letter }}`. `topology offsets skip {} {topic}:{partition}:{offset}` works only if no \
-                 earlier offset is still waiting, because this topic is processed in event-time order",
+                "fix the cause and restart: the record was not committed and will be redelivered. To continue without \
+                 it, set `on_error: {{ then: dead_letter }}`. `topology offsets skip {} {topic}:{partition}:{offset}` \
+                 works only if no earlier offset is still waiting, because this topic is processed in event-time order",
                 self.context.service().name
             ),
             _ => format!(
-                "repair the cause and start again: the record was not committed and comes again. To leave it behind, run \
-                 `topology offsets skip {} {topic}:{partition}:{offset}`; to leave all such records behind, set `on_error: \
-                 {{ then: dead_letter }}`",
+                "fix the cause and restart: the record was not committed and will be redelivered. To skip it, run \
+                 `topology offsets skip {} {topic}:{partition}:{offset}`; to dead-letter all such records, set \
+                 `on_error: {{ then: dead_letter }}`",
                 self.context.service().name
             ),
         };
@@ -149,14 +150,14 @@ impl TaskContext {
         ServiceError::Record { record: format!("record at {topic}[{partition}] offset {offset}{key}: {failure}"), help }
     }
 
-    /// Says what happened to a record, in the log and as the service's last error.
+    /// Reports a record's failure in the log and as the service's last error.
     pub(super) fn tell(&self, topic: &str, raw: &RawRecord<'_>, what: &str) {
         tracing::warn!(topic, partition = raw.partition, offset = raw.offset, "{what}");
         self.readiness.note_error(format!("{topic}[{}] offset {}: {what}", raw.partition, raw.offset));
     }
 }
 
-/// The records of a run whose outputs are in a transaction.
+/// The input records of a batch whose output is in a transaction.
 #[derive(Debug)]
 pub(crate) struct Origins {
     /// The topic of each input.
@@ -170,12 +171,12 @@ impl Origins {
         Self { topics, records, task_context }
     }
 
-    /// Gives up the record at `place`, because a topic never takes what it has led to. In `outputs` stands afterwards what
-    /// is written instead: a dead letter or nothing.
+    /// Applies `on_error` to the record at this index, because a topic refuses its output. Replaces that output in
+    /// `outputs` with a dead letter or with nothing.
     ///
     /// # Errors
     ///
-    /// If the service has to end.
+    /// Fails if the service must stop.
     pub(crate) fn give_up(
         &self,
         place: usize,
@@ -190,12 +191,12 @@ impl Origins {
             ..TaskContext::clone(&self.task_context)
         };
         acks.at(place);
-        // What is written in a transaction is only kept until then, and that waits for nothing.
+        // A transactional write only buffers the record, so the future is ready immediately.
         match pin!(task_context.give_up(self.topics[raw.input], &raw, (1, &failure), &mut acks))
             .poll(&mut task::Context::from_waker(Waker::noop()))
         {
             Poll::Ready(outcome) => outcome?,
-            Poll::Pending => unreachable!("a record is kept at once"),
+            Poll::Pending => unreachable!("a transactional write only buffers the record"),
         }
         task_context.metrics.failed();
         outputs.replace(place, &acks.take_kept());

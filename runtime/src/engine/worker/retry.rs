@@ -1,4 +1,4 @@
-//! What follows when a try of a record fails: more tries, and questions to the registry.
+//! Retries failed records, and fetches unknown schemas from the registry.
 
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
@@ -16,15 +16,15 @@ use crate::schema::registry::RegistryError;
 use crate::schema::topic_schemas::{Reading, SideSchemas};
 use crate::service::backoff::Backoff;
 
-/// For how long the registry is asked for an id that it does not have, since the record came: a schema reaches the
-/// followers of a registry after its leader, and may so be newer than what they know. Records that wait behind it have
-/// waited as long, so bytes that only look like ids do not add up.
+/// How long after a record's arrival an unknown schema id is still requested. A schema reaches a registry's followers
+/// after its leader, so a follower may not have it yet. The time runs concurrently for records that arrived together,
+/// so the waits for invalid ids do not add up.
 const PATIENCE: Duration = Duration::from_secs(5);
-/// The pauses between such questions.
+/// The pause between those requests.
 const SOON: Duration = Duration::from_millis(250);
 
 impl<H: EngineTask> Worker<H> {
-    /// Tries a record again until it succeeds or is given up. `failure` is how its first try ended.
+    /// Retries a record until it succeeds or `on_error` applies. `failure` is the result of its first attempt.
     pub(super) async fn persist(
         &mut self,
         raw: &RawRecord<'_>,
@@ -35,7 +35,7 @@ impl<H: EngineTask> Worker<H> {
         let OnError { retries, backoff_min, backoff_max, .. } = self.task_context.on_error;
         let mut backoff = Backoff::new(backoff_min, backoff_max);
         let mut tries = 1;
-        // Whether it was tried once more because everything fails.
+        // Whether this attempt was the last one that the open circuit breaker allows.
         let mut was_last = false;
         loop {
             if let Failure::UnknownSchema { schemas, id } = &failure {
@@ -72,7 +72,8 @@ impl<H: EngineTask> Worker<H> {
         }
     }
 
-    /// Whether the circuit breaker holds a record back. The service is unready until this task succeeds or runs out of records.
+    /// Whether the circuit breaker holds a record back. The service is unready until this task succeeds or runs out of
+    /// records.
     fn trips_breaker(&mut self, raw: &RawRecord<'_>, failure: &Failure) -> bool {
         let topic = self.task.topic(raw.input);
         if !self
@@ -90,7 +91,7 @@ impl<H: EngineTask> Worker<H> {
         true
     }
 
-    /// Waits until the record may be tried for the last time, or until another one has succeeded: says which.
+    /// Waits until the record may make its last attempt (`true`), or until another record has succeeded (`false`).
     async fn turn(&self) -> Result<bool, Halted> {
         let Some(failure_router) = &self.task_context.failure_router else { return Ok(true) };
         tokio::select! {
@@ -99,7 +100,7 @@ impl<H: EngineTask> Worker<H> {
         }
     }
 
-    /// A record has succeeded, perhaps after many that failed.
+    /// Records a success, which closes the circuit breaker.
     pub(super) fn succeeded(&mut self) {
         self.outage = None;
         if self.task_context.failure_router.as_ref().is_some_and(FailureRouter::succeeded) {
@@ -124,7 +125,7 @@ impl<H: EngineTask> Worker<H> {
         Ok(())
     }
 
-    /// Asks the registry what `id` is until it answers. A registry that is down is no fault of the record.
+    /// Fetches schema `id`, retrying until the registry responds. A registry outage never fails the record.
     pub(super) async fn learn(&self, arrived: Instant, schemas: &SideSchemas, id: u32) -> Result<(), Halted> {
         let (mut backoff, mut stall) = (Backoff::startup(), None);
         loop {
@@ -141,7 +142,7 @@ impl<H: EngineTask> Worker<H> {
                     return Ok(());
                 }
                 Err(error) => {
-                    let reason = format!("waiting for the registry to tell schema id {id}: {}", Chain(&error));
+                    let reason = format!("waiting for the registry to return schema id {id}: {}", Chain(&error));
                     self.task_context.readiness.note_error(&reason);
                     stall.replace(self.task_context.readiness.stall(reason));
                     self.pause(backoff.pause()).await?;
@@ -150,12 +151,12 @@ impl<H: EngineTask> Worker<H> {
         }
     }
 
-    /// Waits until a record that was set aside is due.
+    /// Waits until a record of a retry topic is due.
     pub(super) async fn await_its_time(&mut self, raw: &RawRecord<'_>) -> Result<(), Halted> {
         let written =
             Duration::from_millis(raw.timestamp.and_then(|time| u64::try_from(time).ok()).unwrap_or_default());
         let due = UNIX_EPOCH + written + self.task_context.delay;
-        // A clock that is wrong makes nobody wait for longer than that.
+        // Clock skew must not extend the wait beyond the delay.
         let left = due.duration_since(SystemTime::now()).unwrap_or_default().min(self.task_context.delay);
         let due = Instant::now() + left;
         loop {

@@ -1,8 +1,8 @@
 //! Restarts a task from its last commit, within the process.
 //!
-//! State is committed for many records at once, so a refusal by the broker arrives when the record that caused it can no longer be
-//! undone. The task then discards its uncommitted state, restores the committed state and reads its inputs again. The producer has
-//! learned from the refusal, so this time the record fails while it is processed.
+//! State is committed for many records at once, so a refusal by the broker arrives when the record that caused it can
+//! no longer be undone. The task then discards its uncommitted state, restores the committed state and reads its inputs
+//! again. The producer has learned from the refusal, so this time the record fails while it is processed.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
@@ -19,7 +19,7 @@ use crate::service::ServiceError;
 /// How many refusals in a row may roll a task back without a commit in between.
 const MAX_ROLLBACKS: u32 = 10;
 
-/// Lets the committing thread roll a task back. Once it has, nothing that the task has handed over is committed.
+/// Lets the commit thread roll a task back. After that, nothing that the task has submitted is committed.
 #[derive(Debug)]
 pub(crate) struct Rollback {
     cause: OnceLock<RollbackCause>,
@@ -107,8 +107,7 @@ impl<H: EngineTask> Worker<H> {
         let key = key.map(|key| format!(" with key {key}")).unwrap_or_default();
         ServiceError::Record {
             record: format!("the records at {} cause a write{key} that fails: {error}", ranges.join(" and ")),
-            help: "compare the configuration and the partitions of that topic with the manifest (`topology plan`), and start \
-                   again: none of these records was committed"
+            help: "compare the configuration and the partitions of that topic with the manifest (`topology plan`), and restart: none of these records was committed"
                 .to_owned(),
         }
     }

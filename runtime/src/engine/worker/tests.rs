@@ -1,4 +1,4 @@
-//! Claims about one partition's worker: order, retries, acknowledgements and what is stored.
+//! Tests of a partition's worker: ordering, retries, acknowledgements and stored offsets.
 
 use std::collections::VecDeque;
 use std::sync::Mutex;
@@ -21,21 +21,21 @@ use crate::service::context::ServiceInfo;
 use crate::service::metrics::Metrics;
 use crate::service::settings::RegistrySettings;
 
-/// How one try of a record ends.
+/// The scripted result of one attempt.
 enum Answer {
-    /// It succeeds, and has sent something that a test acknowledges by hand.
+    /// The attempt succeeds, and sends a record that the test acknowledges manually.
     Sends,
     Fails(Failure),
 }
 
-/// Answers tries in the order of a script, then with success, and remembers what it was asked.
+/// A task that returns scripted results and then succeeds, and that records its attempts.
 struct Script {
     schemas: TopicSchemas,
     answers: Mutex<VecDeque<Answer>>,
     asked: Mutex<Vec<(i64, u32)>>,
     ack_registry: Arc<AckRegistry>,
     receipts: Mutex<Vec<usize>>,
-    /// How many records are handled by one call at most.
+    /// The maximum number of records in one call.
     together: usize,
 }
 
@@ -99,12 +99,12 @@ impl Fixture {
         })
     }
 
-    /// A worker whose records wait for so long after they were written.
+    /// A worker that delays each record by this long after its timestamp.
     fn delayed(delay: Duration, answers: Vec<Answer>) -> Self {
         Self::with_tools(1, answers, |task_context| task_context.delay = delay)
     }
 
-    /// A worker that hands over up to four records at a time, with two retries of a millisecond.
+    /// A worker with batches of up to four records, and two retries of a millisecond.
     fn batched(answers: Vec<Answer>) -> Self {
         let backoff = Duration::from_millis(1);
         Self::with_tools(4, answers, |task_context| {
@@ -140,19 +140,19 @@ impl Fixture {
         self.queue.send(OwnedRecord { offset, ..OwnedRecord::default() }).unwrap();
     }
 
-    /// Waits until there were so many tries.
+    /// Waits until this many attempts were made.
     async fn asked(&self, tries: usize) {
         while self.script.asked.lock().unwrap().len() < tries {
             tokio::task::yield_now().await;
         }
     }
 
-    /// Tells the fate of the output that was sent as number `sent`.
+    /// Reports the delivery result of the output with index `sent`.
     fn settle(&self, sent: usize, outcome: Result<(), SendError>) {
         AckBatch::new(&self.script.ack_registry).settle(self.script.receipts.lock().unwrap()[sent], outcome);
     }
 
-    /// No further record comes; returns when all that can be done is done.
+    /// Closes the input, and waits for the worker to finish.
     async fn finish(self) -> (Option<i64>, Vec<(i64, u32)>) {
         drop(self.queue);
         self.task.await.unwrap();
@@ -234,7 +234,7 @@ async fn moves_the_offset_only_over_acknowledged_records_at_the_front() {
     let fixture = Fixture::new(Then::Stop, vec![Answer::Sends, Answer::Sends]);
     for offset in 0..3 {
         fixture.send(offset);
-        // Each is a run of its own.
+        // Each record forms its own batch.
         fixture.asked(usize::try_from(offset).unwrap() + 1).await;
     }
     fixture.settle(1, Ok(()));
@@ -333,7 +333,7 @@ async fn skips_a_record_whose_output_is_refused() {
     assert_eq!(fixture.finish().await.0, Some(1));
 }
 
-/// A registry that has caught up with its leader only `after` this time.
+/// A registry follower that catches up with its leader only `after` this time.
 async fn follower(after: Duration) -> Registry {
     let began = Instant::now();
     let answer = move || async move {
@@ -376,7 +376,7 @@ async fn is_unready_while_it_waits_for_the_registry() {
         tokio::task::yield_now().await;
     }
     let reasons = readiness.report().reasons;
-    assert!(reasons[0].starts_with("waiting for the registry to tell schema id 7: "), "{reasons:?}");
+    assert!(reasons[0].starts_with("waiting for the registry to return schema id 7: "), "{reasons:?}");
     fixture.partition_state.halt();
     assert_eq!(fixture.finish().await.0, None);
     assert_eq!(readiness.report().reasons, [""; 0], "the partition is another instance's now");
