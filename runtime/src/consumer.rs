@@ -77,9 +77,10 @@ impl Consumer {
     #[must_use]
     pub fn handler<K: Format, V: Format>(mut self, topic: Topic<K, V>, handler: impl Handler<K, V>) -> Self {
         let schemas = TopicSchemas::of(topic);
-        let own = schemas.clone();
-        self.application
-            .source(schemas, move |resources| Arc::new(HandlerTask { topic, schemas: own, handler, resources }));
+        let task_schemas = schemas.clone();
+        self.application.source(schemas, move |resources| {
+            Arc::new(HandlerTask { topic, schemas: task_schemas, handler, resources })
+        });
         self
     }
 
@@ -89,14 +90,15 @@ impl Consumer {
     pub fn batch_handler<K: Format, V: Format>(
         mut self,
         topic: Topic<K, V>,
-        most: NonZeroUsize,
+        max_records: NonZeroUsize,
         handler: impl BatchHandler<K, V>,
     ) -> Self {
         let schemas = TopicSchemas::of(topic);
-        let own = schemas.clone();
-        let most = most.get().min(MAX_RECORDS);
-        self.application
-            .source(schemas, move |resources| Arc::new(BatchTask { topic, schemas: own, handler, most, resources }));
+        let task_schemas = schemas.clone();
+        let max_records = max_records.get().min(MAX_RECORDS);
+        self.application.source(schemas, move |resources| {
+            Arc::new(BatchTask { topic, schemas: task_schemas, handler, max_records, resources })
+        });
         self
     }
 
@@ -199,7 +201,7 @@ struct BatchTask<K: Format, V: Format, H> {
     topic: Topic<K, V>,
     schemas: TopicSchemas,
     handler: H,
-    most: usize,
+    max_records: usize,
     resources: TaskResources,
 }
 
@@ -217,7 +219,7 @@ impl<K: Format, V: Format, H: BatchHandler<K, V>> Task for BatchTask<K, V, H> {
     }
 
     fn batch_size(&self) -> usize {
-        self.most
+        self.max_records
     }
 
     async fn process_batch(

@@ -65,12 +65,12 @@ pub(crate) fn consumer_config(service: &Service, group: &str) -> ClientConfig {
         .set("queued.min.messages", "1000")
         .set("queued.max.messages.kbytes", "512")
         .set("fetch.message.max.bytes", "131072");
-    if let Some(within) = service.settings().rejoin_within() {
+    if let Some(session_timeout) = service.settings().rejoin_within() {
         // Static membership: the partitions stay assigned until a process with the same instance id rejoins.
         config
             .set("group.instance.id", instance_name(service))
-            .set("session.timeout.ms", within.as_millis().to_string())
-            .set("max.poll.interval.ms", within.as_millis().max(300_000).to_string());
+            .set("session.timeout.ms", session_timeout.as_millis().to_string())
+            .set("max.poll.interval.ms", session_timeout.as_millis().max(300_000).to_string());
     }
     overridden(config, service.settings())
 }
@@ -175,9 +175,9 @@ fn instance_name(service: &Service) -> String {
 
 /// The host name of this machine or container.
 pub(crate) fn host_name() -> String {
-    let told =
+    let reported =
         std::fs::read_to_string("/proc/sys/kernel/hostname").or_else(|_| std::fs::read_to_string("/etc/hostname"));
-    let name = told.ok().or_else(|| std::env::var("HOSTNAME").ok()).unwrap_or_default();
+    let name = reported.ok().or_else(|| std::env::var("HOSTNAME").ok()).unwrap_or_default();
     if name.trim().is_empty() { "host".to_owned() } else { name.trim().to_owned() }
 }
 
@@ -261,8 +261,8 @@ where
         let mut backoff = Backoff::startup();
         while !service.ending().is_set() {
             let state = state.clone();
-            let asked = tokio::task::spawn_blocking(move || state(topic)).await.map_err(ServiceError::client)?;
-            let TopicState::Unknown(reason) = asked else { break };
+            let result = tokio::task::spawn_blocking(move || state(topic)).await.map_err(ServiceError::client)?;
+            let TopicState::Unknown(reason) = result else { break };
             service.waits(Need::Topics, &reason);
             service.pause(backoff.pause()).await;
         }
@@ -275,13 +275,13 @@ where
 /// report counts only while no other client of the service is connected.
 pub(crate) fn note_brokers(statistics: &Statistics, readiness: &Readiness) {
     /// A broker with an outstanding request is unreachable after this many microseconds without a response.
-    const SILENCE: i64 = 15_000_000;
+    const UNRESPONSIVE_MICROS: i64 = 15_000_000;
     let mut brokers = statistics.brokers.values().filter(|broker| broker.nodeid >= 0).peekable();
     // A client knows no broker at first, and again when it has bootstrapped after an outage.
     if brokers.peek().is_none() {
         return;
     }
-    if brokers.any(|broker| broker.state == "UP" && (broker.waitresp_cnt == 0 || broker.rxidle < SILENCE)) {
+    if brokers.any(|broker| broker.state == "UP" && (broker.waitresp_cnt == 0 || broker.rxidle < UNRESPONSIVE_MICROS)) {
         readiness.note_connection();
         if readiness.met(Need::Brokers) {
             tracing::info!("connected to the cluster again");
@@ -327,7 +327,7 @@ mod tests {
 
     use super::*;
 
-    fn told(state: &str) -> Statistics {
+    fn reported(state: &str) -> Statistics {
         let broker = Broker { nodeid: 1, state: state.to_owned(), ..Broker::default() };
         Statistics { brokers: [("1".to_owned(), broker)].into(), ..Statistics::default() }
     }
@@ -346,10 +346,10 @@ mod tests {
     #[test]
     fn a_client_without_a_connection_is_no_outage_while_another_has_one() {
         let readiness = Readiness::new();
-        note_brokers(&told("INIT"), &readiness);
+        note_brokers(&reported("INIT"), &readiness);
         assert!(readiness.met(Need::Brokers), "the only client's report counts");
-        note_brokers(&told("UP"), &readiness);
-        note_brokers(&told("INIT"), &readiness);
+        note_brokers(&reported("UP"), &readiness);
+        note_brokers(&reported("INIT"), &readiness);
         assert!(!readiness.met(Need::Brokers));
     }
 }

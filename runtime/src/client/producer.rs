@@ -63,7 +63,7 @@ pub use delivery::Delivery;
 pub use queueing::{Payload, Queueing};
 
 /// How long one flush call blocks its thread.
-const FLUSH: Duration = Duration::from_secs(1);
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The maximum size of a single-record batch, excluding the record's key, value and headers.
 const BATCH_OVERHEAD: usize = 128;
@@ -81,7 +81,7 @@ pub(crate) struct Shared {
     pub(crate) client: Target,
     pub(crate) topics: Vec<TopicSchemas>,
     /// The largest `max.message.bytes` among the topics.
-    largest: usize,
+    max_message_bytes: usize,
     /// Whether records are buffered for transactions.
     is_transactional: bool,
     /// Clients that higher layers attach, such as those that send commands.
@@ -96,9 +96,10 @@ impl Producer {
     ) -> Result<Self, ServiceError> {
         let names: Vec<&'static str> = topics.iter().map(|schemas| schemas.topic).collect();
         let client = ProducerClient::connect(config, &names, service)?;
-        let largest = config.get("message.max.bytes").and_then(|bytes| bytes.parse().ok()).unwrap_or(usize::MAX);
+        let max_message_bytes =
+            config.get("message.max.bytes").and_then(|bytes| bytes.parse().ok()).unwrap_or(usize::MAX);
         let is_transactional = config.get("transactional.id").is_some();
-        Ok(Self::of(Target::Cluster(client), topics, largest, is_transactional))
+        Ok(Self::of(Target::Cluster(client), topics, max_message_bytes, is_transactional))
     }
 
     /// A producer that stores its records in memory.
@@ -128,8 +129,9 @@ impl Producer {
         }
     }
 
-    fn of(client: Target, topics: &[TopicSchemas], largest: usize, is_transactional: bool) -> Self {
-        let shared = Shared { client, topics: topics.to_vec(), largest, is_transactional, extensions: Vec::new() };
+    fn of(client: Target, topics: &[TopicSchemas], max_message_bytes: usize, is_transactional: bool) -> Self {
+        let shared =
+            Shared { client, topics: topics.to_vec(), max_message_bytes, is_transactional, extensions: Vec::new() };
         Self { shared: Arc::new(shared) }
     }
 
@@ -209,7 +211,7 @@ impl Producer {
     pub async fn flush(&self) -> Result<(), SendError> {
         loop {
             let shared = Arc::clone(&self.shared);
-            let is_empty = tokio::task::spawn_blocking(move || shared.client.flush(FLUSH).is_ok()).await;
+            let is_empty = tokio::task::spawn_blocking(move || shared.client.flush(FLUSH_TIMEOUT).is_ok()).await;
             self.report_lost()?;
             // The task fails only when the runtime shuts down, and the service flushes again then.
             if is_empty.unwrap_or(true) {
@@ -276,21 +278,21 @@ impl Producer {
         let receipt = acks.count(self.shared.client.ack_registry());
         let written = self.write(record, Receipt::Number(receipt)).await;
         if written.is_err() {
-            acks.take_back();
+            acks.uncount();
         }
         written
     }
 
     /// The maximum size of a record, in bytes.
     pub(crate) fn room(&self) -> usize {
-        self.shared.largest.saturating_sub(BATCH_OVERHEAD)
+        self.shared.max_message_bytes.saturating_sub(BATCH_OVERHEAD)
     }
 
     /// Hands a record to the client, waiting while its queue is full.
     pub(crate) async fn write(&self, record: &Outgoing<'_>, receipt: Receipt<Ticket>) -> Result<(), SendError> {
         let mut receipt = receipt;
-        while let Err(back) = self.try_write(record, receipt)? {
-            receipt = back;
+        while let Err(returned) = self.try_write(record, receipt)? {
+            receipt = returned;
             self.shared.client.room().await;
         }
         Ok(())

@@ -48,7 +48,7 @@ pub(crate) struct EnrichConfig {
 
 struct Enricher {
     topic: &'static str,
-    ask: EnrichFn,
+    make_call: EnrichFn,
     permits: Arc<Semaphore>,
     deadline: Option<Duration>,
 }
@@ -57,9 +57,9 @@ struct Enricher {
 #[derive(Default)]
 pub(crate) struct Enrichment {
     enrich_config: Arc<EnrichConfig>,
-    ahead: HashMap<RecordPosition, EnrichCall>,
+    prefetched: HashMap<RecordPosition, EnrichCall>,
     /// The result of each `enrich` for the current record.
-    answers: Vec<Option<EnrichResult>>,
+    results: Vec<Option<EnrichResult>>,
 }
 
 /// The index of an `enrich`, and the offset of a record in its topic.
@@ -78,14 +78,14 @@ impl EnrichConfig {
         T: Send + Sync + 'static,
         F: Future<Output = Result<T, HandlerError>> + Send + 'static,
     {
-        let ask = move |raw: &RawRecord<'_>, schemas: &TopicSchemas| -> Option<EnrichFuture> {
+        let make_call = move |raw: &RawRecord<'_>, schemas: &TopicSchemas| -> Option<EnrichFuture> {
             // A record that cannot be decoded, or that makes a filter panic, fails in the same way in the stages.
             let message = raw.decode(&topic, schemas).ok()?;
-            let answering = catch_unwind(AssertUnwindSafe(|| call(message.key, message.value))).ok()??;
-            Some(Box::pin(async move { answering.await.map(|answer| Box::new(answer) as EnrichResult) }))
+            let future = catch_unwind(AssertUnwindSafe(|| call(message.key, message.value))).ok()??;
+            Some(Box::pin(async move { future.await.map(|answer| Box::new(answer) as EnrichResult) }))
         };
         let permits = Arc::new(Semaphore::new(concurrency.get()));
-        self.enrichers.push(Enricher { topic: topic.name(), ask: Box::new(ask), permits, deadline });
+        self.enrichers.push(Enricher { topic: topic.name(), make_call: Box::new(make_call), permits, deadline });
     }
 
     /// The enrichers of a topic, each with its index.
@@ -94,17 +94,17 @@ impl EnrichConfig {
     }
 
     fn call(&self, enricher: &Enricher, raw: &RawRecord<'_>, schemas: &TopicSchemas) -> Option<EnrichCall> {
-        self.show_headers(raw);
-        let (answering, permits, deadline) =
-            ((enricher.ask)(raw, schemas)?, Arc::clone(&enricher.permits), enricher.deadline);
+        self.expose_headers(raw);
+        let (future, permits, deadline) =
+            ((enricher.make_call)(raw, schemas)?, Arc::clone(&enricher.permits), enricher.deadline);
         Some(EnrichCall(tokio::spawn(async move {
             // The semaphore is never closed.
             let _permit = permits.acquire().await.ok();
-            bounded(pin!(answering), deadline).await
+            bounded(pin!(future), deadline).await
         })))
     }
 
-    fn show_headers(&self, raw: &RawRecord<'_>) {
+    fn expose_headers(&self, raw: &RawRecord<'_>) {
         if self.has_headers {
             header::show(raw);
         }
@@ -121,11 +121,11 @@ impl Enrichment {
         if self.enrich_config.enrichers.is_empty() {
             return;
         }
-        self.ahead.clear();
+        self.prefetched.clear();
         for raw in (0..records.len()).filter_map(|index| records.get(index)?.ok()).filter(RawRecord::is_record) {
             let schemas = schemas(raw.input);
             for (number, enricher) in self.enrich_config.of(schemas.topic) {
-                self.ahead
+                self.prefetched
                     .extend(self.enrich_config.call(enricher, &raw, schemas).map(|call| ((number, raw.offset), call)));
             }
         }
@@ -137,27 +137,29 @@ impl Enrichment {
         if !self.enrich_config.enrichers.is_empty() {
             Box::pin(self.wait(raw, schemas)).await?;
         }
-        self.enrich_config.show_headers(raw);
+        self.enrich_config.expose_headers(raw);
         Ok(())
     }
 
     /// Waits for the results of a record. A retried record makes its calls again.
     async fn wait(&mut self, raw: &RawRecord<'_>, schemas: &TopicSchemas) -> Result<(), Failure> {
-        self.answers.clear();
-        self.answers.resize_with(self.enrich_config.enrichers.len(), || None);
+        self.results.clear();
+        self.results.resize_with(self.enrich_config.enrichers.len(), || None);
         for (number, enricher) in self.enrich_config.of(schemas.topic) {
-            let call =
-                self.ahead.remove(&(number, raw.offset)).or_else(|| self.enrich_config.call(enricher, raw, schemas));
+            let call = self
+                .prefetched
+                .remove(&(number, raw.offset))
+                .or_else(|| self.enrich_config.call(enricher, raw, schemas));
             let Some(mut call) = call else { continue };
             let answer = (&mut call.0).await.map_err(|ended| Failure::Panicked(ended.to_string()))?;
-            self.answers[number] = Some(answer?);
+            self.results[number] = Some(answer?);
         }
         Ok(())
     }
 
     /// Takes the result of an `enrich` for the current record.
     pub(crate) fn answer<T: 'static>(&mut self, number: usize) -> Option<T> {
-        self.answers.get_mut(number)?.take()?.downcast().ok().map(|answer| *answer)
+        self.results.get_mut(number)?.take()?.downcast().ok().map(|answer| *answer)
     }
 }
 

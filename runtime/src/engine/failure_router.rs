@@ -27,7 +27,7 @@ pub(crate) use dead_letter::restored;
 /// The maximum size of the headers that are added to a failed record.
 const HEADER_BYTES: u32 = 64 << 10;
 /// The minimum pause of the circuit breaker, even if the service configures a shorter backoff.
-const LEAST_PAUSE: Duration = Duration::from_secs(1);
+const MIN_PAUSE: Duration = Duration::from_secs(1);
 
 /// The retry topics and the dead-letter topic of a service. Generated code defines them as a constant.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -65,7 +65,7 @@ pub(crate) struct FailureRouter {
     service: &'static str,
     circuit_breaker: Arc<CircuitBreaker>,
     /// The minimum pause between two routed records while the circuit breaker is open.
-    least_pause: Duration,
+    min_pause: Duration,
     /// Whether a record that may be refused is probed before it is added to a transaction.
     probes: bool,
 }
@@ -88,14 +88,14 @@ impl FailureRouter {
             producer,
             service,
             circuit_breaker,
-            least_pause: LEAST_PAUSE,
+            min_pause: MIN_PAUSE,
             probes: true,
         })
     }
 
     /// Removes the minimum pause, for tests.
     pub(crate) fn without_pauses(self) -> Self {
-        Self { least_pause: Duration::ZERO, ..self }
+        Self { min_pause: Duration::ZERO, ..self }
     }
 
     /// Disables probes, for a caller that cannot wait.
@@ -119,11 +119,11 @@ impl FailureRouter {
     }
 
     /// The destination of a record from `topic` that has exhausted its retries, if it has one.
-    pub(crate) fn place(&self, topic: &str, failure: &Failure) -> Option<FailedPosition> {
+    pub(crate) fn destination(&self, topic: &str, failure: &Failure) -> Option<FailedPosition> {
         let retry = self.topics.retry;
-        let next = retry.iter().position(|(name, _)| *name == topic).map_or(0, |place| place + 1);
+        let next = retry.iter().position(|(name, _)| *name == topic).map_or(0, |index| index + 1);
         let later = retry.iter().enumerate().skip(next).find(|(_, (_, delay))| !delay.is_zero());
-        let later = later.filter(|_| failure.is_retryable()).map(|(place, _)| FailedPosition::Retry(place));
+        let later = later.filter(|_| failure.is_retryable()).map(|(index, _)| FailedPosition::Retry(index));
         later.or_else(|| self.topics.dead_letters.map(|_| FailedPosition::DeadLetters))
     }
 
@@ -137,12 +137,12 @@ impl FailureRouter {
     /// number of attempts.
     pub(crate) async fn put(
         &self,
-        place: FailedPosition,
+        destination: FailedPosition,
         raw: &RawRecord<'_>,
         (topic, tries, failure): (&str, u32, &Failure),
         acks: &mut AckTracker,
     ) -> Result<(), SendError> {
-        self.write(place, raw, &FailureHistory::new(raw, topic, tries, failure, self.service), acks).await
+        self.write(destination, raw, &FailureHistory::new(raw, topic, tries, failure, self.service), acks).await
     }
 
     /// Dead-letters a record without its value, which is too large for these topics.
@@ -154,23 +154,23 @@ impl FailureRouter {
     ) -> Result<(), SendError> {
         let mut stripped = *raw;
         stripped.value = None;
-        let story = FailureHistory::new(raw, topic, tries, failure, self.service).oversized();
-        self.write(FailedPosition::DeadLetters, &stripped, &story, acks).await
+        let history = FailureHistory::new(raw, topic, tries, failure, self.service).oversized();
+        self.write(FailedPosition::DeadLetters, &stripped, &history, acks).await
     }
 
     async fn write(
         &self,
-        place: FailedPosition,
+        destination: FailedPosition,
         raw: &RawRecord<'_>,
-        story: &FailureHistory,
+        history: &FailureHistory,
         acks: &mut AckTracker,
     ) -> Result<(), SendError> {
-        let name = match place {
+        let name = match destination {
             FailedPosition::Retry(number) => self.topics.retry.get(number).map(|(name, _)| *name),
             FailedPosition::DeadLetters => self.topics.dead_letters,
         };
         let number = self.producer.number(name.unwrap_or_default())?;
-        let headers = story.headers(raw);
+        let headers = history.headers(raw);
         // The record gets the current time, from which retention and the retry delay are measured.
         let record =
             Outgoing { topic: number, key: raw.key, value: raw.value, headers: &headers, ..Outgoing::default() };
@@ -191,7 +191,7 @@ impl FailureRouter {
     /// Waits until a held-back record may make its last attempt: see [`CircuitBreaker::turn`]. `backoff` is the maximum
     /// retry backoff.
     pub(crate) async fn turn(&self, backoff: Duration) -> bool {
-        self.circuit_breaker.turn(self.least_pause.max(backoff)).await
+        self.circuit_breaker.turn(self.min_pause.max(backoff)).await
     }
 
     /// Records a success. Returns whether it closes the circuit breaker.

@@ -43,7 +43,10 @@ pub(crate) async fn run(
     tokio::select! {
         outcome = member::run(service, membership, routes) => outcome,
         _ = overdue => {
-            tracing::warn!(group, "the group coordinator is not responding; uncommitted records are processed again after a restart");
+            tracing::warn!(
+                group,
+                "the group coordinator is not responding; uncommitted records are processed again after a restart"
+            );
             Ok(())
         }
     }

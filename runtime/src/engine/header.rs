@@ -9,16 +9,16 @@ use super::RawRecord;
 use crate::record::message::Headers;
 
 thread_local! {
-    static IN_WORK: RefCell<Headers> = RefCell::default();
+    static CURRENT_HEADERS: RefCell<Headers> = RefCell::default();
 }
 
 /// Returns the value of the current record's last header with this name, if it is valid UTF-8. The flow must [enable
 /// headers](crate::Processor::with_headers).
 pub fn header(name: &str) -> Option<String> {
-    IN_WORK.with_borrow(|headers| headers.get_str(name).map(str::to_owned))
+    CURRENT_HEADERS.with_borrow(|headers| headers.get_str(name).map(str::to_owned))
 }
 
 /// Makes this record the current record of the thread.
 pub(crate) fn show(raw: &RawRecord<'_>) {
-    IN_WORK.set(raw.decoded_headers());
+    CURRENT_HEADERS.set(raw.decoded_headers());
 }

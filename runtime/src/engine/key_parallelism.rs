@@ -20,9 +20,9 @@ use super::{EngineTask, Task};
 /// The maximum number of queued and in-flight records per partition.
 const MAX_WAITING: usize = 2000;
 /// The maximum number of records that are taken from the queue at once.
-const TAKEN: usize = 256;
+const MAX_POLL_RECORDS: usize = 256;
 /// How often the workers' progress is checked.
-const TICK: Duration = Duration::from_millis(20);
+const PROGRESS_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Dispatches the records of one partition to its workers.
 pub(super) struct KeyParallelism<H: EngineTask> {
@@ -30,7 +30,7 @@ pub(super) struct KeyParallelism<H: EngineTask> {
     partition_state: Arc<PartitionState>,
     record_queue: RecordQueue,
     task_context: Arc<TaskContext>,
-    strands: Vec<KeyWorker>,
+    workers: Vec<KeyWorker>,
     /// The round-robin position for records without a key.
     next: usize,
     /// The offset after the last record that was taken.
@@ -44,7 +44,7 @@ struct KeyWorker {
     /// The offsets that were dispatched to it and are not known to be complete.
     waiting: VecDeque<i64>,
     task: JoinHandle<()>,
-    glance: Option<PartitionProgress>,
+    progress_sample: Option<PartitionProgress>,
 }
 
 impl KeyWorker {
@@ -54,7 +54,13 @@ impl KeyWorker {
         let record_queue = RecordQueue::Shared(shares, None);
         let worker =
             Worker::new(Arc::clone(handle), Arc::clone(&partition_state), record_queue, Arc::clone(task_context));
-        Self { partition_state, records, waiting: VecDeque::new(), task: tokio::spawn(worker.run()), glance: None }
+        Self {
+            partition_state,
+            records,
+            waiting: VecDeque::new(),
+            task: tokio::spawn(worker.run()),
+            progress_sample: None,
+        }
     }
 
     /// The offset of the first incomplete record.
@@ -80,31 +86,31 @@ impl<H: EngineTask> KeyParallelism<H> {
         task_context: Arc<TaskContext>,
         width: usize,
     ) -> Self {
-        let strands = (0..width).map(|_| KeyWorker::begin(&task, partition_state.partition(), &task_context)).collect();
-        Self { task, partition_state, record_queue, task_context, strands, next: 0, end: 0 }
+        let workers = (0..width).map(|_| KeyWorker::begin(&task, partition_state.partition(), &task_context)).collect();
+        Self { task, partition_state, record_queue, task_context, workers, next: 0, end: 0 }
     }
 
     /// Runs until the partition is halted, then waits for the records in flight.
     pub(super) async fn run(mut self) {
         while !self.partition_state.is_halted() {
             let has_room = self.advance() < MAX_WAITING;
-            let records = if has_room { self.record_queue.take(TAKEN) } else { Records::none() };
+            let records = if has_room { self.record_queue.take(MAX_POLL_RECORDS) } else { Records::none() };
             if records.len() > 0 {
-                self.share(Arc::new(records)).await;
+                self.dispatch(Arc::new(records)).await;
                 continue;
             }
             let is_idle = self.partition_state.is_idle();
             tokio::select! {
                 filled = self.record_queue.filled(), if has_room => if filled.is_err() { break },
                 () = self.partition_state.halted() => break,
-                () = sleep(TICK), if !is_idle => {}
+                () = sleep(PROGRESS_INTERVAL), if !is_idle => {}
             }
         }
         self.finish().await;
     }
 
     /// Dispatches each record to the worker of its key.
-    async fn share(&mut self, records: Arc<Records>) {
+    async fn dispatch(&mut self, records: Arc<Records>) {
         for index in 0..records.len() {
             let raw = match records.get(index) {
                 Some(Ok(raw)) => raw,
@@ -118,22 +124,22 @@ impl<H: EngineTask> KeyParallelism<H> {
                 // The topic was recreated. Progress is tracked by offset, and offsets have restarted, so the workers
                 // restart too.
                 self.finish().await;
-                let (width, partition) = (self.strands.len(), self.partition_state.partition());
-                self.strands =
+                let (width, partition) = (self.workers.len(), self.partition_state.partition());
+                self.workers =
                     (0..width).map(|_| KeyWorker::begin(&self.task, partition, &self.task_context)).collect();
             }
             self.partition_state.take(raw.offset);
             self.end = raw.offset + 1;
-            let strand = self.strand_of(raw.key);
-            let strand = &mut self.strands[strand];
-            strand.waiting.push_back(raw.offset);
+            let key_worker = self.worker_index(raw.key);
+            let key_worker = &mut self.workers[key_worker];
+            key_worker.waiting.push_back(raw.offset);
             // If a worker has exited, the service is shutting down.
-            strand.records.send(Share { records: Arc::clone(&records), index }).ok();
+            key_worker.records.send(Share { records: Arc::clone(&records), index }).ok();
         }
     }
 
-    fn strand_of(&mut self, key: Option<&[u8]>) -> usize {
-        let width = self.strands.len();
+    fn worker_index(&mut self, key: Option<&[u8]>) -> usize {
+        let width = self.workers.len();
         match key {
             Some(key) => {
                 let hash = BuildHasherDefault::<DefaultHasher>::new().hash_one(key);
@@ -149,22 +155,25 @@ impl<H: EngineTask> KeyParallelism<H> {
     /// Advances the partition's offset past the completed records. Returns the number of incomplete ones.
     fn advance(&mut self) -> usize {
         if self.end > 0 {
-            let first = self.strands.iter_mut().filter_map(KeyWorker::first).min();
+            let first = self.workers.iter_mut().filter_map(KeyWorker::first).min();
             self.partition_state.advance_to(first.unwrap_or(self.end));
         }
-        let at_work = self.strands.iter_mut().filter_map(|strand| strand.partition_state.at_work(&mut strand.glance));
-        self.partition_state.set_longest(at_work.min_by_key(|(_, since)| *since));
-        self.strands.iter().map(|strand| strand.waiting.len()).sum()
+        let running_since = self
+            .workers
+            .iter_mut()
+            .filter_map(|key_worker| key_worker.partition_state.running_since(&mut key_worker.progress_sample));
+        self.partition_state.set_longest_running(running_since.min_by_key(|(_, since)| *since));
+        self.workers.iter().map(|key_worker| key_worker.waiting.len()).sum()
     }
 
     /// Waits for the workers to finish their current records.
     async fn finish(&mut self) {
-        for strand in &self.strands {
-            strand.partition_state.halt();
+        for key_worker in &self.workers {
+            key_worker.partition_state.halt();
         }
-        for index in 0..self.strands.len() {
+        for index in 0..self.workers.len() {
             // Publish progress while workers are still running, because the caller may time out.
-            while timeout(TICK, &mut self.strands[index].task).await.is_err() {
+            while timeout(PROGRESS_INTERVAL, &mut self.workers[index].task).await.is_err() {
                 self.advance();
             }
         }

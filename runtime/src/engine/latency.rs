@@ -5,14 +5,14 @@ use std::time::{Duration, Instant};
 use crate::service::metrics::ConsumedTopic;
 
 /// The maximum number of attempts in one sample.
-const LONGEST: u32 = 32;
+const MAX_SAMPLE_ATTEMPTS: u32 = 32;
 /// Attempts that take longer are timed individually.
-const QUICK: Duration = Duration::from_micros(20);
+const FAST_ATTEMPT: Duration = Duration::from_micros(20);
 
 /// Times consecutive fast attempts as one sample, and slow attempts individually.
 #[derive(Debug)]
 pub(super) struct LatencySampler {
-    began: Instant,
+    started: Instant,
     tries: u32,
     done: u64,
     /// The number of attempts in the current sample.
@@ -21,16 +21,16 @@ pub(super) struct LatencySampler {
 
 impl LatencySampler {
     pub(super) fn new() -> Self {
-        Self { began: Instant::now(), tries: 0, done: 0, length: 1 }
+        Self { started: Instant::now(), tries: 0, done: 0, length: 1 }
     }
 
     /// Restarts the clock, to exclude time that belongs to no attempt.
     pub(super) fn restart(&mut self) {
-        self.began = Instant::now();
+        self.started = Instant::now();
     }
 
     /// Times the next attempt individually.
-    pub(super) fn alone(&mut self, metrics: &ConsumedTopic) {
+    pub(super) fn time_individually(&mut self, metrics: &ConsumedTopic) {
         self.finish(metrics);
         self.length = 1;
     }
@@ -51,15 +51,15 @@ impl LatencySampler {
         let now = Instant::now();
         let tries = std::mem::take(&mut self.tries);
         if tries > 0 {
-            let time = now - self.began;
+            let time = now - self.started;
             metrics.took(tries, time);
-            self.length = if time / tries < QUICK { (self.length * 2).min(LONGEST) } else { 1 };
+            self.length = if time / tries < FAST_ATTEMPT { (self.length * 2).min(MAX_SAMPLE_ATTEMPTS) } else { 1 };
         }
         let done = std::mem::take(&mut self.done);
         if done > 0 {
             metrics.done(done);
         }
-        self.began = now;
+        self.started = now;
         now
     }
 }

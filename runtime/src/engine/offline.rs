@@ -21,7 +21,7 @@ pub(crate) struct SpillConfig {
 /// A partition's task and its state, which is initially empty.
 pub(crate) trait OfflineTask: Send {
     /// Moves as much of the state as possible to disk. Called before the first record.
-    fn move_out(&mut self, partition: i32, room: &SpillConfig);
+    fn move_out(&mut self, partition: i32, spill_config: &SpillConfig);
 
     /// Combines its inputs. Called before the first record.
     fn open(&mut self, partition: i32, inputs: Vec<RecordQueue>) -> RecordQueue;
@@ -62,8 +62,8 @@ impl<H: EngineTask> OfflineRunner<H> {
 }
 
 impl<H: EngineTask> OfflineTask for OfflineRunner<H> {
-    fn move_out(&mut self, partition: i32, room: &SpillConfig) {
-        self.task.spill(&mut self.task_state, partition, room);
+    fn move_out(&mut self, partition: i32, spill_config: &SpillConfig) {
+        self.task.spill(&mut self.task_state, partition, spill_config);
     }
 
     fn open(&mut self, partition: i32, inputs: Vec<RecordQueue>) -> RecordQueue {

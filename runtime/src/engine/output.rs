@@ -33,7 +33,7 @@ pub struct Output {
     /// The timestamp of subsequent output, if it differs from the current record's.
     time: Option<i64>,
     /// The event time that a source has extracted from the current record.
-    own_time: Option<i64>,
+    extracted_time: Option<i64>,
     pub(crate) horizon: MaxClockSkew,
     pub(crate) enrichment: Enrichment,
     bytes: Vec<u8>,
@@ -104,7 +104,7 @@ impl Output {
         Self {
             producer,
             time: None,
-            own_time: None,
+            extracted_time: None,
             horizon: MaxClockSkew::ENDLESS,
             enrichment: Enrichment::default(),
             bytes: Vec::new(),
@@ -206,7 +206,7 @@ impl Output {
 
     /// Discards the output of the previous record.
     pub(crate) fn clear(&mut self) {
-        (self.time, self.own_time) = (None, None);
+        (self.time, self.extracted_time) = (None, None);
         self.bytes.clear();
         self.records.clear();
         self.stage_context.late.clear();

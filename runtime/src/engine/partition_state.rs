@@ -29,9 +29,9 @@ pub(crate) struct PartitionState {
     /// The timestamp of a recently taken record, in milliseconds since the Unix epoch; -1 if unknown.
     time: AtomicI64,
     /// Incremented when the handler starts and when it returns, so it is odd while the handler runs.
-    turns: AtomicU64,
+    handler_transitions: AtomicU64,
     /// With key parallelism, the offset and start time of the longest-running record.
-    longest: Mutex<Option<(i64, Instant)>>,
+    longest_running: Mutex<Option<(i64, Instant)>>,
     /// Whether the partition may already be assigned to another member.
     lost: AtomicBool,
     halted: AtomicBool,
@@ -41,7 +41,7 @@ pub(crate) struct PartitionState {
 /// A sample of a partition's progress, used to detect a stuck handler.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct PartitionProgress {
-    turns: u64,
+    handler_transitions: u64,
     since: Instant,
 }
 
@@ -55,8 +55,8 @@ impl PartitionState {
             next: AtomicI64::new(-1),
             last: AtomicI64::new(-1),
             time: AtomicI64::new(-1),
-            turns: AtomicU64::new(0),
-            longest: Mutex::new(None),
+            handler_transitions: AtomicU64::new(0),
+            longest_running: Mutex::new(None),
             lost: AtomicBool::new(false),
             halted: AtomicBool::new(false),
             halt: StopSignal::new(),
@@ -133,33 +133,37 @@ impl PartitionState {
     /// Records that the handler has started on the last taken record, or has returned from it.
     pub(crate) fn turn(&self) {
         // Only the task writes it.
-        self.turns.store(self.turns.load(Ordering::Relaxed) + 1, Ordering::Release);
+        self.handler_transitions.store(self.handler_transitions.load(Ordering::Relaxed) + 1, Ordering::Release);
     }
 
     /// The offset of the record that the handler is processing, and the time at which `progress` first saw it. Call
     /// this regularly with the same `progress`.
-    pub(crate) fn at_work(&self, glance: &mut Option<PartitionProgress>) -> Option<(i64, Instant)> {
-        let turns = self.turns.load(Ordering::Acquire);
-        if turns.is_multiple_of(2) {
-            *glance = None;
+    pub(crate) fn running_since(&self, progress_sample: &mut Option<PartitionProgress>) -> Option<(i64, Instant)> {
+        let handler_transitions = self.handler_transitions.load(Ordering::Acquire);
+        if handler_transitions.is_multiple_of(2) {
+            *progress_sample = None;
             return None;
         }
-        let seen = glance
-            .filter(|seen| seen.turns == turns)
-            .unwrap_or_else(|| PartitionProgress { turns, since: Instant::now() });
-        *glance = Some(seen);
+        let seen = progress_sample
+            .filter(|seen| seen.handler_transitions == handler_transitions)
+            .unwrap_or_else(|| PartitionProgress { handler_transitions, since: Instant::now() });
+        *progress_sample = Some(seen);
         Some((self.last.load(Ordering::Relaxed), seen.since))
     }
 
     /// Sets the longest-running record among concurrent handlers.
-    pub(crate) fn set_longest(&self, record: Option<(i64, Instant)>) {
-        *self.longest.lock().unwrap_or_else(PoisonError::into_inner) = record;
+    pub(crate) fn set_longest_running(&self, record: Option<(i64, Instant)>) {
+        *self.longest_running.lock().unwrap_or_else(PoisonError::into_inner) = record;
     }
 
     /// The offset and start time of a record whose handler has been running for at least `limit`.
-    pub(crate) fn stuck_at(&self, glance: &mut Option<PartitionProgress>, limit: Duration) -> Option<(i64, Instant)> {
-        let longest = *self.longest.lock().unwrap_or_else(PoisonError::into_inner);
-        longest.or_else(|| self.at_work(glance)).filter(|(_, since)| since.elapsed() >= limit)
+    pub(crate) fn stuck_at(
+        &self,
+        progress_sample: &mut Option<PartitionProgress>,
+        limit: Duration,
+    ) -> Option<(i64, Instant)> {
+        let longest_running = *self.longest_running.lock().unwrap_or_else(PoisonError::into_inner);
+        longest_running.or_else(|| self.running_since(progress_sample)).filter(|(_, since)| since.elapsed() >= limit)
     }
 
     /// Marks the partition as lost to another member. This member must not commit it any more.
@@ -210,16 +214,17 @@ mod tests {
     }
 
     #[test]
-    fn names_the_record_that_a_handler_hangs_at_until_it_comes_back() {
-        let (partition_state, mut glance) = (PartitionState::new(0), None);
-        assert_eq!(partition_state.stuck_at(&mut glance, Duration::ZERO), None);
+    fn reports_a_stuck_record_until_its_handler_returns() {
+        let (partition_state, mut progress_sample) = (PartitionState::new(0), None);
+        assert_eq!(partition_state.stuck_at(&mut progress_sample, Duration::ZERO), None);
         partition_state.take(5);
         partition_state.turn();
-        let (offset, since) = partition_state.stuck_at(&mut glance, Duration::ZERO).expect("the handler is running");
+        let (offset, since) =
+            partition_state.stuck_at(&mut progress_sample, Duration::ZERO).expect("the handler is running");
         assert_eq!(offset, 5);
-        assert_eq!(partition_state.stuck_at(&mut glance, Duration::ZERO), Some((5, since)));
-        assert_eq!(partition_state.stuck_at(&mut glance, Duration::from_hours(1)), None);
+        assert_eq!(partition_state.stuck_at(&mut progress_sample, Duration::ZERO), Some((5, since)));
+        assert_eq!(partition_state.stuck_at(&mut progress_sample, Duration::from_hours(1)), None);
         partition_state.turn();
-        assert_eq!(partition_state.stuck_at(&mut glance, Duration::ZERO), None);
+        assert_eq!(partition_state.stuck_at(&mut progress_sample, Duration::ZERO), None);
     }
 }

@@ -33,7 +33,7 @@ pub(crate) trait Task: Send + Sync + 'static {
     }
 
     /// Publishes the task's counters to `/metrics`. Called after every batch of records.
-    fn publish(&self, _scratch: &mut Self::State) {}
+    fn publish(&self, _task_state: &mut Self::State) {}
 
     /// The delay between a record's timestamp and its processing.
     fn delay(&self) -> Duration {
@@ -67,7 +67,7 @@ pub(crate) trait Task: Send + Sync + 'static {
     }
 
     /// Previews the records that are processed next.
-    fn look_ahead(&self, _records: &Records, _scratch: &mut Self::State) {}
+    fn look_ahead(&self, _records: &Records, _task_state: &mut Self::State) {}
 
     /// Makes one attempt at a record. The record is complete when all output in `acks` is acknowledged.
     fn process(
@@ -89,15 +89,15 @@ pub(crate) trait Lifecycle: Task {
     /// Restores the state to the partition's last commit. Called before the first record.
     fn restore(
         &self,
-        _scratch: &mut Self::State,
-        _lane: &PartitionState,
-        _tools: &TaskContext,
+        _task_state: &mut Self::State,
+        _partition_state: &PartitionState,
+        _task_context: &TaskContext,
     ) -> impl Future<Output = Result<(), ServiceError>> + Send {
         ready(Ok(()))
     }
 
     /// Combines the inputs of a task whose state is restored.
-    fn open(&self, _scratch: &mut Self::State, _partition: i32, inputs: Vec<RecordQueue>) -> RecordQueue {
+    fn open(&self, _task_state: &mut Self::State, _partition: i32, inputs: Vec<RecordQueue>) -> RecordQueue {
         inputs.into_iter().next().unwrap_or_else(RecordQueue::closed)
     }
 
@@ -107,28 +107,28 @@ pub(crate) trait Lifecycle: Task {
     }
 
     /// Marks a record as consumed, whether it succeeded or not.
-    fn consume(&self, _raw: &RawRecord<'_>, _scratch: &mut Self::State) {}
+    fn consume(&self, _raw: &RawRecord<'_>, _task_state: &mut Self::State) {}
 
     /// Whether [`flush`](Self::flush) has something to write although no record was processed.
-    fn owes_commit(&self, _scratch: &mut Self::State) -> bool {
+    fn owes_commit(&self, _task_state: &mut Self::State) -> bool {
         false
     }
 
     /// Moves as much of an offline task's state as possible to disk. Called before the first record.
-    fn spill(&self, _scratch: &mut Self::State, _partition: i32, _room: &offline::SpillConfig) {}
+    fn spill(&self, _task_state: &mut Self::State, _partition: i32, _spill_config: &offline::SpillConfig) {}
 
     /// Writes the partition's state changes since the last call.
     fn flush(
         &self,
-        _scratch: &mut Self::State,
+        _task_state: &mut Self::State,
         _partition: i32,
-        _tally: &mut AckTracker,
+        _acks: &mut AckTracker,
     ) -> impl Future<Output = Result<(), ServiceError>> + Send {
         ready(Ok(()))
     }
 
     /// Adds a checkpoint of `ends` to the transaction that commits them. Called after [`flush`](Self::flush).
-    fn checkpoint(&self, _scratch: &mut Self::State, ends: &[ProcessedOffset], acks: &mut AckTracker) {
+    fn checkpoint(&self, _task_state: &mut Self::State, ends: &[ProcessedOffset], acks: &mut AckTracker) {
         for end in ends {
             if let Some(checkpointer) = &end.partition_state.checkpointer {
                 checkpointer.record(end, acks);
@@ -137,7 +137,7 @@ pub(crate) trait Lifecycle: Task {
     }
 
     /// Takes the state of a revoked partition. Called only if all of its changes are committed.
-    fn close(&self, _scratch: Self::State, _partition: i32) {}
+    fn close(&self, _task_state: Self::State, _partition: i32) {}
 }
 
 /// The hooks by which time advances without a record.
@@ -150,9 +150,9 @@ pub(crate) trait Punctuation: Task {
     /// Emits the results that are due after the input has been idle for this long. Returns whether any were due.
     fn punctuate(
         &self,
-        _quiet: Duration,
-        _scratch: &mut Self::State,
-        _tally: &mut AckTracker,
+        _idle_time: Duration,
+        _task_state: &mut Self::State,
+        _acks: &mut AckTracker,
     ) -> impl Future<Output = Result<bool, Failure>> + Send {
         ready(Ok(false))
     }
@@ -162,8 +162,8 @@ pub(crate) trait Punctuation: Task {
     fn catch_up(
         &self,
         _reached: offline::StoreWatermarks<'_>,
-        _scratch: &mut Self::State,
-        _tally: &mut AckTracker,
+        _task_state: &mut Self::State,
+        _acks: &mut AckTracker,
     ) -> impl Future<Output = Result<bool, Failure>> + Send {
         ready(Ok(false))
     }
@@ -172,15 +172,15 @@ pub(crate) trait Punctuation: Task {
 /// The hooks for callers that wait for the task: interactive queries and commands.
 pub(crate) trait Requests: Task {
     /// Resolves when an interactive query arrives. Cancel-safe.
-    fn query_arrived(&self, _scratch: &mut Self::State) -> impl Future<Output = ()> + Send {
+    fn query_arrived(&self, _task_state: &mut Self::State) -> impl Future<Output = ()> + Send {
         pending()
     }
 
     /// Answers all pending interactive queries. Called between two records.
-    fn answer_queries(&self, _scratch: &mut Self::State) {}
+    fn answer_queries(&self, _task_state: &mut Self::State) {}
 
     /// Replies to the sender of a failed record, once the record's offset is committed.
-    fn reply_failure(&self, _raw: &RawRecord<'_>, _failure: &Failure, _tally: &mut AckTracker) {}
+    fn reply_failure(&self, _raw: &RawRecord<'_>, _failure: &Failure, _acks: &mut AckTracker) {}
 }
 
 /// A task with all its roles, which is what a worker runs.

@@ -38,21 +38,21 @@ use refused::RefusedOutput;
 use writers::Writers;
 
 /// How long a transaction collects records.
-const INTERVAL: Duration = Duration::from_millis(100);
+const COMMIT_INTERVAL: Duration = Duration::from_millis(100);
 /// The commit interval at low throughput, which lowers latency while the brokers have capacity for more transactions.
-const SHORT_INTERVAL: Duration = Duration::from_millis(50);
+const SHORT_COMMIT_INTERVAL: Duration = Duration::from_millis(50);
 /// Transactions with fewer records use the short interval.
 const FEW_RECORDS: usize = 1000;
 /// How long a transaction may keep writing a backlog that built up during the previous commit.
-const LONGEST: Duration = Duration::from_secs(1);
+const MAX_WRITE_TIME: Duration = Duration::from_secs(1);
 /// The approximate maximum number of records in a transaction.
-const MOST_RECORDS: usize = 100_000;
+const MAX_TRANSACTION_RECORDS: usize = 100_000;
 /// How often to check for a revoked partition that is waiting for its last commit.
-const TICK: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// The timeout of one wait for a request.
-const IDLE: Duration = Duration::from_hours(1);
+const IDLE_TIMEOUT: Duration = Duration::from_hours(1);
 /// The timeout of one transactional call, after which the thread checks whether to retry.
-const STEP: Duration = Duration::from_secs(5);
+const CALL_TIMEOUT: Duration = Duration::from_secs(5);
 /// The maximum backoff before an aborted transaction is written again.
 const MAX_BACKOFF: Duration = Duration::from_secs(1);
 
@@ -76,8 +76,8 @@ enum Request {
 
 impl Request {
     fn abandon(self) {
-        if let Self::Commit(unit) = self {
-            unit.abandon();
+        if let Self::Commit(pending) = self {
+            pending.abandon();
         }
     }
 }
@@ -103,15 +103,15 @@ struct PendingCommit {
 impl PendingCommit {
     /// Whether it must not be committed, because its partition was lost or its task is rolled back.
     fn is_lost(&self) -> bool {
-        self.ends.iter().any(|handled| handled.partition_state.is_lost())
+        self.ends.iter().any(|processed| processed.partition_state.is_lost())
             || self.rollback.as_ref().is_some_and(|rollback| rollback.cause().is_some())
     }
 
     /// Whether it is a renewal that would undo a later commit.
     fn is_outdated(&self) -> bool {
-        let is_behind = |handled: &ProcessedOffset| {
-            let partition_state = &handled.partition_state;
-            !partition_state.is_idle() || partition_state.next().is_some_and(|next| next != handled.end)
+        let is_behind = |processed: &ProcessedOffset| {
+            let partition_state = &processed.partition_state;
+            !partition_state.is_idle() || partition_state.next().is_some_and(|next| next != processed.end)
         };
         self.rollback.is_none() && self.ends.iter().any(is_behind)
     }
@@ -124,7 +124,7 @@ impl PendingCommit {
     }
 
     fn is_halted(&self) -> bool {
-        self.ends.iter().any(|handled| handled.partition_state.is_halted())
+        self.ends.iter().any(|processed| processed.partition_state.is_halted())
     }
 }
 
@@ -143,7 +143,7 @@ pub(crate) struct Transactions {
     requests: Arc<Sender<Request>>,
     group: Arc<OnceLock<Box<dyn GroupOffsets>>>,
     /// The metadata that is committed with every offset.
-    note: Arc<str>,
+    offset_metadata: Arc<str>,
 }
 
 impl fmt::Debug for Transactions {
@@ -154,8 +154,8 @@ impl fmt::Debug for Transactions {
 
 impl Transactions {
     /// Ends the transactions of any earlier process, then starts the commit thread for `producer`. Blocks.
-    pub(crate) fn begin(producer: &Producer, ending: &Shutdown, note: &str) -> Result<Self, ServiceError> {
-        let (new, committing) = Self::open(producer, ending, note)?;
+    pub(crate) fn begin(producer: &Producer, ending: &Shutdown, offset_metadata: &str) -> Result<Self, ServiceError> {
+        let (new, committing) = Self::open(producer, ending, offset_metadata)?;
         thread::Builder::new()
             .name("transactions".to_owned())
             .spawn(move || committing.run())
@@ -164,18 +164,22 @@ impl Transactions {
     }
 
     /// Like [`begin`](Self::begin), but returns the commit loop for the caller to run.
-    pub(crate) fn open(producer: &Producer, ending: &Shutdown, note: &str) -> Result<(Self, Committing), ServiceError> {
+    pub(crate) fn open(
+        producer: &Producer,
+        ending: &Shutdown,
+        offset_metadata: &str,
+    ) -> Result<(Self, Committing), ServiceError> {
         let (requests, taken) = channel();
         let requests = Arc::new(requests);
         // The prober must not keep the commit thread alive.
         let weak = Arc::downgrade(&requests);
         let probe = move |probe| drop(weak.upgrade().map(|requests| requests.send(Request::Probe(probe))));
         producer.shared.client.limits().prober.set(Prober(Box::new(probe))).ok();
-        let (group, note): (_, Arc<str>) = (Arc::default(), note.into());
+        let (group, offset_metadata): (_, Arc<str>) = (Arc::default(), offset_metadata.into());
         let mut committing = Committing {
             producer: producer.clone(),
             group: Arc::clone(&group),
-            note: Arc::clone(&note),
+            offset_metadata: Arc::clone(&offset_metadata),
             requests: taken,
             ending: ending.clone(),
             open: Vec::new(),
@@ -188,12 +192,12 @@ impl Transactions {
         {
             return Err(ServiceError::client(error));
         }
-        Ok((Self { producer: producer.clone(), requests, group, note }, committing))
+        Ok((Self { producer: producer.clone(), requests, group, offset_metadata }, committing))
     }
 
     /// Whether offsets are committed with metadata.
-    pub(crate) fn has_note(&self) -> bool {
-        !self.note.is_empty()
+    pub(crate) fn has_offset_metadata(&self) -> bool {
+        !self.offset_metadata.is_empty()
     }
 
     /// Sets the consumer whose offsets are committed.
@@ -235,9 +239,9 @@ impl Transactions {
         let sent = self.producer.shared.client.transactional().map_or_else(Instant::now, Transactor::now);
         let broadcasts = std::mem::take(&mut acks.broadcasts);
         acks.close();
-        let unit = PendingCommit { ends, written, broadcasts, origins, rollback, receipt, sent, is_awaited };
+        let pending = PendingCommit { ends, written, broadcasts, origins, rollback, receipt, sent, is_awaited };
         // If the commit thread has exited, the service is shutting down.
-        if let Err(unsent) = self.requests.send(Request::Commit(unit)) {
+        if let Err(unsent) = self.requests.send(Request::Commit(pending)) {
             unsent.0.abandon();
         }
     }
@@ -247,7 +251,7 @@ impl Transactions {
 pub(crate) struct Committing {
     producer: Producer,
     group: Arc<OnceLock<Box<dyn GroupOffsets>>>,
-    note: Arc<str>,
+    offset_metadata: Arc<str>,
     requests: Receiver<Request>,
     ending: Shutdown,
     open: Vec<PendingCommit>,
@@ -280,7 +284,7 @@ enum Aborted {
     /// A broker refused a specific record of the first pending commit.
     Record(RefusedOutput),
     /// A retryable error: the pending commits are written again.
-    Again(String),
+    Retryable(String),
     /// The client cannot commit any more transactions.
     Fatal(ServiceError),
 }
@@ -290,7 +294,7 @@ impl From<TransactionError> for Aborted {
         if error.is_fatal {
             Self::Fatal(ServiceError::Fatal { reason: error.reason })
         } else {
-            Self::Again(error.reason)
+            Self::Retryable(error.reason)
         }
     }
 }
@@ -303,7 +307,7 @@ impl Committing {
     /// Initialises both clients, which ends the open transactions of earlier ones.
     fn init(&mut self) -> Result<(), TransactionError> {
         for _ in 0..2 {
-            self.persist(|| self.writer().init(STEP))?;
+            self.with_retries(|| self.writer().init(CALL_TIMEOUT))?;
             self.writers.next();
         }
         Ok(())
@@ -312,8 +316,8 @@ impl Committing {
     pub(crate) fn run(mut self) {
         while let Some(request) = self.next() {
             match request {
-                Request::Commit(unit) if unit.is_lost() => {}
-                Request::Commit(unit) => self.take(unit),
+                Request::Commit(pending) if pending.is_lost() => {}
+                Request::Commit(pending) => self.take(pending),
                 Request::Probe(probe) => self.probes.push(probe),
             }
             while let Err(error) = self.commit().and_then(|()| self.answer_probes()) {
@@ -338,7 +342,7 @@ impl Committing {
     /// Waits for a request. Returns `None` when all senders are dropped.
     fn next(&self) -> Option<Request> {
         loop {
-            match self.requests.recv_timeout(self.writer().wait(IDLE)) {
+            match self.requests.recv_timeout(self.writer().wait(IDLE_TIMEOUT)) {
                 Ok(request) => return Some(request),
                 Err(RecvTimeoutError::Timeout) => {}
                 Err(RecvTimeoutError::Disconnected) => return None,
@@ -351,11 +355,11 @@ impl Committing {
     }
 
     /// Adds a pending commit, unless it is a renewal that an earlier request has made obsolete.
-    fn take(&mut self, unit: PendingCommit) {
-        if unit.is_outdated() {
-            AckBatch::new(self.producer.shared.client.ack_registry()).settle(unit.receipt, Ok(()));
+    fn take(&mut self, pending: PendingCommit) {
+        if pending.is_outdated() {
+            AckBatch::new(self.producer.shared.client.ack_registry()).settle(pending.receipt, Ok(()));
         } else {
-            self.open.push(unit);
+            self.open.push(pending);
         }
     }
 
@@ -365,9 +369,9 @@ impl Committing {
         let mut extent = TransactionExtent::All;
         while !self.open.is_empty() {
             let (reason, narrower) = match self.try_commit(extent) {
-                Ok(units) => {
-                    let mut settling = AckBatch::new(self.producer.shared.client.ack_registry());
-                    self.open.drain(..units).for_each(|unit| settling.settle(unit.receipt, Ok(())));
+                Ok(commits) => {
+                    let mut ack_batch = AckBatch::new(self.producer.shared.client.ack_registry());
+                    self.open.drain(..commits).for_each(|pending| ack_batch.settle(pending.receipt, Ok(())));
                     extent = if extent == TransactionExtent::All { extent } else { TransactionExtent::FIRST };
                     continue;
                 }
@@ -385,11 +389,11 @@ impl Committing {
                     self.abort()?;
                     self.fail_origin(output)?;
                     tracing::info!("a transaction was aborted because of one record: {reason}");
-                    self.open.retain(|unit| !unit.is_lost());
+                    self.open.retain(|pending| !pending.is_lost());
                     extent = TransactionExtent::FIRST;
                     continue;
                 }
-                Err(Aborted::Again(reason)) => (reason, None),
+                Err(Aborted::Retryable(reason)) => (reason, None),
             };
             tracing::info!("a transaction was aborted and will be retried: {reason}");
             self.abort()?;
@@ -403,13 +407,13 @@ impl Committing {
                 self.pause(pause);
             }
             // Lost partitions are now processed by another member.
-            self.open.retain(|unit| !unit.is_lost());
+            self.open.retain(|pending| !pending.is_lost());
         }
         Ok(())
     }
 
     fn abort(&self) -> Result<(), ServiceError> {
-        self.persist(|| self.writer().abort(STEP)).map_err(|error| fatal(&error))?;
+        self.with_retries(|| self.writer().abort(CALL_TIMEOUT)).map_err(|error| fatal(&error))?;
         self.forget_failures();
         Ok(())
     }
@@ -428,66 +432,66 @@ impl Committing {
             TransactionExtent::All => self.write_all()?,
             TransactionExtent::First { singly_from } => self.write_first(singly_from)?,
         }
-        let units = if extent == TransactionExtent::All { self.open.len() } else { 1 };
-        let written = &self.open[..units];
+        let commits = if extent == TransactionExtent::All { self.open.len() } else { 1 };
+        let written = &self.open[..commits];
         self.write_broadcasts(written)?;
         self.flush()?;
         let mut offsets: BTreeMap<(&str, i32), i64> = BTreeMap::new();
         // A partition's pending commits are in order, and the last one wins: offsets decrease when a topic is
         // recreated.
-        let ends = written.iter().flat_map(|unit| &unit.ends);
-        offsets.extend(ends.map(|handled| ((handled.topic, handled.partition_state.partition()), handled.end)));
+        let ends = written.iter().flat_map(|pending| &pending.ends);
+        offsets.extend(ends.map(|processed| ((processed.topic, processed.partition_state.partition()), processed.end)));
         let offsets: Vec<(&str, i32, i64)> =
             offsets.into_iter().map(|((topic, partition), end)| (topic, partition, end)).collect();
         let group = self.group.get().and_then(|group| group.metadata());
-        let group = group.ok_or_else(|| Aborted::Again("the consumer is not a member of its group".to_owned()))?;
+        let group = group.ok_or_else(|| Aborted::Retryable("the consumer is not a member of its group".to_owned()))?;
         // Checked after reading the group metadata: a partition that is lost later gets a new owner only in a later
         // generation.
         if written.iter().any(PendingCommit::is_lost) {
-            return Err(Aborted::Again("a partition was reassigned to another member".to_owned()));
+            return Err(Aborted::Retryable("a partition was reassigned to another member".to_owned()));
         }
-        self.persist(|| self.writer().send_offsets(&offsets, &self.note, &group, STEP))?;
-        self.attempted = units;
-        self.persist(|| self.writer().commit(STEP))?;
+        self.with_retries(|| self.writer().send_offsets(&offsets, &self.offset_metadata, &group, CALL_TIMEOUT))?;
+        self.attempted = commits;
+        self.with_retries(|| self.writer().commit(CALL_TIMEOUT))?;
         self.writers.next();
-        Ok(units)
+        Ok(commits)
     }
 
     /// Writes the pending commits, and those that arrive within the commit interval.
     fn write_all(&mut self) -> Result<(), Aborted> {
-        let began = self.writer().now();
-        let (mut end, mut records) = (began + INTERVAL, 0);
-        for unit in &self.open {
-            records += self.write(unit)?;
+        let started = self.writer().now();
+        let (mut end, mut records) = (started + COMMIT_INTERVAL, 0);
+        for pending in &self.open {
+            records += self.write(pending)?;
         }
-        if self.open.iter().any(|unit| unit.is_awaited) || !self.probes.is_empty() {
-            end = began;
+        if self.open.iter().any(|pending| pending.is_awaited) || !self.probes.is_empty() {
+            end = started;
         }
-        while records < MOST_RECORDS && self.writer().now() - began < LONGEST {
+        while records < MAX_TRANSACTION_RECORDS && self.writer().now() - started < MAX_WRITE_TIME {
             let next = self.requests.try_recv().or_else(|_| {
                 // A revocation waits for the partition's last commit, so stop waiting for more requests. This is
                 // checked only when the channel is empty: scanning all pending commits for each request would take
                 // longer than writing it.
-                let soon = if records < FEW_RECORDS { end.min(began + SHORT_INTERVAL) } else { end };
+                let soon = if records < FEW_RECORDS { end.min(started + SHORT_COMMIT_INTERVAL) } else { end };
                 if self.writer().now() >= soon || self.open.iter().any(PendingCommit::is_halted) {
                     return Err(RecvTimeoutError::Disconnected);
                 }
-                self.requests.recv_timeout(self.writer().wait(TICK))
+                self.requests.recv_timeout(self.writer().wait(POLL_INTERVAL))
             });
             match next {
                 // Writing it would abort the whole transaction.
-                Ok(Request::Commit(unit)) if unit.is_lost() => {}
+                Ok(Request::Commit(pending)) if pending.is_lost() => {}
                 Ok(Request::Probe(probe)) => {
                     self.probes.push(probe);
                     break;
                 }
-                Ok(Request::Commit(unit)) => {
-                    if unit.is_awaited {
+                Ok(Request::Commit(pending)) => {
+                    if pending.is_awaited {
                         end = end.min(self.writer().now());
                     }
-                    let is_last = unit.sent >= end;
-                    let written = self.write(&unit);
-                    self.take(unit);
+                    let is_last = pending.sent >= end;
+                    let written = self.write(&pending);
+                    self.take(pending);
                     records += written?;
                     if is_last {
                         break;
@@ -501,8 +505,8 @@ impl Committing {
     }
 
     /// Writes the last broadcast of each sender.
-    fn write_broadcasts(&self, units: &[PendingCommit]) -> Result<(), Aborted> {
-        let all = units.iter().flat_map(|unit| &unit.broadcasts);
+    fn write_broadcasts(&self, commits: &[PendingCommit]) -> Result<(), Aborted> {
+        let all = commits.iter().flat_map(|pending| &pending.broadcasts);
         let last: BTreeMap<_, &Broadcast> = all.map(|one| ((one.topic, one.sender), one)).collect();
         last.into_values().try_for_each(|broadcast| {
             let topic =
@@ -513,19 +517,19 @@ impl Committing {
 
     /// Waits until all written records are acknowledged or have failed.
     fn flush(&self) -> Result<(), Aborted> {
-        while self.writer().flush(STEP) > 0 {
+        while self.writer().flush(CALL_TIMEOUT) > 0 {
             self.check_lost()?;
             if self.writer().is_fenced() {
-                return Err(Aborted::Again("the producer is fenced".to_owned()));
+                return Err(Aborted::Retryable("the producer is fenced".to_owned()));
             }
         }
         self.check_lost()
     }
 
     /// Writes the records of a pending commit, and returns their number.
-    fn write(&self, unit: &PendingCommit) -> Result<usize, Aborted> {
-        unit.written.each(|_, record| self.write_one(record))?;
-        Ok(unit.written.len())
+    fn write(&self, pending: &PendingCommit) -> Result<usize, Aborted> {
+        pending.written.each(|_, record| self.write_one(record))?;
+        Ok(pending.written.len())
     }
 
     /// Writes a record, waiting while the client's queue is full.
@@ -535,7 +539,7 @@ impl Committing {
             match self.writer().write(record) {
                 Ok(()) => return Ok(()),
                 Err(RDKafkaErrorCode::QueueFull) => {
-                    self.writer().flush(TICK);
+                    self.writer().flush(POLL_INTERVAL);
                 }
                 Err(code) => {
                     // The client takes no more records once an earlier one has failed, and that failure is the cause.
@@ -548,7 +552,7 @@ impl Committing {
                     return Err(if is_refused {
                         Aborted::Refused(Refusal { topic: record.topic, code })
                     } else {
-                        Aborted::Again(error.to_string())
+                        Aborted::Retryable(error.to_string())
                     });
                 }
             }
@@ -559,11 +563,11 @@ impl Committing {
     fn check_lost(&self) -> Result<(), Aborted> {
         let Some((_, error)) = self.producer.shared.client.lost().take() else { return Ok(()) };
         let refusal = self.producer.shared.client.limits().take_refusal();
-        Err(refusal.map_or_else(|| Aborted::Again(error.to_string()), Aborted::Refused))
+        Err(refusal.map_or_else(|| Aborted::Retryable(error.to_string()), Aborted::Refused))
     }
 
     /// Retries a call until it succeeds or fails permanently.
-    fn persist(&self, step: impl Fn() -> Result<(), TransactionError>) -> Result<(), TransactionError> {
+    fn with_retries(&self, step: impl Fn() -> Result<(), TransactionError>) -> Result<(), TransactionError> {
         loop {
             match step() {
                 Err(error) if error.is_retryable && !self.ending.is_set() => {

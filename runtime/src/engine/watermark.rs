@@ -124,8 +124,9 @@ pub(crate) fn warn_unknown(topic: &str, raw: &RawRecord<'_>) {
         topic,
         partition = raw.partition,
         offset = raw.offset,
-        "skipped a control record with an unreadable `{MARKER}` header. It carries no data, but the watermark does not advance \
-         with it: check that all instances run the same release, and that no other client writes this topic"
+        "skipped a control record with an unreadable `{MARKER}` header. It carries no data, but the watermark does \
+         not advance with it: check that all instances run the same release, and that no other client writes this \
+         topic"
     );
 }
 

@@ -53,23 +53,23 @@ use batch::PendingBatch;
 use idle::IdleTimer;
 
 /// The maximum number of records that are taken from the queue at once.
-const TAKEN: usize = 256;
+const MAX_POLL_RECORDS: usize = 256;
 /// The maximum number of records per partition that wait for acknowledgements.
 const MAX_IN_FLIGHT: usize = 2000;
 /// The same limit with transactions, because a commit takes longer than an acknowledgement.
 const MAX_UNCOMMITTED: usize = 20_000;
 /// This many records count as one towards that limit if they only change state, because they buffer no output.
-const WEIGHTLESS: usize = 8;
+const STATE_ONLY_WEIGHT_DIVISOR: usize = 8;
 /// A batch of this many records indicates a backlog, and lingers for the next fetch, so that a key that changes in both
 /// is written once.
 const BACKLOG: usize = 1000;
 const LINGER: Duration = Duration::from_millis(80);
 /// The maximum processing time of one batch. It bounds how much of the batch is reprocessed after a crash.
-const LONGEST_RUN: Duration = Duration::from_millis(100);
+const MAX_BATCH_TIME: Duration = Duration::from_millis(100);
 /// How long output may be unacknowledged before the service is unready. A leader election takes less.
 const ACK_OVERDUE: Duration = Duration::from_secs(15);
 
-const _: () = assert!(TAKEN <= MAX_RECORDS, "a tracker can distinguish all records of a batch");
+const _: () = assert!(MAX_POLL_RECORDS <= MAX_RECORDS, "a tracker can distinguish all records of a batch");
 
 /// The configuration and services that all tasks of one topic share.
 #[derive(Clone, Debug)]
@@ -162,7 +162,7 @@ pub(crate) struct Worker<H: EngineTask> {
     /// How many refusals have rolled the task back since its last commit of a record.
     rollbacks: u32,
     /// Whether the open batch has a record that was skipped or dead-lettered.
-    has_given_up: bool,
+    has_skipped_record: bool,
 }
 
 impl<H: EngineTask> Worker<H> {
@@ -201,7 +201,7 @@ impl<H: EngineTask> Worker<H> {
             rollback: Rollback::new(&settled),
             oversized: None,
             rollbacks: 0,
-            has_given_up: false,
+            has_skipped_record: false,
             settled,
             latency: LatencySampler::new(),
             quiet,
@@ -222,11 +222,11 @@ impl<H: EngineTask> Worker<H> {
             }
             self.record_queue = self.task.open(&mut self.task_state, partition, std::mem::take(&mut self.inputs));
             if let Some(quiet) = self.task_context.quiet {
-                self.pass_time(quiet, Vec::new()).await.ok();
+                self.punctuate_idle(quiet, Vec::new()).await.ok();
             }
             while self.step().await.is_ok() {}
-            if let Some(run) = self.open.take() {
-                self.close(run).await.ok();
+            if let Some(batch) = self.open.take() {
+                self.close(batch).await.ok();
             }
             self.drain().await;
             let oversized = self.oversized.take().map(|error| RollbackCause::Refused { error, key: None });
@@ -242,37 +242,37 @@ impl<H: EngineTask> Worker<H> {
 
     /// Waits for the outstanding acknowledgements, up to the first record whose output has failed.
     async fn drain(&mut self) {
-        while let Some(run) = self.in_flight.front() {
+        while let Some(batch) = self.in_flight.front() {
             // Read this first: the batches before a rollback are settled before it is requested.
             let is_rolled_back = self.rollback.cause().is_some();
-            if !run.acks.is_settled() {
+            if !batch.acks.is_settled() {
                 if is_rolled_back || self.partition_state().is_lost() {
                     break;
                 }
                 self.settled.notified().await;
                 continue;
             }
-            let refused = run.acks.refused();
-            let lost = refused.first().and_then(|(place, _)| run.records.get(*place)?.ok());
+            let refused = batch.acks.refused();
+            let lost = refused.first().and_then(|(index, _)| batch.records.get(*index)?.ok());
             if let Some(raw) = lost {
                 self.partition_states[raw.input].advance_to(raw.offset);
                 break;
             }
-            if let Some(mut run) = self.in_flight.pop_front() {
-                self.finish(&mut run);
+            if let Some(mut batch) = self.in_flight.pop_front() {
+                self.finish(&mut batch);
             }
         }
     }
 
     /// Completes a fully acknowledged batch.
-    fn finish(&mut self, run: &mut PendingBatch) {
+    fn finish(&mut self, batch: &mut PendingBatch) {
         self.unacknowledged = None;
-        if run.count > 0 {
+        if batch.count > 0 {
             self.rollbacks = 0;
         }
-        run.advance(&self.partition_states);
-        run.acks.run_commit_callbacks();
-        self.topics.iter().zip(&run.counts).for_each(|(topic, count)| topic.metrics.done(*count));
+        batch.advance(&self.partition_states);
+        batch.acks.run_commit_callbacks();
+        self.topics.iter().zip(&batch.counts).for_each(|(topic, count)| topic.metrics.done(*count));
     }
 
     /// The state of the first input, which represents all inputs.
@@ -287,19 +287,19 @@ impl<H: EngineTask> Worker<H> {
         }
         self.task.answer_queries(&mut self.task_state);
         self.settle().await?;
-        let has_room = self.in_flight.iter().map(|run| run.weight).sum::<usize>() < self.most_in_flight();
+        let has_room = self.in_flight.iter().map(|batch| batch.weight).sum::<usize>() < self.max_in_flight();
         if has_room {
-            let records = self.record_queue.take(TAKEN);
-            self.check_supply()?;
+            let records = self.record_queue.take(MAX_POLL_RECORDS);
+            self.check_sequencer()?;
             if records.len() > 0 {
-                return self.work(Arc::new(records)).await;
+                return self.process_records(Arc::new(records)).await;
             }
             self.outage = None;
         }
-        let lingers = self.open.as_ref().filter(|run| run.count >= BACKLOG).map(|run| run.began + LINGER);
+        let lingers = self.open.as_ref().filter(|batch| batch.count >= BACKLOG).map(|batch| batch.started + LINGER);
         let lingers = lingers.filter(|until| has_room && *until > Instant::now());
-        if let Some(run) = self.open.take_if(|_| lingers.is_none()) {
-            return self.close(run).await;
+        if let Some(batch) = self.open.take_if(|_| lingers.is_none()) {
+            return self.close(batch).await;
         }
         // The first commit of a task checkpoints offsets that were moved, recovered, or committed by an earlier
         // release.
@@ -339,7 +339,7 @@ impl<H: EngineTask> Worker<H> {
     }
 
     /// Reports the errors that a sequencer has found while reading ahead.
-    fn check_supply(&mut self) -> Result<(), Halted> {
+    fn check_sequencer(&mut self) -> Result<(), Halted> {
         let RecordQueue::Sequenced(sequencer) = &mut self.record_queue else { return Ok(()) };
         let checked = sequencer
             .check(&self.partition_states, &mut |input, code| self.task_context.report(self.task.topic(input), code));
@@ -349,24 +349,24 @@ impl<H: EngineTask> Worker<H> {
         })
     }
 
-    fn most_in_flight(&self) -> usize {
+    fn max_in_flight(&self) -> usize {
         if self.task_context.transactions.is_some() { MAX_UNCOMMITTED } else { MAX_IN_FLIGHT }
     }
 
     /// Processes records sequentially.
-    async fn work(&mut self, records: Arc<Records>) -> Result<(), Halted> {
+    async fn process_records(&mut self, records: Arc<Records>) -> Result<(), Halted> {
         self.latency.restart();
         if let Some(Ok(raw)) = records.get(0)
             && let Some(time) = raw.timestamp
         {
             self.partition_states[raw.input].reach(time);
         }
-        let together = self.task.batch_size();
-        if together > 1 {
-            return self.work_together(&records, together).await;
+        let batch_size = self.task.batch_size();
+        if batch_size > 1 {
+            return self.process_batches(&records, batch_size).await;
         }
         self.task.look_ahead(&records, &mut self.task_state);
-        let mut run = self.open.take().unwrap_or_else(|| self.run_of(&records));
+        let mut batch = self.open.take().unwrap_or_else(|| self.new_batch(&records));
         let mut outcome = Ok(());
         for index in 0..records.len() {
             let raw = match records.get(index) {
@@ -388,22 +388,22 @@ impl<H: EngineTask> Worker<H> {
             }
             if !self.task_context.delay.is_zero() {
                 // Earlier records must not wait for this record's delay.
-                outcome = self.close_for(&records, &mut run).await;
+                outcome = self.rotate_batch(&records, &mut batch).await;
                 if outcome.is_ok() {
-                    outcome = self.await_its_time(&raw).await;
+                    outcome = self.wait_until_due(&raw).await;
                 }
                 if outcome.is_err() {
                     break;
                 }
             }
-            run.acks.at(index);
-            outcome = self.handle(&raw, records.arrived, &mut run.acks).await;
+            batch.acks.at(index);
+            outcome = self.handle(&raw, records.arrived, &mut batch.acks).await;
             if outcome.is_err() {
                 break;
             }
-            self.count(&raw, &mut run);
-            if self.is_over(&run) {
-                outcome = self.close_for(&records, &mut run).await;
+            self.count(&raw, &mut batch);
+            if self.should_close(&batch) {
+                outcome = self.rotate_batch(&records, &mut batch).await;
                 if outcome.is_ok() {
                     outcome = self.settle().await;
                 }
@@ -413,71 +413,75 @@ impl<H: EngineTask> Worker<H> {
             }
         }
         self.latency.finish(&self.task_context.metrics);
-        self.quiet.iter_mut().filter(|_| records.has_news()).for_each(IdleTimer::begin_anew);
+        self.quiet.iter_mut().filter(|_| records.has_news()).for_each(IdleTimer::reset);
         self.task.publish(&mut self.task_state);
         // A pending reply must not wait for more records.
-        if outcome.is_ok() && self.gathers(&run) && !run.acks.is_awaited() {
-            self.open = Some(run);
+        if outcome.is_ok() && self.may_stay_open(&batch) && !batch.acks.is_awaited() {
+            self.open = Some(batch);
             return Ok(());
         }
-        self.close(run).await.and(outcome)
+        self.close(batch).await.and(outcome)
     }
 
     /// Whether a batch may stay open for later records. A larger batch writes fewer state changes and partial
     /// aggregates per key.
-    fn gathers(&self, run: &PendingBatch) -> bool {
-        self.task_context.transactions.is_some() && (self.task.is_stateful() || run.acks.joins())
+    fn may_stay_open(&self, batch: &PendingBatch) -> bool {
+        self.task_context.transactions.is_some() && (self.task.is_stateful() || batch.acks.joins())
     }
 
     /// Completes a successful record, or adds it to the batch if it must wait for acknowledgements.
-    fn count(&mut self, raw: &RawRecord<'_>, run: &mut PendingBatch) {
+    fn count(&mut self, raw: &RawRecord<'_>, batch: &mut PendingBatch) {
         self.task.consume(raw, &mut self.task_state);
-        let is_done = !run.acks.is_open() && self.in_flight.is_empty();
+        let is_done = !batch.acks.is_open() && self.in_flight.is_empty();
         if is_done && self.task_context.transactions.is_none() && !self.task.is_stateful() && !self.task.needs_ends() {
             self.partition_states[raw.input].advance_to(raw.offset + 1);
             self.latency.done();
         } else {
-            run.add(raw);
+            batch.add(raw);
         }
     }
 
     /// Whether the batch should be closed before the next record.
-    fn is_over(&mut self, run: &PendingBatch) -> bool {
+    fn should_close(&mut self, batch: &PendingBatch) -> bool {
         let now = self.latency.tried(&self.task_context.metrics);
         // Transactional output is invisible until it is committed, and the next handler call may take arbitrarily long.
         (self.task_context.transactions.is_some() && self.task.may_wait())
-            || self.weight(run) >= MAX_UNCOMMITTED
+            || self.weight(batch) >= MAX_UNCOMMITTED
             // The record that a rollback has found is committed at once, so that the next refusal does not undo it.
-            || (self.rollbacks > 0 && self.has_given_up)
-            || now.is_some_and(|now| now - run.began > LONGEST_RUN)
+            || (self.rollbacks > 0 && self.has_skipped_record)
+            || now.is_some_and(|now| now - batch.started > MAX_BATCH_TIME)
     }
 
     /// How many records a batch counts as towards the in-flight limit.
-    fn weight(&self, run: &PendingBatch) -> usize {
+    fn weight(&self, batch: &PendingBatch) -> usize {
         let is_state = self.task_context.transactions.is_some() && self.task.is_stateful();
-        if is_state { run.acks.kept().clamp(run.count / WEIGHTLESS, run.count) } else { run.count }
+        if is_state {
+            batch.acks.buffered().clamp(batch.count / STATE_ONLY_WEIGHT_DIVISOR, batch.count)
+        } else {
+            batch.count
+        }
     }
 
-    fn run_of(&self, records: &Arc<Records>) -> PendingBatch {
+    fn new_batch(&self, records: &Arc<Records>) -> PendingBatch {
         PendingBatch::new(Arc::clone(records), AckTracker::new(&self.settled), self.partition_states.len())
     }
 
     /// Closes a batch and starts another.
-    async fn close_for(&mut self, records: &Arc<Records>, run: &mut PendingBatch) -> Result<(), Halted> {
-        let next = self.run_of(records);
-        self.close(std::mem::replace(run, next)).await
+    async fn rotate_batch(&mut self, records: &Arc<Records>, batch: &mut PendingBatch) -> Result<(), Halted> {
+        let next = self.new_batch(records);
+        self.close(std::mem::replace(batch, next)).await
     }
 
     /// Closes a batch, and submits it unless it is empty.
-    async fn close(&mut self, run: PendingBatch) -> Result<(), Halted> {
-        if run.count == 0 { Ok(()) } else { self.send_off(run).await }
+    async fn close(&mut self, batch: PendingBatch) -> Result<(), Halted> {
+        if batch.count == 0 { Ok(()) } else { self.submit(batch).await }
     }
 
     /// Flushes the state changes of a batch, and adds the batch to those in flight.
-    async fn send_off(&mut self, mut run: PendingBatch) -> Result<(), Halted> {
+    async fn submit(&mut self, mut batch: PendingBatch) -> Result<(), Halted> {
         let partition = self.partition_state().partition();
-        self.has_given_up = false;
-        if let Err(error) = self.task.flush(&mut self.task_state, partition, &mut run.acks).await {
+        self.has_skipped_record = false;
+        if let Err(error) = self.task.flush(&mut self.task_state, partition, &mut batch.acks).await {
             match (error, &self.task_context.transactions) {
                 (ServiceError::Lost(SendError::Refused { topic, reason }), Some(transactions)) => {
                     transactions.watch(&topic);
@@ -488,64 +492,64 @@ impl<H: EngineTask> Worker<H> {
             self.has_failed = true;
             return Err(Halted);
         }
-        (run.weight, run.sent) = (self.weight(&run), Instant::now());
+        (batch.weight, batch.sent) = (self.weight(&batch), Instant::now());
         match &self.task_context.transactions {
-            None => run.acks.close(),
+            None => batch.acks.close(),
             Some(transactions) => {
-                let ends = run.ends().map(|(input, end)| (input, self.partition_states[input].past_markers(end)));
+                let ends = batch.ends().map(|(input, end)| (input, self.partition_states[input].past_markers(end)));
                 let ends = ends.map(|(input, end)| ProcessedOffset {
                     partition_state: Arc::clone(&self.partition_states[input]),
                     topic: self.task.topic(input),
                     end,
-                    has_moved: self.sent[input].replace(end).map_or(run.has_moved[input], |sent| sent != end),
+                    has_moved: self.sent[input].replace(end).map_or(batch.has_moved[input], |sent| sent != end),
                 });
                 let ends: Vec<ProcessedOffset> = ends.collect();
-                self.task.checkpoint(&mut self.task_state, &ends, &mut run.acks);
-                transactions.commit(ends, self.origins(&run), &self.rollback, &mut run.acks);
+                self.task.checkpoint(&mut self.task_state, &ends, &mut batch.acks);
+                transactions.commit(ends, self.origins(&batch), &self.rollback, &mut batch.acks);
             }
         }
-        self.in_flight.push_back(run);
+        self.in_flight.push_back(batch);
         Ok(())
     }
 
     /// The input records of a batch, if the output of each can be withdrawn individually. That is impossible with
     /// state, partial aggregates and batch handlers.
-    fn origins(&self, run: &PendingBatch) -> Option<Origins> {
+    fn origins(&self, batch: &PendingBatch) -> Option<Origins> {
         let topics = || (0..self.partition_states.len()).map(|input| self.task.topic(input)).collect();
-        (!self.task.is_stateful() && !run.acks.joins() && run.together.len() <= 1)
-            .then(|| Origins::new(topics(), Arc::clone(&run.records), Arc::clone(&self.task_context)))
+        (!self.task.is_stateful() && !batch.acks.joins() && batch.batch_indexes.len() <= 1)
+            .then(|| Origins::new(topics(), Arc::clone(&batch.records), Arc::clone(&self.task_context)))
     }
 
     /// Advances the offset over the oldest settled batches, and reprocesses records whose output has failed. The output
     /// of later records may already be written.
     async fn settle(&mut self) -> Result<(), Halted> {
-        while let Some(mut run) = self.in_flight.pop_front_if(|run| run.acks.is_settled()) {
+        while let Some(mut batch) = self.in_flight.pop_front_if(|batch| batch.acks.is_settled()) {
             let mut refused: Vec<_> =
-                run.acks.refused().into_iter().map(|(place, error)| (place, Some(error))).collect();
-            if let Some((_, error)) = refused.first().filter(|_| run.together.len() > 1) {
+                batch.acks.refused().into_iter().map(|(index, error)| (index, Some(error))).collect();
+            if let Some((_, error)) = refused.first().filter(|_| batch.batch_indexes.len() > 1) {
                 // Processing each record on its own shows which one caused a refusal.
                 let error = error.clone().filter(|error| !matches!(error, SendError::Refused { .. }));
-                refused = run.together.iter().map(|place| (*place, error.clone())).collect();
+                refused = batch.batch_indexes.iter().map(|index| (*index, error.clone())).collect();
             }
-            for (place, error) in refused {
-                if let Some(Ok(raw)) = run.records.get(place) {
+            for (index, error) in refused {
+                if let Some(Ok(raw)) = batch.records.get(index) {
                     self.partition_states[raw.input].advance_to(raw.offset);
-                    let repaired = self.repair(&raw, error, run.records.arrived).await;
-                    if repaired.is_err() {
+                    let reprocessed = self.reprocess(&raw, error, batch.records.arrived).await;
+                    if reprocessed.is_err() {
                         // No later record may be committed either.
                         self.in_flight.clear();
                         self.has_failed = true;
-                        return repaired;
+                        return reprocessed;
                     }
                 }
             }
-            self.finish(&mut run);
+            self.finish(&mut batch);
         }
         if self.rollback.cause().is_some() { Err(Halted) } else { Ok(()) }
     }
 
     /// Reprocesses a record until all of its output is written. `error` is the previous failure, if it is known.
-    async fn repair(
+    async fn reprocess(
         &mut self,
         raw: &RawRecord<'_>,
         mut error: Option<SendError>,
@@ -555,7 +559,7 @@ impl<H: EngineTask> Worker<H> {
         loop {
             let mut acks = AckTracker::new(&settled);
             match error {
-                Some(error) => Box::pin(self.persist(raw, error.into(), arrived, &mut acks)).await?,
+                Some(error) => Box::pin(self.retry_record(raw, error.into(), arrived, &mut acks)).await?,
                 None => Box::pin(self.handle(raw, arrived, &mut acks)).await?,
             }
             acks.close();
@@ -579,7 +583,7 @@ impl<H: EngineTask> Worker<H> {
                 self.succeeded();
                 Ok(())
             }
-            Err(failure) => Box::pin(self.persist(raw, failure, arrived, acks)).await,
+            Err(failure) => Box::pin(self.retry_record(raw, failure, arrived, acks)).await,
         }
     }
 
@@ -598,7 +602,7 @@ impl<H: EngineTask> Worker<H> {
             match poll_fn(|context| Poll::Ready(handling.as_mut().poll(context))).await {
                 Poll::Ready(outcome) => outcome,
                 Poll::Pending => {
-                    self.latency.alone(&self.task_context.metrics);
+                    self.latency.time_individually(&self.task_context.metrics);
                     handling.await
                 }
             }

@@ -14,14 +14,14 @@ use super::offsets::Offsets;
 pub(crate) struct DeleteRecords<'a, C: ClientContext> {
     client: &'a Client<C>,
     /// The response queue. It is destroyed with this value, which the client outlives.
-    answers: *mut bindings::rd_kafka_queue_t,
+    responses: *mut bindings::rd_kafka_queue_t,
 }
 
 impl<'a, C: ClientContext> DeleteRecords<'a, C> {
     pub(crate) fn new(client: &'a Client<C>) -> Self {
         // SAFETY: the client is alive, and borrowed for as long as the queue is.
-        let answers = unsafe { bindings::rd_kafka_queue_new(client.native_ptr()) };
-        Self { client, answers }
+        let responses = unsafe { bindings::rd_kafka_queue_new(client.native_ptr()) };
+        Self { client, responses }
     }
 
     /// Requests the deletion of all records before these offsets.
@@ -33,9 +33,15 @@ impl<'a, C: ClientContext> DeleteRecords<'a, C> {
         // SAFETY: the `DeleteRecords` object copies the offsets, the request copies that object, and null selects the
         // default options.
         unsafe {
-            let mut question = bindings::rd_kafka_DeleteRecords_new(offsets.as_ptr());
-            bindings::rd_kafka_DeleteRecords(self.client.native_ptr(), &raw mut question, 1, ptr::null(), self.answers);
-            bindings::rd_kafka_DeleteRecords_destroy(question);
+            let mut deletion = bindings::rd_kafka_DeleteRecords_new(offsets.as_ptr());
+            bindings::rd_kafka_DeleteRecords(
+                self.client.native_ptr(),
+                &raw mut deletion,
+                1,
+                ptr::null(),
+                self.responses,
+            );
+            bindings::rd_kafka_DeleteRecords_destroy(deletion);
         }
     }
 
@@ -46,7 +52,7 @@ impl<'a, C: ClientContext> DeleteRecords<'a, C> {
         loop {
             // SAFETY: the queue lives as long as `self`; null means that it is empty, and we own each event.
             unsafe {
-                let event = bindings::rd_kafka_queue_poll(self.answers, 0);
+                let event = bindings::rd_kafka_queue_poll(self.responses, 0);
                 if event.is_null() {
                     failures.retain(|(_, code)| *code != RDKafkaErrorCode::NoError);
                     return failures;
@@ -87,6 +93,6 @@ unsafe fn outcomes(event: *mut bindings::rd_kafka_event_t) -> Vec<(String, RDKaf
 impl<C: ClientContext> Drop for DeleteRecords<'_, C> {
     fn drop(&mut self) {
         // SAFETY: the queue was created in `new`, is destroyed once, and the client is still alive.
-        unsafe { bindings::rd_kafka_queue_destroy(self.answers) };
+        unsafe { bindings::rd_kafka_queue_destroy(self.responses) };
     }
 }

@@ -66,7 +66,7 @@ impl PartitionQueue {
         unsafe {
             bindings::rd_kafka_queue_forward(queue.as_ptr(), ptr::null_mut());
             let opaque = Arc::as_ptr(&filled).cast_mut().cast();
-            bindings::rd_kafka_queue_cb_event_enable(queue.as_ptr(), Some(ring), opaque);
+            bindings::rd_kafka_queue_cb_event_enable(queue.as_ptr(), Some(notify_filled), opaque);
         }
         Some(Self { queue, filled, topic, partition, handle, client: Arc::clone(client) as Client })
     }
@@ -145,7 +145,7 @@ impl Drop for PartitionQueue {
 }
 
 /// Called by the client's threads.
-unsafe extern "C" fn ring(_: *mut rd_kafka_t, filled: *mut c_void) {
+unsafe extern "C" fn notify_filled(_: *mut rd_kafka_t, filled: *mut c_void) {
     // SAFETY: `open` passes a `Notify` that outlives the callback.
     unsafe { &*filled.cast::<Notify>() }.notify_one();
 }
@@ -181,12 +181,12 @@ impl Batch {
         let mut wanted = wanted.into_iter();
         self.headers.take();
         self.messages.retain(|&message| {
-            let stays = wanted.next() == Some(true);
-            if !stays {
+            let is_retained = wanted.next() == Some(true);
+            if !is_retained {
                 // SAFETY: it was handed out to us once, and leaves the batch here.
                 unsafe { bindings::rd_kafka_message_destroy(message) };
             }
-            stays
+            is_retained
         });
     }
 

@@ -44,8 +44,8 @@ impl<'a> Headers<'a> {
             return Self::NONE;
         }
         // SAFETY: guaranteed by the caller; the list belongs to the message and is only read.
-        let answer = unsafe { bindings::rd_kafka_message_headers(message, &raw mut list) };
-        let has_some = answer == RDKafkaRespErr::RD_KAFKA_RESP_ERR_NO_ERROR;
+        let code = unsafe { bindings::rd_kafka_message_headers(message, &raw mut list) };
+        let has_some = code == RDKafkaRespErr::RD_KAFKA_RESP_ERR_NO_ERROR;
         Self { list: if has_some { list } else { ptr::null_mut() }, record: PhantomData }
     }
 
@@ -59,10 +59,10 @@ impl<'a> Headers<'a> {
         }
         let (mut name, mut value, mut length) = (ptr::null(), ptr::null(), 0);
         // SAFETY: the list belongs to a message that is alive for `'a`; an index beyond its end only returns an error.
-        let answer = unsafe {
+        let code = unsafe {
             bindings::rd_kafka_header_get_all(self.list, index, &raw mut name, &raw mut value, &raw mut length)
         };
-        if answer != RDKafkaRespErr::RD_KAFKA_RESP_ERR_NO_ERROR {
+        if code != RDKafkaRespErr::RD_KAFKA_RESP_ERR_NO_ERROR {
             return None;
         }
         // SAFETY: a name ends with a zero byte, a value that is not null has `length` bytes, and both live as long as

@@ -10,11 +10,11 @@ pub(super) struct Offsets(NonNull<rd_kafka_topic_partition_list_t>);
 
 impl Offsets {
     pub(super) fn of(offsets: &[(&str, i32, i64)]) -> Self {
-        Self::noted(offsets, "")
+        Self::with_metadata(offsets, "")
     }
 
     /// Creates a list with metadata, which brokers store with each committed offset.
-    pub(super) fn noted(offsets: &[(&str, i32, i64)], note: &str) -> Self {
+    pub(super) fn with_metadata(offsets: &[(&str, i32, i64)], offset_metadata: &str) -> Self {
         // SAFETY: the list is created here, and copies the names. It frees the metadata with the allocator that
         // allocated it.
         unsafe {
@@ -24,10 +24,10 @@ impl Offsets {
                 let topic = CString::new(*topic).unwrap_or_default();
                 let added = bindings::rd_kafka_topic_partition_list_add(list, topic.as_ptr(), *partition);
                 (*added).offset = *offset;
-                if !note.is_empty() {
-                    let copy = bindings::rd_kafka_mem_malloc(std::ptr::null_mut(), note.len());
-                    std::ptr::copy_nonoverlapping(note.as_ptr(), copy.cast(), note.len());
-                    ((*added).metadata, (*added).metadata_size) = (copy, note.len());
+                if !offset_metadata.is_empty() {
+                    let copy = bindings::rd_kafka_mem_malloc(std::ptr::null_mut(), offset_metadata.len());
+                    std::ptr::copy_nonoverlapping(offset_metadata.as_ptr(), copy.cast(), offset_metadata.len());
+                    ((*added).metadata, (*added).metadata_size) = (copy, offset_metadata.len());
                 }
             }
             Self(NonNull::new(list).expect("librdkafka aborts when it is out of memory"))
@@ -35,22 +35,22 @@ impl Offsets {
     }
 
     /// The metadata of each element, in order; `None` for an element without an offset.
-    pub(super) fn notes(&self) -> Vec<Option<String>> {
+    pub(super) fn committed_metadata(&self) -> Vec<Option<String>> {
         // SAFETY: the list is alive and has `cnt` elements, each with `metadata_size` bytes of metadata.
         unsafe {
             let list = self.0.as_ref();
             let count = usize::try_from(list.cnt).unwrap_or_default();
-            let note = |place| {
-                let element = &*list.elems.add(place);
-                let note = if element.metadata.is_null() {
+            let offset_metadata = |index| {
+                let element = &*list.elems.add(index);
+                let offset_metadata = if element.metadata.is_null() {
                     String::new()
                 } else {
                     let bytes = std::slice::from_raw_parts(element.metadata.cast::<u8>(), element.metadata_size);
                     String::from_utf8_lossy(bytes).into_owned()
                 };
-                (element.offset >= 0).then_some(note)
+                (element.offset >= 0).then_some(offset_metadata)
             };
-            (0..count).map(note).collect()
+            (0..count).map(offset_metadata).collect()
         }
     }
 

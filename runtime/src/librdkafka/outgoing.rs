@@ -110,14 +110,14 @@ impl HeaderList {
             for (name, value) in headers {
                 let value = memory(*value);
                 let [name_length, length] = [name.len(), value.size].map(|length| length.cast_signed());
-                let answer = bindings::rd_kafka_header_add(
+                let code = bindings::rd_kafka_header_add(
                     list.0.as_ptr(),
                     name.as_ptr().cast(),
                     name_length,
                     value.ptr,
                     length,
                 );
-                debug_assert_eq!(answer, RDKafkaRespErr::RD_KAFKA_RESP_ERR_NO_ERROR, "only a read-only list refuses");
+                debug_assert_eq!(code, RDKafkaRespErr::RD_KAFKA_RESP_ERR_NO_ERROR, "only a read-only list refuses");
             }
             Some(list)
         }

@@ -12,10 +12,17 @@ use super::write::milliseconds;
 
 /// The partition that this runtime's producers and the Java producer choose for a key.
 pub(crate) fn partition_of(key: &[u8], count: i32) -> i32 {
-    let nobody = ptr::null_mut();
+    let no_opaque = ptr::null_mut();
     // SAFETY: the call reads only the key.
     unsafe {
-        bindings::rd_kafka_msg_partitioner_murmur2(ptr::null(), key.as_ptr().cast(), key.len(), count, nobody, nobody)
+        bindings::rd_kafka_msg_partitioner_murmur2(
+            ptr::null(),
+            key.as_ptr().cast(),
+            key.len(),
+            count,
+            no_opaque,
+            no_opaque,
+        )
     }
 }
 
@@ -26,12 +33,13 @@ pub(crate) fn notes<C: ConsumerContext>(
     timeout: Duration,
 ) -> Result<Vec<Option<String>>, KafkaError> {
     let partitions: Vec<_> = partitions.iter().map(|(topic, partition)| (*topic, *partition, 0)).collect();
-    let asked = Offsets::of(&partitions);
+    let request = Offsets::of(&partitions);
     // SAFETY: the client and the list are alive; the list is filled before this returns, or not at all.
-    let code =
-        unsafe { bindings::rd_kafka_committed(consumer.client().native_ptr(), asked.as_ptr(), milliseconds(timeout)) };
+    let code = unsafe {
+        bindings::rd_kafka_committed(consumer.client().native_ptr(), request.as_ptr(), milliseconds(timeout))
+    };
     match code {
-        rd_kafka_resp_err_t::RD_KAFKA_RESP_ERR_NO_ERROR => Ok(asked.notes()),
+        rd_kafka_resp_err_t::RD_KAFKA_RESP_ERR_NO_ERROR => Ok(request.committed_metadata()),
         code => Err(KafkaError::OffsetFetch(code.into())),
     }
 }

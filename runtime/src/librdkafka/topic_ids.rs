@@ -19,14 +19,14 @@ pub(crate) type TopicId = (i64, i64);
 pub(crate) struct TopicIds<'a, C: ClientContext> {
     client: &'a Client<C>,
     /// The response queue. It is destroyed with this value, which the client outlives.
-    answers: *mut bindings::rd_kafka_queue_t,
+    responses: *mut bindings::rd_kafka_queue_t,
 }
 
 impl<'a, C: ClientContext> TopicIds<'a, C> {
     pub(crate) fn new(client: &'a Client<C>) -> Self {
         // SAFETY: the client is alive, and borrowed for as long as the queue is.
-        let answers = unsafe { bindings::rd_kafka_queue_new(client.native_ptr()) };
-        Self { client, answers }
+        let responses = unsafe { bindings::rd_kafka_queue_new(client.native_ptr()) };
+        Self { client, responses }
     }
 
     /// Sends a request.
@@ -38,7 +38,7 @@ impl<'a, C: ClientContext> TopicIds<'a, C> {
         // options.
         unsafe {
             let collection = bindings::rd_kafka_TopicCollection_of_topic_names(pointers.as_mut_ptr(), pointers.len());
-            bindings::rd_kafka_DescribeTopics(self.client.native_ptr(), collection, ptr::null(), self.answers);
+            bindings::rd_kafka_DescribeTopics(self.client.native_ptr(), collection, ptr::null(), self.responses);
             bindings::rd_kafka_TopicCollection_destroy(collection);
         }
     }
@@ -47,7 +47,7 @@ impl<'a, C: ClientContext> TopicIds<'a, C> {
     /// Topics that the cluster could not describe are omitted.
     pub(crate) fn answer(&self, timeout: Duration) -> Option<HashMap<String, Option<TopicId>>> {
         // SAFETY: the queue lives as long as `self`; null means that it is empty.
-        let event = unsafe { bindings::rd_kafka_queue_poll(self.answers, milliseconds(timeout)) };
+        let event = unsafe { bindings::rd_kafka_queue_poll(self.responses, milliseconds(timeout)) };
         if event.is_null() {
             return None;
         }
@@ -96,6 +96,6 @@ unsafe fn id(topic: *const bindings::rd_kafka_TopicDescription_t) -> Option<(Str
 impl<C: ClientContext> Drop for TopicIds<'_, C> {
     fn drop(&mut self) {
         // SAFETY: the queue was created in `new`, is destroyed once, and the client is still alive.
-        unsafe { bindings::rd_kafka_queue_destroy(self.answers) };
+        unsafe { bindings::rd_kafka_queue_destroy(self.responses) };
     }
 }

@@ -108,12 +108,12 @@ impl<C: WriterContext> Writer<C> {
     pub(crate) fn send_offsets(
         &self,
         offsets: &[(&str, i32, i64)],
-        note: &str,
+        offset_metadata: &str,
         group: &GroupMetadata,
         timeout: Duration,
     ) -> Result<(), TransactionError> {
         let (client, timeout) = (self.client().native_ptr(), milliseconds(timeout));
-        let (offsets, group) = (Offsets::noted(offsets, note), group.0.as_ptr());
+        let (offsets, group) = (Offsets::with_metadata(offsets, offset_metadata), group.0.as_ptr());
         // SAFETY: the client, the offsets and the metadata are alive, and only read.
         outcome(unsafe { bindings::rd_kafka_send_offsets_to_transaction(client, offsets.as_ptr(), group, timeout) })
     }
@@ -135,13 +135,13 @@ fn outcome(error: *mut rd_kafka_error_t) -> Result<(), TransactionError> {
     }
     // SAFETY: we own the error, which is alive until it is destroyed here; its message is copied first.
     unsafe {
-        let told = TransactionError {
+        let converted = TransactionError {
             reason: CStr::from_ptr(bindings::rd_kafka_error_string(error)).to_string_lossy().into_owned(),
             is_fatal: bindings::rd_kafka_error_is_fatal(error) != 0,
             is_retryable: bindings::rd_kafka_error_is_retriable(error) != 0,
         };
         bindings::rd_kafka_error_destroy(error);
-        Err(told)
+        Err(converted)
     }
 }
 

@@ -19,7 +19,7 @@ use super::outgoing::{HeaderList, Outgoing, Values};
 use super::report::{Receipt, Reports};
 
 /// How long a dropped client waits for the delivery reports of purged records.
-const PURGE: Duration = Duration::from_millis(500);
+const PURGE_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// A record that the client did not accept, with its receipt.
 #[derive(Debug)]
@@ -114,7 +114,7 @@ impl<C: WriterContext> Writer<C> {
         unsafe {
             let event = bindings::rd_kafka_queue_poll(self.queue.as_ptr(), milliseconds(timeout));
             if !event.is_null() {
-                self.tell(event);
+                self.dispatch(event);
                 bindings::rd_kafka_event_destroy(event);
             }
         }
@@ -123,7 +123,7 @@ impl<C: WriterContext> Writer<C> {
     /// # Safety
     ///
     /// `event` must be alive and belong to this client.
-    unsafe fn tell(&self, event: *mut rd_kafka_event_t) {
+    unsafe fn dispatch(&self, event: *mut rd_kafka_event_t) {
         // SAFETY: guaranteed by the caller; each event type has the fields that are read from it.
         unsafe {
             match bindings::rd_kafka_event_type(event) {
@@ -186,7 +186,7 @@ impl<C: WriterContext> Drop for Writer<C> {
             let all = bindings::RD_KAFKA_PURGE_F_QUEUE | bindings::RD_KAFKA_PURGE_F_INFLIGHT;
             bindings::rd_kafka_purge(self.client.native_ptr(), all);
         }
-        let deadline = Instant::now() + PURGE;
+        let deadline = Instant::now() + PURGE_TIMEOUT;
         while self.in_flight() > 0 && Instant::now() < deadline {
             self.poll(Duration::from_millis(10));
         }

@@ -16,9 +16,9 @@ use crate::librdkafka::Outgoing;
 use crate::record::error::SendError;
 
 /// The number of low bits in a receipt that hold the input record's index. The other bits hold the tracker's id.
-const PLACE_BITS: u32 = 10;
+const INDEX_BITS: u32 = 10;
 /// The maximum number of input records that a tracker can distinguish.
-pub(crate) const MAX_RECORDS: usize = 1 << PLACE_BITS;
+pub(crate) const MAX_RECORDS: usize = 1 << INDEX_BITS;
 
 /// Called once everything that a tracker has counted is committed.
 pub(crate) type CommitCallback = Box<dyn FnOnce() + Send + Sync>;
@@ -43,41 +43,41 @@ struct AckCount {
 impl AckRegistry {
     fn open(&self, settled: &Arc<Notify>) -> (usize, Arc<AckCount>) {
         // Ids wrap around only long after their previous trackers have closed.
-        let number = self.last.fetch_add(1, Ordering::Relaxed) & (usize::MAX >> (PLACE_BITS + 1));
+        let id = self.last.fetch_add(1, Ordering::Relaxed) & (usize::MAX >> (INDEX_BITS + 1));
         let count =
             AckCount { outstanding: AtomicI64::new(0), refused: Mutex::default(), settled: Arc::clone(settled) };
         let count = Arc::new(count);
-        self.open.write().unwrap_or_else(PoisonError::into_inner).insert(number, Arc::clone(&count));
-        (number, count)
+        self.open.write().unwrap_or_else(PoisonError::into_inner).insert(id, Arc::clone(&count));
+        (id, count)
     }
 
-    fn get(&self, number: usize) -> Option<Arc<AckCount>> {
-        self.open.read().unwrap_or_else(PoisonError::into_inner).get(&number).map(Arc::clone)
+    fn get(&self, id: usize) -> Option<Arc<AckCount>> {
+        self.open.read().unwrap_or_else(PoisonError::into_inner).get(&id).map(Arc::clone)
     }
 }
 
 /// Collects acknowledgements, and subtracts consecutive ones of the same tracker together.
 pub(crate) struct AckBatch<'a> {
     ack_registry: &'a AckRegistry,
-    number: usize,
+    id: usize,
     acknowledged: i64,
 }
 
 impl<'a> AckBatch<'a> {
     pub(crate) fn new(ack_registry: &'a AckRegistry) -> Self {
-        Self { ack_registry, number: 0, acknowledged: 0 }
+        Self { ack_registry, id: 0, acknowledged: 0 }
     }
 
     /// Records the delivery result of the record with this receipt.
     pub(crate) fn settle(&mut self, receipt: usize, outcome: Result<(), SendError>) {
-        let number = receipt >> PLACE_BITS;
-        if number != self.number {
+        let id = receipt >> INDEX_BITS;
+        if id != self.id {
             self.publish();
-            self.number = number;
+            self.id = id;
         }
         self.acknowledged += 1;
         if let Err(error) = outcome
-            && let Some(count) = self.ack_registry.get(number)
+            && let Some(count) = self.ack_registry.get(id)
         {
             let refused = (receipt & (MAX_RECORDS - 1), error);
             count.refused.lock().unwrap_or_else(PoisonError::into_inner).push(refused);
@@ -88,7 +88,7 @@ impl<'a> AckBatch<'a> {
         let acknowledged = std::mem::take(&mut self.acknowledged);
         if acknowledged > 0
             // The tracker may have been dropped.
-            && let Some(count) = self.ack_registry.get(self.number)
+            && let Some(count) = self.ack_registry.get(self.id)
             && count.outstanding.fetch_sub(acknowledged, Ordering::AcqRel) == acknowledged
         {
             count.settled.notify_one();
@@ -105,10 +105,10 @@ impl Drop for AckBatch<'_> {
 /// Tracks the output of one batch of input records. It is open once the first record is sent.
 pub(crate) struct AckTracker {
     settled: Arc<Notify>,
-    place: usize,
+    index: usize,
     open: Option<OpenTracker>,
     /// The records that wait for a transaction.
-    kept: RecordBuffer,
+    buffer: RecordBuffer,
     pub(crate) broadcasts: Vec<Broadcast>,
     /// Callbacks that send replies after the commit.
     on_commit: Vec<CommitCallback>,
@@ -116,7 +116,7 @@ pub(crate) struct AckTracker {
 
 struct OpenTracker {
     ack_registry: Arc<AckRegistry>,
-    number: usize,
+    id: usize,
     count: Arc<AckCount>,
     unpublished: i64,
 }
@@ -126,56 +126,56 @@ impl AckTracker {
     pub(crate) fn new(settled: &Arc<Notify>) -> Self {
         Self {
             settled: Arc::clone(settled),
-            place: 0,
+            index: 0,
             open: None,
-            kept: RecordBuffer::default(),
+            buffer: RecordBuffer::default(),
             broadcasts: Vec::new(),
             on_commit: Vec::new(),
         }
     }
 
     /// Attributes subsequent output to the input record at this index, which is below [`MAX_RECORDS`].
-    pub(crate) fn at(&mut self, place: usize) {
-        self.place = place;
+    pub(crate) fn at(&mut self, index: usize) {
+        self.index = index;
     }
 
     /// Counts one record, and returns its receipt.
     pub(crate) fn count(&mut self, ack_registry: &Arc<AckRegistry>) -> usize {
         let open = self.open.get_or_insert_with(|| {
-            let (number, count) = ack_registry.open(&self.settled);
-            OpenTracker { ack_registry: Arc::clone(ack_registry), number, count, unpublished: 0 }
+            let (id, count) = ack_registry.open(&self.settled);
+            OpenTracker { ack_registry: Arc::clone(ack_registry), id, count, unpublished: 0 }
         });
         open.unpublished += 1;
-        (open.number << PLACE_BITS) | self.place
+        (open.id << INDEX_BITS) | self.index
     }
 
     /// Buffers a record for a transaction.
     pub(crate) fn keep(&mut self, record: &Outgoing<'_>) {
-        self.kept.push(self.place, record);
+        self.buffer.push(self.index, record);
     }
 
     /// Whether a buffered record may combine the output of several input records.
     pub(crate) fn joins(&self) -> bool {
-        self.kept.joins()
+        self.buffer.joins()
     }
 
     /// The number of records that are buffered for a transaction.
-    pub(crate) fn kept(&self) -> usize {
-        self.kept.len()
+    pub(crate) fn buffered(&self) -> usize {
+        self.buffer.len()
     }
 
     /// Sets the savepoint to which the buffer can be rolled back.
     pub(crate) fn mark(&mut self) -> usize {
-        self.kept.mark()
+        self.buffer.mark()
     }
 
     /// Discards the records that were buffered after the last savepoint.
-    pub(crate) fn keep_only(&mut self, first: usize) {
-        self.kept.truncate(first);
+    pub(crate) fn roll_back_to(&mut self, first: usize) {
+        self.buffer.truncate(first);
     }
 
     pub(crate) fn take_kept(&mut self) -> RecordBuffer {
-        std::mem::take(&mut self.kept)
+        std::mem::take(&mut self.buffer)
     }
 
     /// Registers a callback that runs after the commit.
@@ -194,7 +194,7 @@ impl AckTracker {
     }
 
     /// Removes the last record from the count, because the client did not accept it.
-    pub(crate) fn take_back(&mut self) {
+    pub(crate) fn uncount(&mut self) {
         if let Some(open) = &mut self.open {
             open.unpublished -= 1;
         }
@@ -221,8 +221,8 @@ impl AckTracker {
     pub(crate) fn refused(&self) -> Vec<(usize, SendError)> {
         let Some(open) = &self.open else { return Vec::new() };
         let mut refused = std::mem::take(&mut *open.count.refused.lock().unwrap_or_else(PoisonError::into_inner));
-        refused.sort_by_key(|(place, _)| *place);
-        refused.dedup_by_key(|(place, _)| *place);
+        refused.sort_by_key(|(index, _)| *index);
+        refused.dedup_by_key(|(index, _)| *index);
         refused
     }
 }
@@ -235,7 +235,7 @@ impl fmt::Debug for AckTracker {
 
 impl Drop for OpenTracker {
     fn drop(&mut self) {
-        self.ack_registry.open.write().unwrap_or_else(PoisonError::into_inner).remove(&self.number);
+        self.ack_registry.open.write().unwrap_or_else(PoisonError::into_inner).remove(&self.id);
     }
 }
 
@@ -243,7 +243,7 @@ impl Drop for OpenTracker {
 mod tests {
     use super::*;
 
-    fn refusal() -> SendError {
+    fn send_error() -> SendError {
         SendError::Closed { topic: "t".to_owned() }
     }
 
@@ -261,28 +261,28 @@ mod tests {
     }
 
     #[test]
-    fn names_each_record_once_that_lost_something() {
+    fn reports_each_input_with_failed_output_once() {
         let (ack_registry, settled) = (Arc::new(AckRegistry::default()), Arc::new(Notify::new()));
         let mut acks = AckTracker::new(&settled);
         let mut receipts = Vec::new();
-        for place in [7, 7, 2] {
-            acks.at(place);
+        for index in [7, 7, 2] {
+            acks.at(index);
             receipts.push(acks.count(&ack_registry));
         }
         acks.close();
-        let mut settling = AckBatch::new(&ack_registry);
-        receipts.into_iter().for_each(|receipt| settling.settle(receipt, Err(refusal())));
-        drop(settling);
-        assert_eq!(acks.refused(), [(2, refusal()), (7, refusal())]);
+        let mut batch = AckBatch::new(&ack_registry);
+        receipts.into_iter().for_each(|receipt| batch.settle(receipt, Err(send_error())));
+        drop(batch);
+        assert_eq!(acks.refused(), [(2, send_error()), (7, send_error())]);
     }
 
     #[test]
-    fn forgets_a_tally_that_nobody_waits_for() {
+    fn ignores_the_acknowledgements_of_a_dropped_tracker() {
         let (ack_registry, settled) = (Arc::new(AckRegistry::default()), Arc::new(Notify::new()));
         let mut acks = AckTracker::new(&settled);
         let receipt = acks.count(&ack_registry);
         drop(acks);
-        AckBatch::new(&ack_registry).settle(receipt, Err(refusal()));
+        AckBatch::new(&ack_registry).settle(receipt, Err(send_error()));
         assert!(ack_registry.open.read().unwrap().is_empty());
     }
 }

@@ -12,11 +12,11 @@ use crate::librdkafka::{GroupMetadata, Outgoing, TransactionError};
 use crate::record::error::SendError;
 
 /// The timeout of one attempt at a transactional call.
-const STEP: Duration = Duration::from_secs(5);
+const CALL_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a transactional call is retried.
-const PATIENCE: Duration = Duration::from_secs(60);
+const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long to wait for a full queue before the next attempt.
-const TICK: Duration = Duration::from_millis(10);
+const QUEUE_FULL_WAIT: Duration = Duration::from_millis(10);
 
 /// Writes transactions. All methods block.
 pub(crate) struct TransactionWriter {
@@ -27,7 +27,7 @@ impl TransactionWriter {
     /// Fences any earlier process with the same transactional id, and ends its open transaction.
     pub(crate) fn begin(producer: Producer) -> Result<Self, TransactionError> {
         let new = Self { producer };
-        persist(|| new.writer().init(STEP))?;
+        with_retries(|| new.writer().init(CALL_TIMEOUT))?;
         Ok(new)
     }
 
@@ -42,31 +42,31 @@ impl TransactionWriter {
             if code != RDKafkaErrorCode::QueueFull {
                 return Err(self.producer.shared.client.refused_at_once(record.topic, code));
             }
-            self.writer().flush(TICK);
+            self.writer().flush(QUEUE_FULL_WAIT);
         }
         Ok(())
     }
 
     /// Waits until all written records are acknowledged or have failed.
     pub(crate) fn flush(&self) -> Result<(), SendError> {
-        while self.writer().flush(STEP) > 0 {}
+        while self.writer().flush(CALL_TIMEOUT) > 0 {}
         self.producer.shared.client.lost().take().map_or(Ok(()), |(_, error)| Err(error))
     }
 
     /// Commits the written records together with a group's offsets and their metadata.
     pub(crate) fn commit(
         &self,
-        positions: &[(&str, i32, i64)],
-        note: &str,
+        offsets: &[(&str, i32, i64)],
+        metadata: &str,
         group: &GroupMetadata,
     ) -> Result<(), TransactionError> {
-        persist(|| self.writer().send_offsets(positions, note, group, STEP))?;
-        persist(|| self.writer().commit(STEP))
+        with_retries(|| self.writer().send_offsets(offsets, metadata, group, CALL_TIMEOUT))?;
+        with_retries(|| self.writer().commit(CALL_TIMEOUT))
     }
 
     /// Aborts the transaction.
     pub(crate) fn abort(&self) -> Result<(), TransactionError> {
-        persist(|| self.writer().abort(STEP))?;
+        with_retries(|| self.writer().abort(CALL_TIMEOUT))?;
         self.producer.shared.client.lost().take();
         Ok(())
     }
@@ -77,11 +77,11 @@ impl TransactionWriter {
 }
 
 /// Retries a call until it succeeds, fails permanently, or times out.
-fn persist(step: impl Fn() -> Result<(), TransactionError>) -> Result<(), TransactionError> {
-    let began = Instant::now();
+fn with_retries(step: impl Fn() -> Result<(), TransactionError>) -> Result<(), TransactionError> {
+    let started = Instant::now();
     loop {
         match step() {
-            Err(error) if error.is_retryable && began.elapsed() < PATIENCE => {
+            Err(error) if error.is_retryable && started.elapsed() < RETRY_TIMEOUT => {
                 tracing::debug!("retrying a transactional call: {error}")
             }
             outcome => return outcome,

@@ -20,7 +20,7 @@ pub(crate) struct RecordBuffer {
     /// The index in `records` of each key's last update or partial aggregate.
     updates: HashTable<usize>,
     hasher: DefaultHashBuilder,
-    joined: CombinedRecords,
+    combined: CombinedRecords,
 }
 
 /// The state needed to combine partial aggregates.
@@ -28,7 +28,7 @@ pub(crate) struct RecordBuffer {
 struct CombinedRecords {
     has_any: bool,
     /// The undo log: the index and previous content of each record that has changed since the last savepoint.
-    before: Vec<(usize, Content)>,
+    previous: Vec<(usize, Content)>,
     /// A scratch buffer for the combined value.
     value: Vec<u8>,
 }
@@ -36,7 +36,7 @@ struct CombinedRecords {
 #[derive(Debug)]
 struct BufferedRecord {
     /// The index of the input record that produced it.
-    place: usize,
+    index: usize,
     topic: usize,
     partition: Option<i32>,
     key: Span,
@@ -58,7 +58,7 @@ struct Content {
 
 impl RecordBuffer {
     /// Copies an output record of the input record at this index.
-    pub(crate) fn push(&mut self, place: usize, record: &Outgoing<'_>) {
+    pub(crate) fn push(&mut self, index: usize, record: &Outgoing<'_>) {
         if let Compaction::IsJoined(join) = record.earlier
             && self.join(record, join)
         {
@@ -70,10 +70,10 @@ impl RecordBuffer {
         // A record without a key is never an update.
         let update_of =
             (!matches!(record.earlier, Compaction::Stays) && record.key.is_some()).then(|| self.supersede(topic, key));
-        if let (Compaction::IsJoined(_), Some(Some(apart))) = (record.earlier, update_of) {
-            self.records[apart].is_superseded = false;
+        if let (Compaction::IsJoined(_), Some(Some(uncombined))) = (record.earlier, update_of) {
+            self.records[uncombined].is_superseded = false;
         }
-        self.records.push(BufferedRecord { place, topic, partition, key, content, is_superseded: false, update_of });
+        self.records.push(BufferedRecord { index, topic, partition, key, content, is_superseded: false, update_of });
     }
 
     fn content(&mut self, record: &Outgoing<'_>, value: Option<&[u8]>) -> Content {
@@ -86,43 +86,45 @@ impl RecordBuffer {
     /// Combines a record into its key's partial aggregate, if there is one. The result has the new record's headers and
     /// the later timestamp.
     fn join(&mut self, record: &Outgoing<'_>, join: CombineFn) -> bool {
-        self.joined.has_any = true;
-        let Self { bytes, records, updates, hasher, joined } = self;
+        self.combined.has_any = true;
+        let Self { bytes, records, updates, hasher, combined } = self;
         let (Some(key), Some(later)) = (record.key, record.value) else { return false };
-        let of = |place: &usize| (records[*place].topic, records[*place].key.of(bytes));
-        let subject = (record.topic, Some(key));
-        let Some(&place) = updates.find(hasher.hash_one(subject), |place| of(place) == subject) else { return false };
-        let earlier = &records[place].content;
-        joined.value.clear();
-        if !earlier.value.of(bytes).is_some_and(|earlier| join(earlier, later, &mut joined.value)) {
+        let of = |index: &usize| (records[*index].topic, records[*index].key.of(bytes));
+        let topic_key = (record.topic, Some(key));
+        let Some(&index) = updates.find(hasher.hash_one(topic_key), |index| of(index) == topic_key) else {
+            return false;
+        };
+        let earlier = &records[index].content;
+        combined.value.clear();
+        if !earlier.value.of(bytes).is_some_and(|earlier| join(earlier, later, &mut combined.value)) {
             return false;
         }
         let timestamp = earlier.timestamp.max(record.timestamp);
-        let value = std::mem::take(&mut joined.value);
+        let value = std::mem::take(&mut combined.value);
         let content = Content { timestamp, ..self.content(record, Some(&value)) };
-        self.joined.value = value;
-        self.joined.before.push((place, std::mem::replace(&mut self.records[place].content, content)));
+        self.combined.value = value;
+        self.combined.previous.push((index, std::mem::replace(&mut self.records[index].content, content)));
         true
     }
 
     /// Whether the buffer may contain combined records.
     pub(crate) fn joins(&self) -> bool {
-        self.joined.has_any
+        self.combined.has_any
     }
 
     /// Sets the savepoint for [`truncate`](Self::truncate).
     pub(crate) fn mark(&mut self) -> usize {
-        self.joined.before.clear();
+        self.combined.previous.clear();
         self.records.len()
     }
 
     /// Registers the next record as the latest update of a key. Returns the index of the previous update.
     fn supersede(&mut self, topic: usize, key: Span) -> Option<usize> {
         let Self { bytes, records, updates, hasher, .. } = self;
-        let (new, subject) = (records.len(), (topic, key.of(bytes)));
-        let of = |place: &usize| (records[*place].topic, records[*place].key.of(bytes));
-        let hash = hasher.hash_one(subject);
-        let old = match updates.entry(hash, |place| of(place) == subject, |place| hasher.hash_one(of(place))) {
+        let (new, topic_key) = (records.len(), (topic, key.of(bytes)));
+        let of = |index: &usize| (records[*index].topic, records[*index].key.of(bytes));
+        let hash = hasher.hash_one(topic_key);
+        let old = match updates.entry(hash, |index| of(index) == topic_key, |index| hasher.hash_one(of(index))) {
             Entry::Occupied(mut entry) => std::mem::replace(entry.get_mut(), new),
             Entry::Vacant(entry) => {
                 entry.insert(new);
@@ -134,11 +136,11 @@ impl RecordBuffer {
     }
 
     /// Removes the last record, and restores the update that it superseded.
-    fn revive(&mut self) {
+    fn undo_last(&mut self) {
         let Some(record) = self.records.pop() else { return };
         let Some(old) = record.update_of else { return };
-        let (hash, place) = (self.hasher.hash_one((record.topic, record.key.of(&self.bytes))), self.records.len());
-        let Ok(mut entry) = self.updates.find_entry(hash, |found| *found == place) else { return };
+        let (hash, index) = (self.hasher.hash_one((record.topic, record.key.of(&self.bytes))), self.records.len());
+        let Ok(mut entry) = self.updates.find_entry(hash, |found| *found == index) else { return };
         match old {
             Some(old) => {
                 *entry.get_mut() = old;
@@ -155,10 +157,10 @@ impl RecordBuffer {
     /// Rolls back to the last savepoint. `first` is the value that [`mark`](Self::mark) returned.
     pub(crate) fn truncate(&mut self, first: usize) {
         while self.records.len() > first {
-            self.revive();
+            self.undo_last();
         }
-        for (place, content) in self.joined.before.drain(..).rev().filter(|(place, _)| *place < first) {
-            self.records[place].content = content;
+        for (index, content) in self.combined.previous.drain(..).rev().filter(|(index, _)| *index < first) {
+            self.records[index].content = content;
         }
         self.records.truncate(first);
     }
@@ -179,24 +181,24 @@ impl RecordBuffer {
                 headers: &headers,
                 ..Outgoing::default()
             };
-            write(record.place, &outgoing)
+            write(record.index, &outgoing)
         })
     }
 
-    /// Replaces the output of the input record at `replaced` with `instead`.
-    pub(crate) fn replace(&mut self, replaced: usize, instead: &Self) {
-        let mut kept = Self::default();
-        let Ok(()) = self.each(|place, record| {
-            if place != replaced {
-                kept.push(place, record);
+    /// Replaces the output of the input record at `replaced` with `replacement`.
+    pub(crate) fn replace(&mut self, replaced: usize, replacement: &Self) {
+        let mut buffer = Self::default();
+        let Ok(()) = self.each(|index, record| {
+            if index != replaced {
+                buffer.push(index, record);
             }
             Ok::<(), Infallible>(())
         });
-        let Ok(()) = instead.each(|place, record| {
-            kept.push(place, record);
+        let Ok(()) = replacement.each(|index, record| {
+            buffer.push(index, record);
             Ok::<(), Infallible>(())
         });
-        *self = kept;
+        *self = buffer;
     }
 }
 
@@ -205,16 +207,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn of_several_updates_of_a_key_the_last_is_written_that_was_not_taken_back() {
-        let mut kept = RecordBuffer::default();
-        let push = |kept: &mut RecordBuffer, topic, key: &str, value: &str, is_update| {
+    fn writes_the_last_update_of_a_key_that_was_not_rolled_back() {
+        let mut buffer = RecordBuffer::default();
+        let push = |buffer: &mut RecordBuffer, topic, key: &str, value: &str, is_update| {
             let (key, value) = (Some(key.as_bytes()), Some(value.as_bytes()));
             let earlier = if is_update { Compaction::IsReplaced } else { Compaction::Stays };
-            kept.push(0, &Outgoing { topic, key, value, earlier, ..Outgoing::default() });
+            buffer.push(0, &Outgoing { topic, key, value, earlier, ..Outgoing::default() });
         };
-        let written = |kept: &RecordBuffer| {
+        let written = |buffer: &RecordBuffer| {
             let mut all = String::new();
-            let Ok(()) = kept.each(|_, record| {
+            let Ok(()) = buffer.each(|_, record| {
                 all += std::str::from_utf8(record.value.unwrap_or_default()).expect("the value is UTF-8");
                 Ok::<(), Infallible>(())
             });
@@ -223,38 +225,38 @@ mod tests {
         for (topic, key, value, is_update) in
             [(0, "a", "1", true), (0, "b", "2", true), (1, "a", "3", true), (0, "a", "4", false), (0, "a", "5", true)]
         {
-            push(&mut kept, topic, key, value, is_update);
+            push(&mut buffer, topic, key, value, is_update);
         }
-        assert_eq!(written(&kept), "2345");
-        push(&mut kept, 0, "a", "6", true);
-        push(&mut kept, 0, "c", "7", true);
-        assert_eq!(written(&kept), "23467");
-        kept.truncate(5);
-        assert_eq!(written(&kept), "2345");
-        kept.truncate(4);
-        push(&mut kept, 0, "c", "8", true);
-        assert_eq!(written(&kept), "12348");
+        assert_eq!(written(&buffer), "2345");
+        push(&mut buffer, 0, "a", "6", true);
+        push(&mut buffer, 0, "c", "7", true);
+        assert_eq!(written(&buffer), "23467");
+        buffer.truncate(5);
+        assert_eq!(written(&buffer), "2345");
+        buffer.truncate(4);
+        push(&mut buffer, 0, "c", "8", true);
+        assert_eq!(written(&buffer), "12348");
         for value in [b"x", b"y"] {
-            kept.push(0, &Outgoing { value: Some(value), earlier: Compaction::IsReplaced, ..Outgoing::default() });
+            buffer.push(0, &Outgoing { value: Some(value), earlier: Compaction::IsReplaced, ..Outgoing::default() });
         }
-        assert_eq!(written(&kept), "12348xy");
+        assert_eq!(written(&buffer), "12348xy");
     }
 
     #[test]
-    fn subtotals_of_a_key_become_one_and_can_be_taken_back_to_the_last_mark() {
-        let mut kept = RecordBuffer::default();
-        let push = |kept: &mut RecordBuffer, key: &str, value: &str, timestamp| {
+    fn combines_partial_aggregates_and_rolls_back_to_the_savepoint() {
+        let mut buffer = RecordBuffer::default();
+        let push = |buffer: &mut RecordBuffer, key: &str, value: &str, timestamp| {
             let earlier = Compaction::IsJoined(|earlier, later, both| {
                 both.extend_from_slice(&[earlier, later].concat());
                 true
             });
             let (key, value, header) = (Some(key.as_bytes()), Some(value.as_bytes()), (value.as_bytes(), None));
             let timestamp = Some(timestamp);
-            kept.push(0, &Outgoing { key, value, timestamp, headers: &[header], earlier, ..Outgoing::default() });
+            buffer.push(0, &Outgoing { key, value, timestamp, headers: &[header], earlier, ..Outgoing::default() });
         };
-        let written = |kept: &RecordBuffer| {
+        let written = |buffer: &RecordBuffer| {
             let mut all = Vec::new();
-            let Ok(()) = kept.each(|_, record| {
+            let Ok(()) = buffer.each(|_, record| {
                 let [key, value] =
                     [record.key, record.value].map(|bytes| String::from_utf8_lossy(bytes.expect("it has both")));
                 let header = String::from_utf8_lossy(record.headers[0].0);
@@ -263,40 +265,40 @@ mod tests {
             });
             all
         };
-        push(&mut kept, "a", "1", 5);
-        push(&mut kept, "b", "2", 5);
-        push(&mut kept, "a", "3", 4);
-        assert!(kept.joins());
-        let before = ["a13 3 5", "b2 2 5"];
-        assert_eq!(written(&kept), before);
-        let mark = kept.mark();
+        push(&mut buffer, "a", "1", 5);
+        push(&mut buffer, "b", "2", 5);
+        push(&mut buffer, "a", "3", 4);
+        assert!(buffer.joins());
+        let previous = ["a13 3 5", "b2 2 5"];
+        assert_eq!(written(&buffer), previous);
+        let mark = buffer.mark();
         for (key, value) in [("a", "4"), ("c", "5"), ("a", "6"), ("c", "7")] {
-            push(&mut kept, key, value, 9);
+            push(&mut buffer, key, value, 9);
         }
-        assert_eq!(written(&kept), ["a1346 6 9", "b2 2 5", "c57 7 9"]);
-        kept.truncate(mark);
-        assert_eq!(written(&kept), before);
-        push(&mut kept, "c", "8", 1);
-        assert_eq!(written(&kept), ["a13 3 5", "b2 2 5", "c8 8 1"]);
+        assert_eq!(written(&buffer), ["a1346 6 9", "b2 2 5", "c57 7 9"]);
+        buffer.truncate(mark);
+        assert_eq!(written(&buffer), previous);
+        push(&mut buffer, "c", "8", 1);
+        assert_eq!(written(&buffer), ["a13 3 5", "b2 2 5", "c8 8 1"]);
     }
 
     #[test]
-    fn replaces_what_one_record_has_led_to() {
-        let kept = |records: &[(usize, &str)]| {
-            let mut kept = RecordBuffer::default();
-            for (place, value) in records {
-                kept.push(*place, &Outgoing { value: Some(value.as_bytes()), ..Outgoing::default() });
+    fn replaces_the_output_of_one_input_record() {
+        let buffer = |records: &[(usize, &str)]| {
+            let mut buffer = RecordBuffer::default();
+            for (index, value) in records {
+                buffer.push(*index, &Outgoing { value: Some(value.as_bytes()), ..Outgoing::default() });
             }
-            kept
+            buffer
         };
-        let mut outputs = kept(&[(0, "a"), (1, "b"), (1, "c"), (2, "d")]);
-        outputs.replace(1, &kept(&[(1, "dead")]));
+        let mut outputs = buffer(&[(0, "a"), (1, "b"), (1, "c"), (2, "d")]);
+        outputs.replace(1, &buffer(&[(1, "dead")]));
         let mut left = Vec::new();
-        let Ok(()) = outputs.each(|place, record| {
-            left.push((place, record.value.map(<[u8]>::to_vec)));
+        let Ok(()) = outputs.each(|index, record| {
+            left.push((index, record.value.map(<[u8]>::to_vec)));
             Ok::<(), Infallible>(())
         });
         let expected = [(0, "a"), (2, "d"), (1, "dead")];
-        assert_eq!(left, expected.map(|(place, value)| (place, Some(value.as_bytes().to_vec()))));
+        assert_eq!(left, expected.map(|(index, value)| (index, Some(value.as_bytes().to_vec()))));
     }
 }

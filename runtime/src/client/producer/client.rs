@@ -30,9 +30,9 @@ use crate::service::readiness::Readiness;
 use crate::service::{Service, ServiceError, Shutdown, ShutdownDeadline};
 
 /// The maximum time that the delivery report thread blocks in one poll.
-const POLL: Duration = Duration::from_millis(500);
+const POLL_TIMEOUT: Duration = Duration::from_millis(500);
 /// The maximum time that a sender waits before it checks a full queue again.
-const ROOM_CHECK: Duration = Duration::from_millis(50);
+const CAPACITY_CHECK_INTERVAL: Duration = Duration::from_millis(50);
 /// The errors that a record can get because of another record in its batch.
 const REFUSED_BATCH: [RDKafkaErrorCode; 4] = [
     RDKafkaErrorCode::MessageSizeTooLarge,
@@ -44,7 +44,7 @@ const REFUSED_BATCH: [RDKafkaErrorCode; 4] = [
 /// The producer client of one service.
 pub(crate) struct ProducerClient {
     writer: PolledWriter,
-    told: Arc<ClientState>,
+    state: Arc<ClientState>,
     config: ClientConfig,
 }
 
@@ -59,7 +59,7 @@ pub(crate) struct ClientState {
     pub(crate) readiness: Arc<Readiness>,
     room: QueueCapacity,
     /// Notified after every client error.
-    alarm: Notify,
+    errored: Notify,
 }
 
 impl ProducerClient {
@@ -69,7 +69,7 @@ impl ProducerClient {
         topics: &[&'static str],
         service: &Service,
     ) -> Result<Self, ServiceError> {
-        let told = Arc::new(ClientState {
+        let state = Arc::new(ClientState {
             topics: topics.iter().map(|topic| (*topic, service.metrics().produced(topic))).collect(),
             ack_registry: Arc::default(),
             lost: Lost::default(),
@@ -77,19 +77,24 @@ impl ProducerClient {
             ends: Mutex::default(),
             readiness: Arc::clone(service.readiness()),
             room: QueueCapacity::of(config),
-            alarm: Notify::new(),
+            errored: Notify::new(),
         });
-        let singly = SingleRecordWriter { config: config.clone(), told: Arc::clone(&told), writer: OnceLock::new() };
+        let resender =
+            SingleRecordWriter { config: config.clone(), state: Arc::clone(&state), writer: OnceLock::new() };
         // A second client cannot take part in the transactions of the first.
-        let singly = config.get("transactional.id").is_none().then_some(singly);
-        let callbacks = Callbacks { told: Arc::clone(&told), singly };
+        let resender = config.get("transactional.id").is_none().then_some(resender);
+        let callbacks = Callbacks { state: Arc::clone(&state), resender };
         let writer = PolledWriter::new(config, topics, callbacks)?;
         // For a transactional client, the commit thread handles fatal errors, and may replace the client.
         if config.get("transactional.id").is_none() {
-            tokio::spawn(end_when_fatal(Arc::downgrade(&writer.writer), Arc::clone(&told), service.ending().clone()));
+            tokio::spawn(stop_on_fatal_error(
+                Arc::downgrade(&writer.writer),
+                Arc::clone(&state),
+                service.ending().clone(),
+            ));
             service.watch().spawn(fail_when_unacknowledged(Arc::downgrade(&writer.writer), service.ending().clone()));
         }
-        Ok(Self { writer, told, config: config.clone() })
+        Ok(Self { writer, state, config: config.clone() })
     }
 
     /// Creates another transactional client with the same settings.
@@ -98,16 +103,16 @@ impl ProducerClient {
         if let Some(id) = self.config.get("transactional.id") {
             config.set("transactional.id", turn.transactional_id(id));
         }
-        let topics: Vec<&str> = self.told.topics.iter().map(|(name, _)| *name).collect();
-        PolledWriter::new(&config, &topics, Callbacks { told: Arc::clone(&self.told), singly: None })
+        let topics: Vec<&str> = self.state.topics.iter().map(|(name, _)| *name).collect();
+        PolledWriter::new(&config, &topics, Callbacks { state: Arc::clone(&self.state), resender: None })
     }
 
     pub(crate) fn writer(&self) -> &PolledWriter {
         &self.writer
     }
 
-    pub(crate) fn told(&self) -> &ClientState {
-        &self.told
+    pub(crate) fn state(&self) -> &ClientState {
+        &self.state
     }
 
     /// The underlying client, for metadata requests.
@@ -122,9 +127,9 @@ impl ProducerClient {
 
     /// Resolves when the queue may have space again.
     pub(crate) async fn room(&self) {
-        self.told.room.wanted.store(true, Ordering::Release);
+        self.state.room.wanted.store(true, Ordering::Release);
         // Another sender may take the space that caused the notification; the timeout prevents a hang.
-        timeout(ROOM_CHECK, self.told.room.made.notified()).await.ok();
+        timeout(CAPACITY_CHECK_INTERVAL, self.state.room.available.notified()).await.ok();
     }
 
     /// Waits until all sent records are acknowledged or have failed. Blocks.
@@ -136,7 +141,7 @@ impl ProducerClient {
         let deadline = Instant::now() + limit;
         let flush = |client: &Writer<Callbacks>| client.flush(deadline.saturating_duration_since(Instant::now()));
         // The second client gets its records from the first, and may be created during this flush.
-        let records = flush(&self.writer.writer) + self.writer.writer.context().singly().map_or(0, flush);
+        let records = flush(&self.writer.writer) + self.writer.writer.context().resender().map_or(0, flush);
         if records == 0 { Ok(()) } else { Err(ServiceError::Unflushed { records, waited: limit }) }
     }
 }
@@ -144,22 +149,22 @@ impl ProducerClient {
 /// Wakes senders that wait for space in the client's queue.
 struct QueueCapacity {
     wanted: AtomicBool,
-    made: Notify,
+    available: Notify,
     /// Senders are woken when the queue has at most this many records.
-    enough: usize,
+    wake_threshold: usize,
 }
 
 impl QueueCapacity {
     fn of(config: &ClientConfig) -> Self {
         let limit = config.get("queue.buffering.max.messages").and_then(|limit| limit.parse().ok());
         let limit: usize = limit.unwrap_or(config::QUEUED_RECORDS);
-        Self { wanted: AtomicBool::new(false), made: Notify::new(), enough: limit / 4 * 3 }
+        Self { wanted: AtomicBool::new(false), available: Notify::new(), wake_threshold: limit / 4 * 3 }
     }
 
-    fn look(&self, in_flight: impl FnOnce() -> usize) {
-        if self.wanted.load(Ordering::Acquire) && in_flight() <= self.enough {
+    fn wake_senders(&self, in_flight: impl FnOnce() -> usize) {
+        if self.wanted.load(Ordering::Acquire) && in_flight() <= self.wake_threshold {
             self.wanted.store(false, Ordering::Release);
-            self.made.notify_waiters();
+            self.available.notify_waiters();
         }
     }
 }
@@ -178,8 +183,8 @@ impl PolledWriter {
         let (polled, ended) = (Arc::clone(&writer), Arc::clone(&ending));
         let poll = move || {
             while !ended.load(Ordering::Acquire) {
-                polled.poll(POLL);
-                polled.context().told.room.look(|| polled.in_flight());
+                polled.poll(POLL_TIMEOUT);
+                polled.context().state.room.wake_senders(|| polled.in_flight());
             }
         };
         let thread = thread::Builder::new().name("producer".to_owned()).spawn(poll).map_err(ServiceError::Threads)?;
@@ -199,12 +204,12 @@ impl Drop for PolledWriter {
 /// Stops the service after a fatal client error, since the client rejects every record from then on.
 ///
 /// The error callback reports the cause but not that it is fatal, so the client is checked after every error.
-async fn end_when_fatal(writer: Weak<Writer<Callbacks>>, told: Arc<ClientState>, ending: Shutdown) {
+async fn stop_on_fatal_error(writer: Weak<Writer<Callbacks>>, state: Arc<ClientState>, ending: Shutdown) {
     loop {
-        told.alarm.notified().await;
+        state.errored.notified().await;
         let Some(writer) = writer.upgrade() else { return };
-        let singly = writer.context().singly();
-        let fatal = writer.client().fatal_error().or_else(|| singly?.client().fatal_error());
+        let resender = writer.context().resender();
+        let fatal = writer.client().fatal_error().or_else(|| resender?.client().fatal_error());
         if let Some((_, reason)) = fatal {
             return ending.fail(ServiceError::Fatal { reason });
         }
@@ -218,7 +223,7 @@ async fn fail_when_unacknowledged(writer: Weak<Writer<Callbacks>>, ending: Shutd
     sleep(waited).await;
     let Some(writer) = writer.upgrade() else { return };
     let pending = |writer: &Writer<Callbacks>| writer.flush(Duration::ZERO);
-    let records = pending(&writer) + writer.context().singly().map_or(0, pending);
+    let records = pending(&writer) + writer.context().resender().map_or(0, pending);
     if records > 0 {
         ending.fail(ServiceError::Unflushed { records, waited });
     }
@@ -226,14 +231,14 @@ async fn fail_when_unacknowledged(writer: Weak<Writer<Callbacks>>, ending: Shutd
 
 /// Receives acknowledgements and the client's errors, on the client's polling thread.
 pub(crate) struct Callbacks {
-    told: Arc<ClientState>,
+    state: Arc<ClientState>,
     /// Resends the records of a rejected batch. `None` for a client that is transactional or sends single records.
-    singly: Option<SingleRecordWriter>,
+    resender: Option<SingleRecordWriter>,
 }
 
 impl Callbacks {
-    fn singly(&self) -> Option<&Writer<Callbacks>> {
-        self.singly.as_ref()?.writer.get()?.as_ref().map(|polled| &*polled.writer)
+    fn resender(&self) -> Option<&Writer<Callbacks>> {
+        self.resender.as_ref()?.writer.get()?.as_ref().map(|polled| &*polled.writer)
     }
 }
 
@@ -243,12 +248,12 @@ impl ClientContext for Callbacks {
     }
 
     fn error(&self, error: KafkaError, reason: &str) {
-        config::note_client_error(&error, reason, &self.told.readiness);
-        self.told.alarm.notify_one();
+        config::note_client_error(&error, reason, &self.state.readiness);
+        self.state.errored.notify_one();
     }
 
     fn stats(&self, statistics: Statistics) {
-        config::note_brokers(&statistics, &self.told.readiness);
+        config::note_brokers(&statistics, &self.state.readiness);
     }
 }
 
@@ -256,23 +261,23 @@ impl WriterContext for Callbacks {
     type Ticket = Ticket;
 
     fn settled(&self, reports: Reports<'_, Ticket>) {
-        let mut settling = AckBatch::new(&self.told.ack_registry);
-        let mut written = WrittenRange { topic: 0, partition: 0, end: 0, count: 0, told: &self.told };
+        let mut ack_batch = AckBatch::new(&self.state.ack_registry);
+        let mut written = WrittenRange { topic: 0, partition: 0, end: 0, count: 0, state: &self.state };
         for (report, receipt) in reports {
-            match (report.outcome(), &self.singly) {
+            match (report.outcome(), &self.resender) {
                 (Ok((partition, offset)), _) => {
                     written.add(report.topic, partition, offset);
                     match receipt {
                         Receipt::None => {}
-                        Receipt::Number(number) => settling.settle(number, Ok(())),
+                        Receipt::Number(number) => ack_batch.settle(number, Ok(())),
                         // The sender may have stopped waiting; the record is delivered all the same.
                         Receipt::Ticket(ticket) => drop(ticket.send(Ok(Delivery { partition, offset }))),
                     }
                 }
-                (Err(code), Some(singly)) if REFUSED_BATCH.contains(&code) => {
-                    singly.send((report, code), receipt, &mut settling);
+                (Err(code), Some(resender)) if REFUSED_BATCH.contains(&code) => {
+                    resender.send((report, code), receipt, &mut ack_batch);
                 }
-                (Err(code), _) => self.told.refuse(report.topic, code, receipt, &mut settling),
+                (Err(code), _) => self.state.refuse(report.topic, code, receipt, &mut ack_batch),
             }
         }
     }
@@ -292,7 +297,7 @@ impl ClientState {
     }
 
     /// Reports a delivery failure to the holder of the receipt.
-    fn refuse(&self, topic: usize, code: RDKafkaErrorCode, receipt: Receipt<Ticket>, settling: &mut AckBatch<'_>) {
+    fn refuse(&self, topic: usize, code: RDKafkaErrorCode, receipt: Receipt<Ticket>, ack_batch: &mut AckBatch<'_>) {
         let Some((name, metrics)) = self.topics.get(topic) else { return };
         metrics.failed();
         let error = refusal(name, code);
@@ -303,7 +308,7 @@ impl ClientState {
                 }
                 self.lost.add(error);
             }
-            Receipt::Number(number) => settling.settle(number, Err(error)),
+            Receipt::Number(number) => ack_batch.settle(number, Err(error)),
             Receipt::Ticket(ticket) => drop(ticket.send(Err(error))),
         }
     }
@@ -315,7 +320,7 @@ struct WrittenRange<'a> {
     partition: i32,
     end: i64,
     count: u64,
-    told: &'a ClientState,
+    state: &'a ClientState,
 }
 
 impl WrittenRange<'_> {
@@ -331,9 +336,9 @@ impl WrittenRange<'_> {
 
     fn publish(&mut self) {
         let count = std::mem::take(&mut self.count);
-        if let Some((_, metrics)) = self.told.topics.get(self.topic).filter(|_| count > 0) {
+        if let Some((_, metrics)) = self.state.topics.get(self.topic).filter(|_| count > 0) {
             metrics.delivered(count);
-            let mut ends = self.told.ends.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut ends = self.state.ends.lock().unwrap_or_else(PoisonError::into_inner);
             let end = ends.entry((self.topic, self.partition)).or_default();
             *end = self.end.max(*end);
         }
@@ -349,7 +354,7 @@ impl Drop for WrittenRange<'_> {
 /// Sends each record in its own batch. Its client is created on first use.
 struct SingleRecordWriter {
     config: ClientConfig,
-    told: Arc<ClientState>,
+    state: Arc<ClientState>,
     writer: OnceLock<Option<PolledWriter>>,
 }
 
@@ -358,21 +363,21 @@ impl SingleRecordWriter {
         &self,
         (report, code): (Report<'_>, RDKafkaErrorCode),
         receipt: Receipt<Ticket>,
-        settling: &mut AckBatch<'_>,
+        ack_batch: &mut AckBatch<'_>,
     ) {
         let topic = report.topic;
         let Some(polled) = self.writer.get_or_init(|| self.connect(topic, code)) else {
-            return self.told.refuse(topic, code, receipt, settling);
+            return self.state.refuse(topic, code, receipt, ack_batch);
         };
         let headers = report.headers();
         let record = report.record(&headers);
         if let Err(Refused { code, receipt }) = polled.writer.write(&record, receipt) {
-            self.told.refuse(topic, code, receipt, settling);
+            self.state.refuse(topic, code, receipt, ack_batch);
         }
     }
 
     fn connect(&self, topic: usize, code: RDKafkaErrorCode) -> Option<PolledWriter> {
-        let topics: Vec<&str> = self.told.topics.iter().map(|(name, _)| *name).collect();
+        let topics: Vec<&str> = self.state.topics.iter().map(|(name, _)| *name).collect();
         if code == RDKafkaErrorCode::MessageSizeTooLarge {
             tracing::warn!(
                 topic = topics.get(topic),
@@ -382,7 +387,7 @@ impl SingleRecordWriter {
         }
         let mut config = self.config.clone();
         config.set("batch.num.messages", "1");
-        let callbacks = Callbacks { told: Arc::clone(&self.told), singly: None };
+        let callbacks = Callbacks { state: Arc::clone(&self.state), resender: None };
         match PolledWriter::new(&config, &topics, callbacks) {
             Ok(polled) => Some(polled),
             Err(error) => {

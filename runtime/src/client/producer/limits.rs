@@ -56,7 +56,7 @@ enum Dimension {
     Size,
     /// How far the timestamp is in the past, and in the future.
     Age,
-    Lead,
+    FutureSkew,
 }
 
 /// The value of a record in each [`Dimension`]. Higher values are closer to a refusal.
@@ -239,7 +239,7 @@ impl Measures {
         match code {
             RDKafkaErrorCode::MessageSizeTooLarge => Some(Dimension::Size),
             RDKafkaErrorCode::InvalidTimestamp if self.get(Dimension::Age) >= 0 => Some(Dimension::Age),
-            RDKafkaErrorCode::InvalidTimestamp => Some(Dimension::Lead),
+            RDKafkaErrorCode::InvalidTimestamp => Some(Dimension::FutureSkew),
             _ => None,
         }
     }

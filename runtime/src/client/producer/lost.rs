@@ -38,7 +38,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn tells_each_loss_once_with_the_first_reason() {
+    fn reports_each_failure_once_with_the_first_error() {
         let lost = Lost::default();
         assert_eq!(lost.take(), None);
         let reason = |topic: &str| SendError::Closed { topic: topic.to_owned() };

@@ -14,7 +14,7 @@ use crate::schema::format::Format;
 use crate::schema::topic::Topic;
 
 /// The encoding buffer is freed if it grows beyond this size.
-const KEPT_BYTES: usize = 64 << 10;
+const MAX_RETAINED_BYTES: usize = 64 << 10;
 
 thread_local! {
     /// The encoding buffer. The client copies each record from it.
@@ -109,7 +109,7 @@ impl<'a, K: Format, V: Format> Queueing<'a, K, V> {
                 earlier: Compaction::Stays,
             };
             let queued = self.producer.try_write(&record, Receipt::None)?.is_ok();
-            if buffer.capacity() > KEPT_BYTES {
+            if buffer.capacity() > MAX_RETAINED_BYTES {
                 *buffer = Vec::new();
             }
             Ok(queued)

@@ -86,14 +86,14 @@ impl Target {
 
     pub(crate) fn ack_registry(&self) -> &Arc<AckRegistry> {
         match self {
-            Self::Cluster(client) => &client.told().ack_registry,
+            Self::Cluster(client) => &client.state().ack_registry,
             Self::Memory(memory) => &memory.ack_registry,
         }
     }
 
     pub(crate) fn lost(&self) -> &Lost {
         match self {
-            Self::Cluster(client) => &client.told().lost,
+            Self::Cluster(client) => &client.state().lost,
             Self::Memory(memory) => &memory.lost,
         }
     }
@@ -101,7 +101,7 @@ impl Target {
     #[inline]
     pub(crate) fn limits(&self) -> &Limits {
         match self {
-            Self::Cluster(client) => &client.told().limits,
+            Self::Cluster(client) => &client.state().limits,
             Self::Memory(memory) => &memory.limits,
         }
     }
@@ -109,14 +109,14 @@ impl Target {
     /// Shows an error as `last_error` in `/ready`.
     pub(crate) fn note_error(&self, error: &str) {
         if let Self::Cluster(client) = self {
-            client.told().readiness.note_error(error);
+            client.state().readiness.note_error(error);
         }
     }
 
     /// The error for a record that could not be enqueued.
     pub(crate) fn refused_at_once(&self, topic: usize, code: RDKafkaErrorCode) -> SendError {
         match self {
-            Self::Cluster(client) => client.told().refused_at_once(topic, code),
+            Self::Cluster(client) => client.state().refused_at_once(topic, code),
             Self::Memory(memory) => refusal(memory.topics[topic], code),
         }
     }
@@ -124,7 +124,7 @@ impl Target {
     /// The offset after the last record that was written to a partition since the last call.
     pub(crate) fn take_end(&self, topic: usize, partition: i32) -> Option<i64> {
         match self {
-            Self::Cluster(client) => client.told().take_end(topic, partition),
+            Self::Cluster(client) => client.state().take_end(topic, partition),
             Self::Memory(memory) => {
                 memory.ends.lock().unwrap_or_else(PoisonError::into_inner).remove(&(topic, partition))
             }
@@ -167,7 +167,7 @@ impl MemorySink {
 
     fn write(&self, record: &Outgoing<'_>, receipt: Receipt<Ticket>) {
         let mut written = self.written.lock().unwrap_or_else(PoisonError::into_inner);
-        let kept = OwnedRecord {
+        let stored = OwnedRecord {
             partition: record.partition.unwrap_or_default(),
             offset: i64::try_from(written.len()).unwrap_or(i64::MAX),
             timestamp: record.timestamp,
@@ -175,8 +175,8 @@ impl MemorySink {
             value: record.value.map(<[u8]>::to_vec),
             headers: record.headers.iter().map(|(name, value)| (name.to_vec(), value.map(<[u8]>::to_vec))).collect(),
         };
-        let delivery = Delivery { partition: kept.partition, offset: kept.offset };
-        written.push((record.topic, kept));
+        let delivery = Delivery { partition: stored.partition, offset: stored.offset };
+        written.push((record.topic, stored));
         drop(written);
         match receipt {
             Receipt::None => {}

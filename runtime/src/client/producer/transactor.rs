@@ -24,7 +24,7 @@ pub(crate) trait Transactor: Send + Sync {
     fn send_offsets(
         &self,
         offsets: &[(&str, i32, i64)],
-        note: &str,
+        metadata: &str,
         group: &GroupMetadata,
         limit: Duration,
     ) -> Result<(), TransactionError>;
@@ -71,11 +71,11 @@ impl Transactor for PolledWriter {
     fn send_offsets(
         &self,
         offsets: &[(&str, i32, i64)],
-        note: &str,
+        metadata: &str,
         group: &GroupMetadata,
         limit: Duration,
     ) -> Result<(), TransactionError> {
-        self.writer.send_offsets(offsets, note, group, limit)
+        self.writer.send_offsets(offsets, metadata, group, limit)
     }
 
     fn commit(&self, limit: Duration) -> Result<(), TransactionError> {

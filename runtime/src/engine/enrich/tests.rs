@@ -45,16 +45,16 @@ fn prices(harness: &mut Harness, amounts: &[i64]) -> Vec<i64> {
 }
 
 #[test]
-fn as_many_calls_are_under_way_as_may_be_and_records_keep_their_order() {
-    static UNDER_WAY: AtomicUsize = AtomicUsize::new(0);
+fn calls_run_up_to_the_concurrency_limit_and_records_keep_their_order() {
+    static IN_FLIGHT: AtomicUsize = AtomicUsize::new(0);
     // The barrier opens only when three calls wait at it, and the last to arrive leaves first.
-    let together = Arc::new(Barrier::new(3));
+    let barrier = Arc::new(Barrier::new(3));
     let mut harness = pricing(3, move |amount| {
-        let together = Arc::clone(&together);
+        let barrier = Arc::clone(&barrier);
         async move {
-            assert!(UNDER_WAY.fetch_add(1, Ordering::SeqCst) < 3);
-            together.wait().await;
-            UNDER_WAY.fetch_sub(1, Ordering::SeqCst);
+            assert!(IN_FLIGHT.fetch_add(1, Ordering::SeqCst) < 3);
+            barrier.wait().await;
+            IN_FLIGHT.fetch_sub(1, Ordering::SeqCst);
             Ok(amount * 10)
         }
     });
@@ -63,7 +63,7 @@ fn as_many_calls_are_under_way_as_may_be_and_records_keep_their_order() {
 }
 
 #[test]
-fn a_call_that_fails_is_made_again_and_then_costs_its_record_alone() {
+fn a_failed_call_is_retried_and_fails_only_its_own_record() {
     static CALLS: AtomicUsize = AtomicUsize::new(0);
     let mut harness = pricing(8, |amount| async move {
         match amount {
@@ -93,7 +93,7 @@ fn expressions_see_the_headers_of_their_record_and_sinks_add_others() {
 }
 
 #[test]
-fn a_record_has_the_time_that_its_value_says_if_it_can_have_that() {
+fn a_record_gets_the_extracted_event_time_if_it_is_valid() {
     let flow = |key: &str, time: &i64, output: &mut Output| {
         output.timed(Some(*time).filter(|time| *time != 1), |output| output.send(&PRICES, key, time))
     };

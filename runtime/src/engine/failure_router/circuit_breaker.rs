@@ -8,56 +8,57 @@ use tokio::sync::{Mutex, watch};
 use tokio::time::sleep;
 
 /// The number of consecutive failed records that opens the circuit breaker.
-const MANY: u32 = 20;
+const FAILURE_THRESHOLD: u32 = 20;
 /// The maximum pause between two trial records, unless the service configures a longer backoff.
-const LONGEST: Duration = Duration::from_mins(1);
+const MAX_PAUSE: Duration = Duration::from_mins(1);
 
 /// Counts the records of a service that have failed since the last success.
 #[derive(Debug, Default)]
 pub(crate) struct CircuitBreaker {
     failed: AtomicU32,
     /// The number of trial records since the breaker opened.
-    turns: AtomicU32,
+    trials: AtomicU32,
     /// Held by the next trial record; the service's other records queue for it.
     next: Mutex<()>,
     /// Signalled whenever the breaker closes.
-    ended: watch::Sender<()>,
+    closed: watch::Sender<()>,
 }
 
 impl CircuitBreaker {
     /// Counts a record that has exhausted its retries. Returns whether the breaker is open.
     pub(crate) fn failed(&self) -> bool {
-        self.failed.fetch_add(1, Ordering::Relaxed) + 1 >= MANY
+        self.failed.fetch_add(1, Ordering::Relaxed) + 1 >= FAILURE_THRESHOLD
     }
 
     /// Records a success. Returns whether it closes the breaker.
     pub(crate) fn succeeded(&self) -> bool {
         // Load before swapping, because every record on every thread passes here.
-        let is_over = self.failed.load(Ordering::Relaxed) > 0 && self.failed.swap(0, Ordering::Relaxed) >= MANY;
-        if is_over {
-            self.turns.store(0, Ordering::Relaxed);
-            self.ended.send_replace(());
+        let was_open =
+            self.failed.load(Ordering::Relaxed) > 0 && self.failed.swap(0, Ordering::Relaxed) >= FAILURE_THRESHOLD;
+        if was_open {
+            self.trials.store(0, Ordering::Relaxed);
+            self.closed.send_replace(());
         }
-        is_over
+        was_open
     }
 
     /// Waits until a record may make its last attempt. One record per service is admitted after each pause, which
     /// starts at `min_pause` and doubles. Returns `false` if another record has succeeded meanwhile.
-    pub(crate) async fn turn(&self, least: Duration) -> bool {
-        let mut ended = self.ended.subscribe();
+    pub(crate) async fn turn(&self, min_pause: Duration) -> bool {
+        let mut closed = self.closed.subscribe();
         let turn = async {
             let _next = self.next.lock().await;
-            sleep(pause(least, self.turns.fetch_add(1, Ordering::Relaxed))).await;
+            sleep(pause(min_pause, self.trials.fetch_add(1, Ordering::Relaxed))).await;
         };
         tokio::select! {
             () = turn => true,
-            _ = ended.changed() => false,
+            _ = closed.changed() => false,
         }
     }
 }
 
-fn pause(least: Duration, turns: u32) -> Duration {
-    least.saturating_mul(1 << turns.min(16)).min(LONGEST.max(least))
+fn pause(min_pause: Duration, trials: u32) -> Duration {
+    min_pause.saturating_mul(1 << trials.min(16)).min(MAX_PAUSE.max(min_pause))
 }
 
 #[cfg(test)]
@@ -65,32 +66,33 @@ mod tests {
     use super::*;
 
     #[test]
-    fn is_long_only_without_any_success() {
+    fn opens_only_after_consecutive_failures() {
         let circuit_breaker = CircuitBreaker::default();
         assert!((0..100).all(|_| !circuit_breaker.failed() && !circuit_breaker.succeeded()));
-        assert_eq!((0..MANY).filter(|_| circuit_breaker.failed()).count(), 1);
+        assert_eq!((0..FAILURE_THRESHOLD).filter(|_| circuit_breaker.failed()).count(), 1);
         assert!(circuit_breaker.failed() && circuit_breaker.succeeded() && !circuit_breaker.succeeded());
     }
 
     #[test]
     fn pauses_double_up_to_a_minute() {
-        let pauses = |least: u64| [0, 1, 5, 6, 99].map(|turns| pause(Duration::from_secs(least), turns).as_secs());
+        let pauses =
+            |min_pause: u64| [0, 1, 5, 6, 99].map(|trials| pause(Duration::from_secs(min_pause), trials).as_secs());
         assert_eq!(pauses(1), [1, 2, 32, 60, 60]);
         assert_eq!(pauses(90), [90; 5]);
     }
 
     #[tokio::test]
-    async fn a_success_relieves_all_who_wait() {
+    async fn a_success_releases_all_waiting_records() {
         let circuit_breaker = CircuitBreaker::default();
         assert!(circuit_breaker.turn(Duration::ZERO).await);
-        assert!((0..MANY).any(|_| circuit_breaker.failed()));
-        let relieved = async {
+        assert!((0..FAILURE_THRESHOLD).any(|_| circuit_breaker.failed()));
+        let released = async {
             tokio::task::yield_now().await;
             circuit_breaker.succeeded()
         };
         let hour = Duration::from_hours(1);
         assert_eq!(
-            tokio::join!(circuit_breaker.turn(hour), circuit_breaker.turn(hour), relieved),
+            tokio::join!(circuit_breaker.turn(hour), circuit_breaker.turn(hour), released),
             (false, false, true)
         );
     }

@@ -22,7 +22,7 @@ const NAMES: [&str; OWN_HEADERS] = [
     "topology-failed-at",
 ];
 /// The maximum length of the error header, in characters.
-const LONGEST_ERROR: usize = 4000;
+const MAX_ERROR_CHARS: usize = 4000;
 
 /// The topic from which a failed record was first read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,9 +36,9 @@ pub(crate) struct SourcePosition<'a> {
 pub(crate) fn restored<'a>(raw: &RawRecord<'a>) -> Option<(SourcePosition<'a>, RawRecord<'a>)> {
     let headers = raw.headers();
     let own = headers.get(headers.len().checked_sub(OWN_HEADERS)?..)?;
-    let text = |place: usize| -> Option<&'a str> {
-        let (name, value): Header<'a> = own[place];
-        (name == NAMES[place].as_bytes()).then_some(())?;
+    let text = |index: usize| -> Option<&'a str> {
+        let (name, value): Header<'a> = own[index];
+        (name == NAMES[index].as_bytes()).then_some(())?;
         str::from_utf8(value?).ok()
     };
     let origin = SourcePosition { topic: text(0)?, tries: text(4)?.parse().ok()? };
@@ -57,7 +57,7 @@ impl FailureHistory {
     pub(crate) fn new(raw: &RawRecord<'_>, topic: &str, tries: u32, failure: &Failure, service: &str) -> Self {
         let before = restored(raw);
         let (origin, original) = before.unwrap_or((SourcePosition { topic, tries: 0 }, *raw));
-        let error: String = failure.to_string().chars().take(LONGEST_ERROR).collect();
+        let error: String = failure.to_string().chars().take(MAX_ERROR_CHARS).collect();
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
         Self(vec![
             origin.topic.to_owned(),
@@ -123,14 +123,14 @@ mod tests {
         let raw = RawRecord::given(&first);
         assert_eq!(restored(&raw).map(|(origin, _)| origin), None);
         let failure = Failure::Handler(HandlerError::retry("busy"));
-        let story = FailureHistory::new(&raw, "orders", 3, &failure, "billing");
-        let second = OwnedRecord { partition: 0, offset: 1, timestamp: Some(900), ..given(&story.headers(&raw)) };
-        let story = FailureHistory::new(&RawRecord::given(&second), "billing-retry-1m", 2, &failure, "billing");
+        let history = FailureHistory::new(&raw, "orders", 3, &failure, "billing");
+        let second = OwnedRecord { partition: 0, offset: 1, timestamp: Some(900), ..given(&history.headers(&raw)) };
+        let history = FailureHistory::new(&RawRecord::given(&second), "billing-retry-1m", 2, &failure, "billing");
         let third = OwnedRecord {
             partition: 0,
             offset: 8,
             timestamp: None,
-            ..given(&story.headers(&RawRecord::given(&second)))
+            ..given(&history.headers(&RawRecord::given(&second)))
         };
         let third = RawRecord::given(&third);
         let (origin, original) = restored(&third).expect("it has failure headers");
@@ -143,8 +143,9 @@ mod tests {
     fn a_record_without_a_time_has_none_afterwards() {
         let first = OwnedRecord { timestamp: None, ..given(&[]) };
         let raw = RawRecord::given(&first);
-        let story = FailureHistory::new(&raw, "orders", 1, &Failure::Panicked("panicked: boom".to_owned()), "billing");
-        let second = given(&story.headers(&raw));
+        let history =
+            FailureHistory::new(&raw, "orders", 1, &Failure::Panicked("panicked: boom".to_owned()), "billing");
+        let second = given(&history.headers(&raw));
         assert_eq!(restored(&RawRecord::given(&second)).expect("it has failure headers").1.timestamp, None);
     }
 }

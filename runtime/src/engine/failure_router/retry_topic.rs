@@ -28,11 +28,11 @@ struct RetryTask {
 pub(super) fn routes(topics: &'static [(&'static str, Duration)], routes: &[Arc<dyn Route>]) -> Vec<Arc<dyn Route>> {
     let by_topic: Routes = routes.iter().map(|route| (route.schemas().topic, Arc::clone(route))).collect();
     let by_topic = Arc::new(by_topic);
-    let again = topics.iter().map(|(name, delay)| {
+    let retry_routes = topics.iter().map(|(name, delay)| {
         let schemas = TopicSchemas::of(Topic::<Bytes, Bytes>::new(name));
         Arc::new(RetryTask { schemas, delay: *delay, routes: Arc::clone(&by_topic) }) as Arc<dyn Route>
     });
-    again.collect()
+    retry_routes.collect()
 }
 
 impl SimpleTask for RetryTask {}

@@ -31,12 +31,12 @@ pub(crate) struct Owned {
     pub(crate) is_full: bool,
     /// Whether the committed offset's metadata names this instance as the owner.
     pub(crate) is_announced: bool,
-    glance: Option<PartitionProgress>,
+    progress_sample: Option<PartitionProgress>,
 }
 
 impl Owned {
     pub(crate) fn new(partition_state: Arc<PartitionState>, task: JoinHandle<()>, waker: Arc<Notify>) -> Self {
-        let (stored, committed, glance) = (None, None, None);
+        let (stored, committed, progress_sample) = (None, None, None);
         Self {
             partition_state,
             task,
@@ -47,7 +47,7 @@ impl Owned {
             end: -1,
             is_full: false,
             is_announced: false,
-            glance,
+            progress_sample,
         }
     }
 
@@ -60,7 +60,7 @@ impl Owned {
 
     /// Whether the processed offset is below the committed one. A recreated or truncated topic restarts at a lower
     /// offset, and the client auto-commits only higher offsets.
-    fn has_gone_back(&self) -> bool {
+    fn has_moved_backwards(&self) -> bool {
         self.partition_state.next().zip(self.committed).is_some_and(|(next, committed)| next < committed)
     }
 }
@@ -139,9 +139,9 @@ impl Assignment {
     }
 
     /// The offsets that the client would not auto-commit, because higher ones are committed.
-    pub(crate) fn take_gone_back(&mut self) -> TopicPartitionList {
-        let mut gone_back = TopicPartitionList::new();
-        for (topic, partition, owned) in self.iter_mut().filter(|(_, _, owned)| owned.has_gone_back()) {
+    pub(crate) fn take_moved_backwards(&mut self) -> TopicPartitionList {
+        let mut moved_backwards = TopicPartitionList::new();
+        for (topic, partition, owned) in self.iter_mut().filter(|(_, _, owned)| owned.has_moved_backwards()) {
             let (next, committed) = (owned.partition_state.next(), owned.committed.take());
             tracing::warn!(
                 topic,
@@ -150,9 +150,9 @@ impl Assignment {
                 next,
                 "the topic was recreated or truncated: its offsets have moved backwards"
             );
-            add_offset(&mut gone_back, topic, partition, next.unwrap_or_default());
+            add_offset(&mut moved_backwards, topic, partition, next.unwrap_or_default());
         }
-        gone_back
+        moved_backwards
     }
 
     /// The offsets of all partitions that have one, for renewing the commit.
@@ -169,7 +169,7 @@ impl Assignment {
     /// The records whose handlers have been running for at least `limit`.
     pub(crate) fn stuck(&mut self, limit: Duration) -> Vec<Stuck> {
         let owned = self.iter_mut().filter_map(|(topic, partition, owned)| {
-            let (offset, since) = owned.partition_state.stuck_at(&mut owned.glance, limit)?;
+            let (offset, since) = owned.partition_state.stuck_at(&mut owned.progress_sample, limit)?;
             Some(Stuck { topic, partition, offset, since })
         });
         owned.collect()

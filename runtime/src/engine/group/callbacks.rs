@@ -25,18 +25,21 @@ impl ClientContext for Member {
     fn stats(&self, statistics: Statistics) {
         config::note_brokers(&statistics, &self.readiness);
         for (topic, partition, owned) in self.assignment().iter_mut() {
-            let told = statistics.topics.get(topic).and_then(|topic| topic.partitions.get(&partition));
-            let Some(told) = told else { continue };
+            let reported = statistics.topics.get(topic).and_then(|topic| topic.partitions.get(&partition));
+            let Some(reported) = reported else { continue };
             if self.transactions.is_none() {
-                owned.committed = (told.committed_offset >= 0).then_some(told.committed_offset);
+                owned.committed = (reported.committed_offset >= 0).then_some(reported.committed_offset);
             }
-            owned.first = told.lo_offset.max(0);
+            owned.first = reported.lo_offset.max(0);
             // The client learns a partition's end offset from fetches, which stop while the prefetch queue is full.
-            owned.is_full = told.fetchq_cnt > 0 && told.hi_offset == owned.end;
-            owned.end = told.hi_offset;
-            if told.hi_offset >= 0 && !owned.is_full {
-                let lag =
-                    if has_read_all(told) && owned.partition_state.is_idle() { 0 } else { owned.lag(told.hi_offset) };
+            owned.is_full = reported.fetchq_cnt > 0 && reported.hi_offset == owned.end;
+            owned.end = reported.hi_offset;
+            if reported.hi_offset >= 0 && !owned.is_full {
+                let lag = if has_read_all(reported) && owned.partition_state.is_idle() {
+                    0
+                } else {
+                    owned.lag(reported.hi_offset)
+                };
                 self.metrics.set_lag(topic, partition, lag, owned.partition_state.behind());
             }
         }
@@ -45,14 +48,14 @@ impl ClientContext for Member {
 
 /// Whether the client has fetched and delivered everything up to the end offset. Transaction markers have offsets too,
 /// but are never processed.
-fn has_read_all(told: &statistics::Partition) -> bool {
-    told.fetchq_cnt == 0 && told.next_offset >= told.hi_offset
+fn has_read_all(reported: &statistics::Partition) -> bool {
+    reported.fetchq_cnt == 0 && reported.next_offset >= reported.hi_offset
 }
 
 impl ConsumerContext for Member {
     /// Rebalances as the client does by default, but includes the co-partitioned topics that follow the assigned ones.
     fn rebalance(&self, client: &Client, code: RDKafkaRespErr, partitions: &mut TopicPartitionList) {
-        self.beside.add_to(partitions);
+        self.co_partitioning.add_to(partitions);
         let is_cooperative = matches!(client.rebalance_protocol(), RebalanceProtocol::Cooperative);
         if code == RDKafkaRespErr::RD_KAFKA_RESP_ERR__ASSIGN_PARTITIONS {
             let mut positioned = partitions.clone();
@@ -63,7 +66,7 @@ impl ConsumerContext for Member {
             let partitions = if self.transactions.is_some() { &positioned } else { &*partitions };
             let outcome =
                 if is_cooperative { client.incremental_assign(partitions) } else { client.assign(partitions) };
-            self.log_refused("assign", outcome);
+            self.log_assignment_error("assign", outcome);
             return self.post_rebalance(client, &rebalance);
         }
         let rebalance = match code {
@@ -72,18 +75,18 @@ impl ConsumerContext for Member {
         };
         self.pre_rebalance(client, &rebalance);
         let outcome = if is_cooperative { client.incremental_unassign(partitions) } else { client.unassign() };
-        self.log_refused("unassign", outcome);
+        self.log_assignment_error("unassign", outcome);
         self.post_rebalance(client, &rebalance);
     }
 
     fn pre_rebalance(&self, client: &Client, rebalance: &Rebalance<'_>) {
         match rebalance {
-            Rebalance::Assign(list) => self.own(list),
+            Rebalance::Assign(list) => self.start_tasks(list),
             Rebalance::Revoke(list) => {
                 if client.assignment_lost() {
                     self.readiness.waits(Need::Group, format!("rejoining group `{}`", self.group));
                 }
-                self.give_up(client, list);
+                self.revoke(client, list);
             }
             Rebalance::Error(error) => tracing::warn!(group = self.group, "the rebalance failed: {error}"),
         }

@@ -25,11 +25,11 @@ impl CoPartitioning {
                 topics
             })
             .collect();
-        let led = sets.iter().filter_map(|topics| {
+        let by_leader = sets.iter().filter_map(|topics| {
             let (first, others) = topics.split_first()?;
             (!others.is_empty()).then(|| (*first, others.to_vec()))
         });
-        Self(led.collect())
+        Self(by_leader.collect())
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -38,7 +38,7 @@ impl CoPartitioning {
 
     /// Whether a topic follows another.
     pub(super) fn has(&self, topic: &str) -> bool {
-        self.0.values().flatten().any(|beside| *beside == topic)
+        self.0.values().flatten().any(|co_partitioning| *co_partitioning == topic)
     }
 
     /// Adds the partitions that follow those in the list.

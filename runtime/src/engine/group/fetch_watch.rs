@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use rdkafka::consumer::Consumer as _;
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 
-use super::member::{Client, PATIENCE};
+use super::member::{Client, REQUEST_TIMEOUT};
 use crate::service::readiness::Stall;
 
 const INTERVAL: Duration = Duration::from_secs(10);
@@ -48,7 +48,7 @@ impl FetchWatch {
         }
         self.ends.clear();
         if partitions.count() > 0
-            && let Ok(found) = client.offsets_for_times(partitions, PATIENCE)
+            && let Ok(found) = client.offsets_for_times(partitions, REQUEST_TIMEOUT)
         {
             for element in found.elements() {
                 if let Offset::Offset(end) = element.offset() {

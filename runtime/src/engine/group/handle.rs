@@ -7,12 +7,12 @@ use rdkafka::consumer::Consumer as _;
 use rdkafka::error::KafkaError;
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList, TopicPartitionListElem};
 
-use super::member::{Client, PATIENCE};
+use super::member::{Client, REQUEST_TIMEOUT};
 use crate::engine::transactions::GroupOffsets;
 use crate::librdkafka::GroupMetadata;
 
 /// The timeout of a request that is made for an interactive query.
-const ANSWER: Duration = Duration::from_secs(5);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A weak handle to the member's client.
 #[derive(Debug)]
@@ -25,14 +25,14 @@ impl GroupOffsets for GroupHandle {
 
     fn committed(&self, partitions: &[(&'static str, i32)]) -> Option<Vec<Option<i64>>> {
         let client = self.0.upgrade()?;
-        let mut asked = TopicPartitionList::new();
+        let mut request = TopicPartitionList::new();
         for (topic, partition) in partitions {
-            asked.add_partition(topic, *partition);
+            request.add_partition(topic, *partition);
         }
-        let told = client.committed_offsets(asked, PATIENCE).ok()?;
+        let reported = client.committed_offsets(request, REQUEST_TIMEOUT).ok()?;
         // An offset that could not be fetched must not be mistaken for one that was never committed.
-        told.elements().iter().try_for_each(TopicPartitionListElem::error).ok()?;
-        let offset = |(topic, partition): &(&str, i32)| match told.find_partition(topic, *partition)?.offset() {
+        reported.elements().iter().try_for_each(TopicPartitionListElem::error).ok()?;
+        let offset = |(topic, partition): &(&str, i32)| match reported.find_partition(topic, *partition)?.offset() {
             Offset::Offset(offset) => Some(offset),
             _ => None,
         };
@@ -44,7 +44,7 @@ impl GroupHandle {
     /// The partition count of a topic.
     pub(crate) fn partitions(&self, topic: &str) -> Result<i32, KafkaError> {
         let client = self.0.upgrade().ok_or(KafkaError::Canceled)?;
-        let metadata = client.fetch_metadata(Some(topic), ANSWER)?;
+        let metadata = client.fetch_metadata(Some(topic), QUERY_TIMEOUT)?;
         let count = metadata.topics().first().map_or(0, |topic| topic.partitions().len());
         Ok(i32::try_from(count).unwrap_or(i32::MAX))
     }
@@ -55,6 +55,6 @@ impl GroupHandle {
         partitions: &[(&'static str, i32)],
     ) -> Result<Vec<Option<String>>, KafkaError> {
         let client = self.0.upgrade().ok_or(KafkaError::Canceled)?;
-        crate::librdkafka::partitions::notes(&client, partitions, ANSWER)
+        crate::librdkafka::partitions::notes(&client, partitions, QUERY_TIMEOUT)
     }
 }

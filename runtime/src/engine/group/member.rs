@@ -37,18 +37,18 @@ use crate::service::settings::OnGap;
 use crate::service::{Service, ServiceError, Shutdown, ShutdownDeadline};
 
 /// The maximum time that the thread blocks in one poll.
-const POLL: Duration = Duration::from_millis(100);
+const POLL_TIMEOUT: Duration = Duration::from_millis(100);
 /// How often the tasks' offsets are stored in the client, which commits them every second.
 const STORE_INTERVAL: Duration = Duration::from_millis(100);
 /// How often committed offsets are committed again. Brokers expire offsets some days after their last commit (7 by
 /// default), some even while the group is active, and an idle partition has no other commits.
 const RENEW_INTERVAL: Duration = Duration::from_hours(1);
 /// How often end offsets are requested for partitions whose fetching is suspended.
-const ENDS_INTERVAL: Duration = Duration::from_secs(2);
+const END_OFFSETS_INTERVAL: Duration = Duration::from_secs(2);
 /// How long a client may take to close.
-const CLOSING: Duration = Duration::from_secs(10);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The timeout of a request that blocks the polling thread.
-pub(super) const PATIENCE: Duration = Duration::from_secs(1);
+pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The configuration of a group member.
 #[derive(Clone, Debug)]
@@ -95,20 +95,21 @@ pub(crate) async fn run(
     }
     let topics: Vec<&'static str> = names(&routes);
     let mut config = config::consumer_config(service, group);
-    let beside = CoPartitioning::of(&routes);
-    if !beside.is_empty() {
+    let co_partitioning = CoPartitioning::of(&routes);
+    if !co_partitioning.is_empty() {
         config = config::reading_together(config, service);
     }
-    if !beside.is_empty() || routes.iter().any(|route| route.needs_ends()) {
+    if !co_partitioning.is_empty() || routes.iter().any(|route| route.needs_ends()) {
         // Merging partitions, watermarks and the idle timeout all need to know when a partition is at its end.
         config.set("enable.partition.eof", "true");
     }
-    let led: Vec<&'static str> = topics.iter().copied().filter(|topic| !beside.has(topic)).collect();
+    let leading_topics: Vec<&'static str> =
+        topics.iter().copied().filter(|topic| !co_partitioning.has(topic)).collect();
     let (transactions, handle) = (membership.transactions.clone(), Arc::clone(&membership.hooks.handle));
     if transactions.is_some() {
         config.set("enable.auto.commit", "false");
     }
-    let member = Member { beside, ..Member::new(service, membership, routes) };
+    let member = Member { co_partitioning, ..Member::new(service, membership, routes) };
     let client = Arc::new(Client::from_config_and_context(&config, member).map_err(ServiceError::client)?);
     client.context().client.set(Arc::downgrade(&client)).expect("this is the only place that sets it");
     if let Some(transactions) = transactions {
@@ -120,12 +121,12 @@ pub(crate) async fn run(
     start::position(service, &client, start, &sources).await?;
     service.waits_quietly(Need::Group, &format!("joining group `{group}`"));
     service.readiness().started();
-    let (ending, stays) = (service.ending().clone(), config.get("group.instance.id").is_some());
+    let (ending, is_static) = (service.ending().clone(), config.get("group.instance.id").is_some());
     let (ended, end) = oneshot::channel();
     let polling = move || {
-        let outcome = poll_until_ended(&client, &led, &topics, &ending);
+        let outcome = poll_until_shutdown(&client, &leading_topics, &topics, &ending);
         // This thread leaves the group before it reports to the service.
-        if stays {
+        if is_static {
             close(client)
         } else {
             leave(client)
@@ -141,9 +142,9 @@ pub(crate) async fn run(
 fn leave(client: Arc<Client>) {
     let Err(held) = Arc::try_unwrap(client) else { return };
     held.unsubscribe();
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + REQUEST_TIMEOUT;
     while held.assignment().is_ok_and(|owned| owned.count() > 0) && Instant::now() < deadline {
-        held.poll(POLL);
+        held.poll(POLL_TIMEOUT);
     }
     close(held);
 }
@@ -151,53 +152,61 @@ fn leave(client: Arc<Client>) {
 /// Drops the client on another thread, because closing waits for the brokers without a timeout and must not block the
 /// shutdown. A static member keeps its membership.
 fn close(client: Arc<Client>) {
-    let (gone, going) = channel::<()>();
+    let (closed_sender, closed_receiver) = channel::<()>();
     let closing = move || {
         drop(client);
-        drop(gone);
+        drop(closed_sender);
     };
     if thread::Builder::new().name("closing".to_owned()).spawn(closing).is_ok() {
-        going.recv_timeout(CLOSING).ok();
+        closed_receiver.recv_timeout(CLOSE_TIMEOUT).ok();
     }
 }
 
 /// The member subscribes to `leading_topics`; the other `topics` follow their assignment.
-fn poll_until_ended(client: &Client, led: &[&str], topics: &[&str], ending: &Shutdown) -> Result<(), ServiceError> {
+fn poll_until_shutdown(
+    client: &Client,
+    leading_topics: &[&str],
+    topics: &[&str],
+    ending: &Shutdown,
+) -> Result<(), ServiceError> {
     if ending.is_set() {
         return Ok(());
     }
-    client.subscribe(led).map_err(ServiceError::client)?;
+    client.subscribe(leading_topics).map_err(ServiceError::client)?;
     let member = Arc::clone(client.context());
     let (mut stored, mut renewed, mut counted) = (Instant::now(), Instant::now(), Instant::now());
     let mut purge = Purge::new(client.client());
-    let (mut remade, mut fetches) = (RecreationWatch::new(client, topics), FetchWatch::new());
+    let (mut recreation_watch, mut fetches) = (RecreationWatch::new(client, topics), FetchWatch::new());
     while !ending.is_set() {
         // Polling returns no records, because each partition has its own queue.
-        if let Some(Err(error)) = client.poll(POLL) {
-            member.judge(client, &error)?;
+        if let Some(Err(error)) = client.poll(POLL_TIMEOUT) {
+            member.handle_poll_error(client, &error)?;
         }
         if stored.elapsed() >= STORE_INTERVAL {
             stored = Instant::now();
             member.store_progress(client);
             member.announce(client);
             member.report_stuck();
-            remade.take(&member.readiness).into_iter().for_each(|(topic, id, asked)| member.observe(&topic, id, asked));
+            recreation_watch
+                .take(&member.readiness)
+                .into_iter()
+                .for_each(|(topic, id, asked)| member.observe(&topic, id, asked));
         }
-        if counted.elapsed() >= ENDS_INTERVAL {
+        if counted.elapsed() >= END_OFFSETS_INTERVAL {
             counted = Instant::now();
-            member.count_full(client);
+            member.update_suspended_lag(client);
             fetches.check(client);
             // A task finds a gap that no record follows, and repeats a seek that has failed, only when it is woken.
             member.assignment().iter().for_each(|(_, _, owned)| owned.waker.notify_one());
         }
-        purge.request(|| member.committed_of_own());
+        purge.request(|| member.internal_topic_offsets());
         purge.report(&member.metrics, &member.readiness);
         if renewed.elapsed() >= RENEW_INTERVAL {
             renewed = Instant::now();
             member.renew(client);
         }
     }
-    member.give_up_all(client);
+    member.revoke_all(client);
     Ok(())
 }
 
@@ -205,7 +214,7 @@ fn poll_until_ended(client: &Client, led: &[&str], topics: &[&str], ending: &Shu
 ///
 /// The offsets are also stored, because the client commits its stored offsets again on revocation, and an older stored
 /// offset would undo this commit.
-fn commit_last(client: &Client, progress: &TopicPartitionList) -> KafkaResult<()> {
+fn commit_final(client: &Client, progress: &TopicPartitionList) -> KafkaResult<()> {
     client.store_offsets(progress)?;
     client.commit(progress, CommitMode::Sync)
 }
@@ -219,11 +228,11 @@ struct OwnedPartition {
 
 impl PartitionClient for OwnedPartition {
     fn seek(&self, offset: Offset) -> KafkaResult<()> {
-        self.client.upgrade().ok_or(KafkaError::Canceled)?.seek(self.topic, self.partition, offset, PATIENCE)
+        self.client.upgrade().ok_or(KafkaError::Canceled)?.seek(self.topic, self.partition, offset, REQUEST_TIMEOUT)
     }
 
     fn topic_id(&self) -> Option<TopicId> {
-        RecreationWatch::fetch(&*self.client.upgrade()?, &[self.topic], PATIENCE).remove(self.topic)
+        RecreationWatch::fetch(&*self.client.upgrade()?, &[self.topic], REQUEST_TIMEOUT).remove(self.topic)
     }
 }
 
@@ -237,7 +246,7 @@ pub(crate) struct Member {
     on_gap: OnGap,
     pub(super) ending: Shutdown,
     assignment: Mutex<Assignment>,
-    pub(super) beside: CoPartitioning,
+    pub(super) co_partitioning: CoPartitioning,
     own_topics: Vec<&'static str>,
     routes: HashMap<&'static str, (Arc<dyn Route>, Arc<TaskContext>)>,
     /// Keyed by the topics of the routes.
@@ -247,7 +256,7 @@ pub(crate) struct Member {
     clock: runtime::Handle,
     stuck_after: Option<Duration>,
     /// Whether senders of commands must be able to find this instance before it has processed a record.
-    is_called: bool,
+    has_callers: bool,
     pub(super) metrics: Arc<Metrics>,
     pub(super) readiness: Arc<Readiness>,
 }
@@ -283,14 +292,14 @@ impl Member {
             on_gap: service.settings().on_gap(),
             ending: service.ending().clone(),
             assignment: Mutex::default(),
-            beside: CoPartitioning::default(),
+            co_partitioning: CoPartitioning::default(),
             own_topics: membership.own_topics,
             routes: routes.collect(),
             identities,
             handlers: runtime::Handle::current(),
             clock: service.watch().clone(),
             stuck_after: service.settings().stuck_after(),
-            is_called: membership.hooks.has_callers,
+            has_callers: membership.hooks.has_callers,
             metrics: Arc::clone(service.metrics()),
             readiness: Arc::clone(service.readiness()),
         }
@@ -302,12 +311,12 @@ impl Member {
     }
 
     /// Starts the tasks of newly assigned partitions, before they are fetched.
-    pub(super) fn own(&self, list: &TopicPartitionList) {
+    pub(super) fn start_tasks(&self, list: &TopicPartitionList) {
         let Some(client) = self.client.get().and_then(Weak::upgrade) else { return };
         let topics: Vec<&str> = self.routes.keys().copied().collect();
         if list.count() > 0 {
             let asked = crate::record::time::now();
-            RecreationWatch::fetch(&client, &topics, PATIENCE)
+            RecreationWatch::fetch(&client, &topics, REQUEST_TIMEOUT)
                 .into_iter()
                 .for_each(|(topic, id)| self.observe(&topic, id, asked));
         }
@@ -349,12 +358,12 @@ impl Member {
         Arc::new(partition_state)
     }
 
-    pub(super) fn give_up(&self, client: &Client, list: &TopicPartitionList) {
+    pub(super) fn revoke(&self, client: &Client, list: &TopicPartitionList) {
         let removed = self.assignment().remove(list);
         self.release(client, removed);
     }
 
-    fn give_up_all(&self, client: &Client) {
+    fn revoke_all(&self, client: &Client) {
         let removed = self.assignment().remove_all();
         self.release(client, removed);
     }
@@ -374,7 +383,7 @@ impl Member {
         if client.assignment_lost() {
             tracing::warn!(group = self.group, "partitions were lost; uncommitted records will be redelivered");
         } else if progress.count() > 0
-            && let Err(error) = commit_last(client, &progress)
+            && let Err(error) = commit_final(client, &progress)
         {
             self.metrics.commit_failed();
             tracing::warn!(
@@ -391,7 +400,7 @@ impl Member {
         if partitions.is_empty() || client.assignment_lost() {
             return offsets;
         }
-        let ids = RecreationWatch::fetch(client, &self.routes.keys().copied().collect::<Vec<_>>(), PATIENCE);
+        let ids = RecreationWatch::fetch(client, &self.routes.keys().copied().collect::<Vec<_>>(), REQUEST_TIMEOUT);
         for (topic, partition, owned) in partitions {
             ids.get(*topic).into_iter().for_each(|id| owned.partition_state.topic.observe(*id));
             let uncommitted = owned.partition_state.next().filter(|_| self.transactions.is_none());
@@ -408,9 +417,9 @@ impl Member {
         if self.transactions.is_some() {
             return;
         }
-        let (progress, gone_back) = {
+        let (progress, moved_backwards) = {
             let mut assignment = self.assignment();
-            (assignment.take_progress(), assignment.take_gone_back())
+            (assignment.take_progress(), assignment.take_moved_backwards())
         };
         if progress.count() > 0
             && let Err(error) = client.store_offsets(&progress)
@@ -419,11 +428,11 @@ impl Member {
             tracing::debug!(group = self.group, "cannot store offsets: {error}");
         }
         // If it fails, the client's next statistics show the higher offset again.
-        self.commit_in_background(client, &gone_back);
+        self.commit_in_background(client, &moved_backwards);
     }
 
     /// The committed offsets of the topics that no other service reads.
-    fn committed_of_own(&self) -> Vec<(&'static str, i32, i64)> {
+    fn internal_topic_offsets(&self) -> Vec<(&'static str, i32, i64)> {
         let assignment = self.assignment();
         let own = assignment.iter().filter(|(topic, ..)| self.own_topics.contains(topic));
         own.filter_map(|(topic, partition, owned)| Some((topic, partition, owned.partition_state.next()?))).collect()
@@ -452,14 +461,15 @@ impl Member {
 
     /// Commits this instance's offset metadata for assigned partitions that have had no record to commit it with.
     fn announce(&self, client: &Client) {
-        let Some(transactions) = self.transactions.as_ref().filter(|transactions| transactions.has_note()) else {
+        let Some(transactions) = self.transactions.as_ref().filter(|transactions| transactions.has_offset_metadata())
+        else {
             return;
         };
         let unannounced = self.assignment().unannounced();
         if unannounced.count() == 0 {
             return;
         }
-        let committed = match client.committed_offsets(unannounced, PATIENCE) {
+        let committed = match client.committed_offsets(unannounced, REQUEST_TIMEOUT) {
             Ok(committed) => committed,
             Err(error) => {
                 tracing::debug!(group = self.group, "cannot fetch committed offsets: {error}");
@@ -474,7 +484,7 @@ impl Member {
             owned.is_announced = true;
             // A partition without a committed offset has no state. But the first command for an aggregate can arrive at
             // any instance.
-            let first = (self.is_called && owned.partition_state.is_idle()).then_some(owned.first);
+            let first = (self.has_callers && owned.partition_state.is_idle()).then_some(owned.first);
             let found = if let Offset::Offset(end) = found.offset() { Some(end) } else { None };
             // The offset of the assignment is ahead of the group's if it was recovered from a checkpoint.
             if let Some(end) = found.max(owned.committed).or(first) {
@@ -530,12 +540,12 @@ impl Member {
     }
 
     /// Updates the lag of partitions whose fetching is suspended because their prefetch queue is full.
-    fn count_full(&self, client: &Client) {
+    fn update_suspended_lag(&self, client: &Client) {
         let full = self.assignment().full_ends();
         if full.count() == 0 {
             return;
         }
-        let ends = match client.offsets_for_times(full, PATIENCE) {
+        let ends = match client.offsets_for_times(full, REQUEST_TIMEOUT) {
             Ok(ends) => ends,
             Err(error) => {
                 tracing::debug!(group = self.group, "cannot fetch end offsets: {error}");
@@ -550,7 +560,7 @@ impl Member {
     }
 
     /// Handles an error from polling. Errors are transient unless the client has failed fatally.
-    fn judge(&self, client: &Client, error: &KafkaError) -> Result<(), ServiceError> {
+    fn handle_poll_error(&self, client: &Client, error: &KafkaError) -> Result<(), ServiceError> {
         if let Some((_, reason)) = client.client().fatal_error() {
             return Err(ServiceError::Fatal { reason });
         }
@@ -558,7 +568,7 @@ impl Member {
         Ok(())
     }
 
-    pub(super) fn log_refused(&self, what: &str, outcome: KafkaResult<()>) {
+    pub(super) fn log_assignment_error(&self, what: &str, outcome: KafkaResult<()>) {
         if let Err(error) = outcome {
             tracing::warn!(group = self.group, "cannot {what} partitions: {error}");
         }

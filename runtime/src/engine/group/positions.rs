@@ -22,8 +22,8 @@ use crate::service::Shutdown;
 use crate::service::readiness::Need;
 
 /// The timeout of one request, and the pause before the next.
-const PATIENCE: Duration = Duration::from_secs(3);
-const PAUSE: Duration = Duration::from_millis(50);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
+const RETRY_BACKOFF: Duration = Duration::from_millis(50);
 
 /// Sets each partition to its committed offset, or to its beginning. Blocks until the offsets are known or the service
 /// shuts down.
@@ -42,20 +42,20 @@ pub(super) fn fill(client: &Client, partitions: &mut TopicPartitionList, ending:
         if member.readiness.waits(Need::Group, &reason) {
             tracing::warn!(group = member.group, "{reason}");
         }
-        thread::sleep(PAUSE);
+        thread::sleep(RETRY_BACKOFF);
     }
 }
 
 /// If the offset of a single partition fails permanently, the client is left to fetch it again and report the error.
 fn try_to_fill(client: &Client, partitions: &mut TopicPartitionList) -> KafkaResult<()> {
     let mut offsets = Vec::new();
-    for told in client.committed_offsets(partitions.clone(), PATIENCE)?.elements() {
-        match told.error() {
+    for reported in client.committed_offsets(partitions.clone(), REQUEST_TIMEOUT)?.elements() {
+        match reported.error() {
             Err(error) if error.rdkafka_error_code() == Some(RDKafkaErrorCode::UnstableOffsetCommit) => {
                 return Err(error);
             }
-            Err(_) => partitions.set_partition_offset(told.topic(), told.partition(), Offset::Stored)?,
-            Ok(()) => offsets.push(GroupOffset::of(&told)),
+            Err(_) => partitions.set_partition_offset(reported.topic(), reported.partition(), Offset::Stored)?,
+            Ok(()) => offsets.push(GroupOffset::of(&reported)),
         }
     }
     if let Some(checkpointer) = &client.context().checkpointer {

@@ -27,7 +27,7 @@ pub(crate) const LEASE: Duration = Duration::from_millis(2_500);
 pub(super) struct RecreationWatch<'a> {
     topics: &'a [&'a str],
     ids: TopicIds<'a, Member>,
-    asked: Option<Instant>,
+    requested_at: Option<Instant>,
     /// When each request without an answer was sent, by the wall clock.
     unanswered: VecDeque<i64>,
     /// The topics that do not exist at the moment.
@@ -56,7 +56,7 @@ impl<'a> RecreationWatch<'a> {
         Self {
             topics,
             ids: TopicIds::new(client.client()),
-            asked: None,
+            requested_at: None,
             unanswered: VecDeque::new(),
             missing: HashMap::new(),
         }
@@ -65,18 +65,20 @@ impl<'a> RecreationWatch<'a> {
     /// The ids that have arrived since this was last called, each with the time of its request.
     /// The service is unready while a topic is missing. Never waits.
     pub(super) fn take(&mut self, readiness: &Arc<Readiness>) -> Vec<(String, TopicId, i64)> {
-        if self.asked.is_none_or(|asked| asked.elapsed() >= INTERVAL) {
-            self.asked = Some(Instant::now());
+        if self.requested_at.is_none_or(|requested_at| requested_at.elapsed() >= INTERVAL) {
+            self.requested_at = Some(Instant::now());
             self.unanswered.push_back(time::now());
             self.ids.ask(self.topics);
         }
         let mut found = Vec::new();
         let answers =
             from_fn(|| Some((self.ids.answer(Duration::ZERO)?, self.unanswered.pop_front().unwrap_or_default())));
-        for ((topic, id), asked) in answers.flat_map(|(ids, asked)| ids.into_iter().zip(repeat(asked))) {
+        for ((topic, id), requested_at) in
+            answers.flat_map(|(ids, requested_at)| ids.into_iter().zip(repeat(requested_at)))
+        {
             if let Some(id) = id {
                 self.missing.remove(&topic);
-                found.push((topic, id, asked));
+                found.push((topic, id, requested_at));
             } else {
                 let reason = format!("topic `{topic}` was deleted; `topology apply` creates it");
                 self.missing.entry(topic).or_insert_with(|| readiness.stall(reason));
@@ -115,11 +117,11 @@ impl TopicIdentity {
         }
     }
 
-    /// Records the answer to a request that was sent at `asked`. The process may have been paused before it read the
-    /// answer.
-    pub(crate) fn observe_as_of(&self, id: TopicId, asked: i64) {
+    /// Records the answer to a request that was sent at `requested_at`. The process may have been paused before it
+    /// read the answer.
+    pub(crate) fn observe_as_of(&self, id: TopicId, requested_at: i64) {
         self.observe(id);
-        self.checked.fetch_max(asked, Ordering::Relaxed);
+        self.checked.fetch_max(requested_at, Ordering::Relaxed);
     }
 
     /// Whether the topic was recreated, and reading has not moved to the new one yet.

@@ -38,8 +38,8 @@ pub(crate) async fn position(
     let mut backoff = Backoff::startup();
     while !service.ending().is_set() {
         let (client, topics) = (Arc::clone(client), topics.clone());
-        let asked = tokio::task::spawn_blocking(move || commit_ends(&client, &topics)).await;
-        let Err(error) = asked.map_err(ServiceError::client)? else { break };
+        let result = tokio::task::spawn_blocking(move || commit_ends(&client, &topics)).await;
+        let Err(error) = result.map_err(ServiceError::client)? else { break };
         service.waits(Need::Topics, &format!("waiting to commit the group's initial offsets: {error}"));
         service.pause(backoff.pause()).await;
     }

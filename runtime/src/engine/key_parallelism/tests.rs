@@ -26,8 +26,8 @@ struct Watched {
 
 #[derive(Default)]
 struct Log {
-    in_work: BTreeSet<i64>,
-    most: usize,
+    in_flight: BTreeSet<i64>,
+    max_in_flight: usize,
     last: HashMap<Vec<u8>, i64>,
     done: usize,
 }
@@ -47,8 +47,8 @@ impl Task for Watched {
         let key = raw.key.unwrap_or_default().to_vec();
         {
             let mut log = self.log.lock().unwrap();
-            log.in_work.insert(raw.offset);
-            log.most = log.most.max(log.in_work.len());
+            log.in_flight.insert(raw.offset);
+            log.max_in_flight = log.max_in_flight.max(log.in_flight.len());
             let before = log.last.insert(key, raw.offset);
             assert!(before.is_none_or(|before| before < raw.offset), "records of one key come in order");
         }
@@ -57,8 +57,8 @@ impl Task for Watched {
         }
         let mut log = self.log.lock().unwrap();
         let committed = self.partition_state.next().unwrap_or_default();
-        assert!(log.in_work.first().is_none_or(|first| committed <= *first), "no record in flight is committed");
-        log.in_work.remove(&raw.offset);
+        assert!(log.in_flight.first().is_none_or(|first| committed <= *first), "no record in flight is committed");
+        log.in_flight.remove(&raw.offset);
         log.done += 1;
         Ok(())
     }
@@ -76,14 +76,14 @@ async fn keeps_the_order_of_each_key_and_commits_without_gaps() {
         ..TaskContext::plain(context, Metrics::new().consumed("source"))
     };
     let (queue, records) = unbounded_channel();
-    let fan = KeyParallelism::new(
+    let parallelism = KeyParallelism::new(
         Arc::clone(&watched),
         Arc::clone(&partition_state),
         RecordQueue::Given(records, None),
         Arc::new(task_context),
         8,
     );
-    let task = tokio::spawn(fan.run());
+    let task = tokio::spawn(parallelism.run());
     // Offsets have gaps, as with transactions and compaction, and restart once.
     for offset in (0..3000).map(|number| number * 2).chain(0..500) {
         if offset == 0 {
@@ -106,6 +106,6 @@ async fn keeps_the_order_of_each_key_and_commits_without_gaps() {
     partition_state.halt();
     task.await.unwrap();
     assert_eq!(partition_state.next(), Some(500));
-    let most = watched.log.lock().unwrap().most;
-    assert!((2..=5).contains(&most), "{most} at a time");
+    let max_in_flight = watched.log.lock().unwrap().max_in_flight;
+    assert!((2..=5).contains(&max_in_flight), "{max_in_flight} at a time");
 }

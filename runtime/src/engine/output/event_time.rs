@@ -39,13 +39,13 @@ impl Output {
         let Some(time) = moment.milliseconds() else { return stages(self) };
         time::check_own(time)?;
         self.horizon.check(time)?;
-        self.own_time = Some(time);
+        self.extracted_time = Some(time);
         self.at(time, stages)
     }
 
     /// The event time of the current record: the extracted time if the source defines one, otherwise the timestamp.
     pub(crate) fn time_of_record(&self) -> i64 {
-        self.own_time.unwrap_or_else(|| self.time())
+        self.extracted_time.unwrap_or_else(|| self.time())
     }
 
     /// Gives the input record's timestamp to the collected records that have none.

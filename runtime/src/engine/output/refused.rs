@@ -114,7 +114,7 @@ impl Output {
     }
 
     /// Skips or dead-letters a due result that was not written. Returns what to report once the step has succeeded.
-    pub(super) async fn give_up_result(
+    pub(super) async fn discard_result(
         &self,
         (record, error): (&Outgoing<'_>, SendError),
         raw: Option<&RawRecord<'_>>,
@@ -138,7 +138,7 @@ impl Output {
             value: record.value.map(<[u8]>::to_vec),
             headers: headers.map(|(name, value)| (name.to_vec(), value.map(<[u8]>::to_vec))).collect(),
         };
-        let report = task_context.give_up_result(&topic, result, error, acks).await;
+        let report = task_context.discard_result(&topic, result, error, acks).await;
         report.map_err(|error| self.checks.due_failure(error, raw))
     }
 

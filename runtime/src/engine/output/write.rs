@@ -7,10 +7,10 @@ use crate::librdkafka::{Compaction, Header, Outgoing};
 use crate::record::headers::{CALL, COMMAND, EXPECTS, STAMP, VERSION};
 
 /// How far in the future a record's timestamp may be, in milliseconds, for it to join a partial aggregate.
-const MAX_JOINED_LEAD: i64 = 60_000;
+const MAX_COMBINED_SKEW_MS: i64 = 60_000;
 
 /// Headers that describe one specific record, and that its output does not inherit.
-const OWN_HEADERS: [&str; 5] = [CALL, EXPECTS, COMMAND, VERSION, STAMP];
+const UNINHERITED_HEADERS: [&str; 5] = [CALL, EXPECTS, COMMAND, VERSION, STAMP];
 
 impl Output {
     /// Hands the collected records to the producer.
@@ -24,7 +24,7 @@ impl Output {
         if self.records.is_empty() {
             return Ok(());
         }
-        let (mut given_up, mut latest_joined) = (Vec::new(), None);
+        let (mut reports, mut latest_joined) = (Vec::new(), None);
         let (inherited, before) = (raw.map(|raw| self.inherited(raw)).unwrap_or_default(), acks.mark());
         for (number, staged) in self.records.iter().enumerate() {
             let own = staged.headers.iter().map(|(name, value)| (name.as_bytes(), value.as_deref()));
@@ -51,7 +51,7 @@ impl Output {
             // of this one.
             if let Compaction::IsJoined(_) = record.earlier
                 && record.timestamp
-                    > Some(*latest_joined.get_or_insert_with(|| crate::record::time::now() + MAX_JOINED_LEAD))
+                    > Some(*latest_joined.get_or_insert_with(|| crate::record::time::now() + MAX_COMBINED_SKEW_MS))
             {
                 record.earlier = Compaction::Stays;
             }
@@ -69,9 +69,9 @@ impl Output {
             let failure = match (written, number) {
                 (Ok(()), _) => continue,
                 (Err(error), number) if self.checks.is_due(number) => {
-                    match Box::pin(self.give_up_result((&record, error), raw, acks)).await {
+                    match Box::pin(self.discard_result((&record, error), raw, acks)).await {
                         Ok(report) => {
-                            given_up.push(report);
+                            reports.push(report);
                             continue;
                         }
                         Err(failure) => failure,
@@ -80,10 +80,10 @@ impl Output {
                 (Err(error), _) => error.into(),
             };
             // The output of a record is written completely or not at all, where the producer allows that.
-            acks.keep_only(before);
+            acks.roll_back_to(before);
             return Err(failure);
         }
-        self.report_results(given_up);
+        self.report_results(reports);
         Ok(())
     }
 
@@ -92,7 +92,7 @@ impl Output {
         let mut headers = raw.headers();
         // The events of an aggregate carry the id of their command.
         let has_command = self.command.headers.is_some();
-        let is_passed_on = |name: &[u8]| !OWN_HEADERS.iter().any(|own| own.as_bytes() == name);
+        let is_passed_on = |name: &[u8]| !UNINHERITED_HEADERS.iter().any(|own| own.as_bytes() == name);
         headers.retain(|(name, _)| is_passed_on(name) || (has_command && *name == COMMAND.as_bytes()));
         headers
     }

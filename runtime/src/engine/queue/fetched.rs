@@ -26,7 +26,7 @@ const QUERY_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Recreating and refilling a topic interrupts its records for longer than this. An exactly-once service confirms the
 /// topic id after such a silence, which adds one request to the several of a transaction.
-const QUIET: Duration = Duration::from_millis(150);
+const IDLE_THRESHOLD: Duration = Duration::from_millis(150);
 
 /// What a partition needs of its client besides the records. The calls block.
 pub(crate) trait PartitionClient: Send + Sync {
@@ -124,7 +124,8 @@ impl FetchedQueue {
             tracing::warn!(
                 topic,
                 partition,
-                "the group's offset is {start}, behind the state; continuing at offset {offset}, where the state was checkpointed"
+                "the group's offset is {start}, behind the state; continuing at offset {offset}, where the state was \
+                 checkpointed"
             );
             self.restart_at(offset);
             self.pending_seek = Some(Offset::Offset(offset));
@@ -144,8 +145,10 @@ impl FetchedQueue {
             if taken > 0 {
                 // The client continues at its old offset in a recreated topic that is long enough.
                 let Assigned { client, partition_state, gaps, .. } = &self.assigned;
-                let was_quiet = self.recent.is_quiet_for(QUIET) && gaps.task_context.transactions.is_some();
-                partition_state.topic.confirm(if was_quiet { QUIET } else { recreated::LEASE }, || client.topic_id());
+                let was_idle = self.recent.is_idle_for(IDLE_THRESHOLD) && gaps.task_context.transactions.is_some();
+                partition_state
+                    .topic
+                    .confirm(if was_idle { IDLE_THRESHOLD } else { recreated::LEASE }, || client.topic_id());
                 if partition_state.topic.is_outdated() {
                     continue;
                 }
@@ -335,11 +338,11 @@ mod tests {
     use crate::service::settings::OnGap;
     use crate::testing::context;
 
-    const PATIENCE: Duration = Duration::from_mins(1);
+    const TEST_TIMEOUT: Duration = Duration::from_mins(1);
 
     impl PartitionClient for Arc<BaseConsumer> {
         fn seek(&self, offset: Offset) -> KafkaResult<()> {
-            (**self).seek("orders", 0, offset, PATIENCE)
+            (**self).seek("orders", 0, offset, TEST_TIMEOUT)
         }
 
         fn topic_id(&self) -> Option<TopicId> {
@@ -353,14 +356,14 @@ mod tests {
         for time in times {
             producer.send(BaseRecord::<(), str>::to(topic).partition(0).payload("v").timestamp(time)).unwrap();
         }
-        producer.flush(PATIENCE).unwrap();
+        producer.flush(TEST_TIMEOUT).unwrap();
     }
 
-    fn offsets(once: &mut FetchedQueue, count: usize, limit: usize) -> Vec<i64> {
+    fn offsets(queue: &mut FetchedQueue, count: usize, limit: usize) -> Vec<i64> {
         let (mut offsets, began) = (Vec::new(), Instant::now());
         while offsets.len() < count {
-            assert!(began.elapsed() < PATIENCE, "only {offsets:?} have come");
-            offsets.extend(records(&once.take(limit.min(count - offsets.len()))).map(Fetched::offset));
+            assert!(began.elapsed() < TEST_TIMEOUT, "only {offsets:?} have come");
+            offsets.extend(records(&queue.take(limit.min(count - offsets.len()))).map(Fetched::offset));
         }
         offsets
     }
@@ -378,21 +381,21 @@ mod tests {
         let gaps = GapReporter { topic: "orders", partition: 0, on_gap: OnGap::Warn, task_context };
         let (seeking, partition_state) = (Box::new(Arc::clone(&client)), Arc::new(PartitionState::new(0)));
         let assigned = Assigned { client: seeking, partition_state, start: None, is_internal: false, gaps };
-        let mut once = FetchedQueue::new(PartitionQueue::open(&client, "orders", 0).unwrap(), assigned);
+        let mut queue = FetchedQueue::new(PartitionQueue::open(&client, "orders", 0).unwrap(), assigned);
         let mut assigned = TopicPartitionList::new();
         assigned.add_partition_offset("orders", 0, Offset::Beginning).unwrap();
         client.assign(&assigned).unwrap();
         let go_back_to = |offset: i64| PartitionClient::seek(&client, Offset::Offset(offset)).unwrap();
 
-        assert_eq!(offsets(&mut once, 10, 5), Vec::from_iter(0..10));
-        go_back_to(once.latest.unwrap().first);
-        assert_eq!(offsets(&mut once, 10, 2), Vec::from_iter(10..20));
+        assert_eq!(offsets(&mut queue, 10, 5), Vec::from_iter(0..10));
+        go_back_to(queue.latest.unwrap().first);
+        assert_eq!(offsets(&mut queue, 10, 2), Vec::from_iter(10..20));
         go_back_to(0);
-        assert_eq!(offsets(&mut once, 3, 5), [0, 1, 2]);
+        assert_eq!(offsets(&mut queue, 3, 5), [0, 1, 2]);
     }
 
     #[test]
-    fn the_first_record_of_a_topic_that_was_made_anew_is_no_repeat() {
+    fn the_first_record_of_a_recreated_topic_is_not_a_duplicate() {
         let latest = OffsetRange { first: 0, time_of_first: Some(100), last: 4 };
         assert!(latest.has(0, Some(100)) && latest.has(4, Some(104)));
         assert!(!latest.has(0, Some(900)) && !latest.has(5, Some(105)));

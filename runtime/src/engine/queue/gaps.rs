@@ -32,8 +32,8 @@ impl GapReporter {
     pub(super) fn report_recreated(&self, read_up_to: i64) {
         let Self { topic, partition, task_context, .. } = self;
         let what = format!(
-            "`{topic}` was deleted and recreated since the last checkpoint; any records from offset {read_up_to} of the old \
-             {topic}[{partition}] were never read"
+            "`{topic}` was deleted and recreated since the last checkpoint; any records from offset {read_up_to} of \
+             the old {topic}[{partition}] were never read"
         );
         task_context.readiness.note_error(&what);
         tracing::warn!(topic, partition, "{what}");
@@ -44,7 +44,8 @@ impl GapReporter {
         let Self { topic, partition, task_context, .. } = self;
         let (count, last) = (gap.end.abs_diff(gap.start), gap.end - 1);
         let what = format!(
-            "offsets {} to {last} of {topic}[{partition}] were deleted before they were read, by retention or by a request",
+            "offsets {} to {last} of {topic}[{partition}] were deleted before they were read, by retention or by a \
+             request",
             gap.start
         );
         task_context.metrics.lost(count);
@@ -54,13 +55,14 @@ impl GapReporter {
                 topic,
                 partition,
                 lost = count,
-                "{what}; the results lack these records. Raise the topic's `retention`, or set TOPOLOGY_ON_GAP=stop to stop instead"
+                "{what}; the results lack these records. Raise the topic's `retention`, or set TOPOLOGY_ON_GAP=stop \
+                 to stop instead"
             );
             return true;
         }
         let help = format!(
-            "the results would lack these records, and TOPOLOGY_ON_GAP is `stop`. To continue without them, run `topology offsets \
-             reset {} --topic {topic} --partition {partition} --to earliest`",
+            "the results would lack these records, and TOPOLOGY_ON_GAP is `stop`. To continue without them, run \
+             `topology offsets reset {} --topic {topic} --partition {partition} --to earliest`",
             task_context.context.service().name
         );
         task_context.ending.fail(ServiceError::Record { record: what, help });

@@ -57,7 +57,7 @@ impl RecentRecords {
     }
 
     /// Whether no batch was added for this long.
-    pub(super) fn is_quiet_for(&self, time: Duration) -> bool {
+    pub(super) fn is_idle_for(&self, time: Duration) -> bool {
         self.added.is_none_or(|added| added.elapsed() >= time)
     }
 

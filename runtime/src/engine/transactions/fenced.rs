@@ -9,16 +9,16 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::writers::Writers;
-use super::{Committing, PendingCommit, ProcessedOffset, STEP, TICK};
+use super::{CALL_TIMEOUT, Committing, POLL_INTERVAL, PendingCommit, ProcessedOffset};
 use crate::client::producer::acks::AckBatch;
 use crate::engine::worker::RollbackCause;
 use crate::service::ServiceError;
 use crate::service::backoff::Backoff;
 
 /// A fencing within this time of the last recovery may be caused by another process.
-const RIVALRY: Duration = Duration::from_mins(10);
+const DUPLICATE_ID_WINDOW: Duration = Duration::from_mins(10);
 /// How long another process is given to initialize its second client.
-const RIVAL_START: Duration = Duration::from_secs(3);
+const DUPLICATE_INIT_WAIT: Duration = Duration::from_secs(3);
 /// The shortest time between two recoveries.
 const MIN_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -34,7 +34,7 @@ impl Committing {
         if self.writer().is_rejected() || (self.writer().is_fenced() && self.ending.is_set()) {
             return Err(error);
         }
-        if self.has_rival() {
+        if self.has_duplicate_id() {
             let help =
                 "another process uses the same transactional id. Give each process on a host its own TOPOLOGY_INSTANCE";
             return Err(ServiceError::Fatal { reason: format!("{reason}\n  help: {help}") });
@@ -60,26 +60,31 @@ impl Committing {
     }
 
     /// Whether this is a repeated fencing that has also hit the client without an open transaction.
-    fn has_rival(&mut self) -> bool {
-        let is_repeated = self.writers.since.is_some_and(|since| self.writer().now() - since < RIVALRY);
-        let Some(end) = self.open.iter().flat_map(|unit| &unit.ends).next() else { return false };
+    fn has_duplicate_id(&mut self) -> bool {
+        let is_repeated = self.writers.since.is_some_and(|since| self.writer().now() - since < DUPLICATE_ID_WINDOW);
+        let Some(end) = self.open.iter().flat_map(|pending| &pending.ends).next() else { return false };
         if !is_repeated || !self.writer().is_fenced() {
             return false;
         }
         let offsets = [(end.topic, end.partition_state.partition(), end.end)];
-        self.pause(RIVAL_START);
+        self.pause(DUPLICATE_INIT_WAIT);
         let group = loop {
             match self.group.get().and_then(|group| group.metadata()) {
                 Some(group) => break group,
                 None if self.ending.is_set() => return false,
-                None => self.pause(TICK),
+                None => self.pause(POLL_INTERVAL),
             }
         };
         // The coordinator checks the epoch of a client that adds offsets. They are never committed.
         self.writers.next();
         let writer = self.writer();
-        writer.begin().and_then(|()| self.persist(|| writer.send_offsets(&offsets, &self.note, &group, STEP))).ok();
-        self.persist(|| writer.abort(STEP)).ok();
+        writer
+            .begin()
+            .and_then(|()| {
+                self.with_retries(|| writer.send_offsets(&offsets, &self.offset_metadata, &group, CALL_TIMEOUT))
+            })
+            .ok();
+        self.with_retries(|| writer.abort(CALL_TIMEOUT)).ok();
         writer.is_fenced()
     }
 
@@ -97,30 +102,30 @@ impl Committing {
             match self.group.get().and_then(|group| group.committed(&partitions)) {
                 Some(committed) => break partitions.into_iter().zip(committed).collect(),
                 None if self.ending.is_set() => return self.open.drain(..).for_each(PendingCommit::abandon),
-                None => self.pause(TICK),
+                None => self.pause(POLL_INTERVAL),
             }
         };
         // The offsets have to be equal, not merely as high: they go back when a topic is recreated.
-        let moved = ends(attempted, |handled| handled.has_moved);
+        let moved = ends(attempted, |processed| processed.has_moved);
         let matches = moved.iter().filter(|(partition, end)| committed[*partition] == Some(**end)).count();
-        let has_output = attempted.iter().any(|unit| unit.written.len() > 0);
+        let has_output = attempted.iter().any(|pending| pending.written.len() > 0);
         if matches == 0 && !(moved.is_empty() && has_output) {
             return;
         }
-        let mut settling = AckBatch::new(self.producer.shared.client.ack_registry());
-        for unit in self.open.drain(..count) {
+        let mut ack_batch = AckBatch::new(self.producer.shared.client.ack_registry());
+        for pending in self.open.drain(..count) {
             if matches > 0 && matches == moved.len() {
-                settling.settle(unit.receipt, Ok(()));
-            } else if let Some(rollback) = unit.rollback {
+                ack_batch.settle(pending.receipt, Ok(()));
+            } else if let Some(rollback) = pending.rollback {
                 rollback.request(RollbackCause::InDoubt { committed: committed.clone() });
             }
         }
-        self.open.retain(|unit| !unit.is_lost());
+        self.open.retain(|pending| !pending.is_lost());
     }
 }
 
 /// The last offset of each partition, among the ends that `is_wanted` holds for.
-fn ends(units: &[PendingCommit], is_wanted: fn(&ProcessedOffset) -> bool) -> BTreeMap<Partition, i64> {
-    let all = units.iter().flat_map(|unit| &unit.ends).filter(|handled| is_wanted(handled));
-    all.map(|handled| ((handled.topic, handled.partition_state.partition()), handled.end)).collect()
+fn ends(commits: &[PendingCommit], is_wanted: fn(&ProcessedOffset) -> bool) -> BTreeMap<Partition, i64> {
+    let all = commits.iter().flat_map(|pending| &pending.ends).filter(|processed| is_wanted(processed));
+    all.map(|processed| ((processed.topic, processed.partition_state.partition()), processed.end)).collect()
 }

@@ -16,7 +16,7 @@ const BATCH_RECORDS: usize = 128;
 /// The record of the first pending commit that a topic refuses.
 pub(super) struct RefusedOutput {
     /// The index of its input record.
-    place: usize,
+    index: usize,
     key: Option<Vec<u8>>,
     pub(super) error: SendError,
 }
@@ -24,16 +24,16 @@ pub(super) struct RefusedOutput {
 impl Committing {
     /// Writes the first pending commit in small batches, and each record from index `singly_from` on in its own batch.
     pub(super) fn write_first(&self, singly_from: usize) -> Result<(), Aborted> {
-        let unit = &self.open[0];
+        let pending = &self.open[0];
         // A pending commit with origins is small.
-        let singly_from = if unit.origins.is_some() { 0 } else { singly_from };
+        let singly_from = if pending.origins.is_some() { 0 } else { singly_from };
         let in_batch = |first| {
             move |aborted| {
                 if let Aborted::Refused(refusal) = aborted { Aborted::Batch(first, refusal) } else { aborted }
             }
         };
         let (mut first, mut next, mut bytes) = (0, 0, 0);
-        unit.written.each(|place, record| {
+        pending.written.each(|index, record| {
             let is_alone = next >= singly_from;
             if next > first && (is_alone || next - first >= BATCH_RECORDS || bytes + record.bytes() > BATCH_BYTES) {
                 self.flush().map_err(in_batch(first))?;
@@ -48,9 +48,9 @@ impl Committing {
                 let Aborted::Refused(refusal) = aborted else { return aborted };
                 let error = self.producer.error_of(refusal);
                 if let SendError::Refused { .. } = error {
-                    self.producer.shared.client.limits().learn(record, refusal.code, unit.written.len());
+                    self.producer.shared.client.limits().learn(record, refusal.code, pending.written.len());
                 }
-                Aborted::Record(RefusedOutput { place, key: record.key.map(<[u8]>::to_vec), error })
+                Aborted::Record(RefusedOutput { index, key: record.key.map(<[u8]>::to_vec), error })
             })
         })?;
         self.flush().map_err(in_batch(first))
@@ -62,15 +62,16 @@ impl Committing {
     /// then fails when it is processed again, and the records before it are committed.
     pub(super) fn fail_origin(
         &mut self,
-        RefusedOutput { place, key, error }: RefusedOutput,
+        RefusedOutput { index, key, error }: RefusedOutput,
     ) -> Result<(), ServiceError> {
-        let unit = &mut self.open[0];
-        match unit.origins.as_ref().map(|origins| origins.give_up(place, error.clone(), &mut unit.written)) {
+        let pending = &mut self.open[0];
+        match pending.origins.as_ref().map(|origins| origins.apply_on_error(index, error.clone(), &mut pending.written))
+        {
             Some(Err(_)) if matches!(error, SendError::Refused { .. }) => {}
             Some(outcome) => return outcome,
             None => {}
         }
-        let Some(rollback) = &unit.rollback else { return Err(ServiceError::Lost(error)) };
+        let Some(rollback) = &pending.rollback else { return Err(ServiceError::Lost(error)) };
         rollback.request(RollbackCause::Refused { error, key: key.map(|key| DisplayKey(&key).to_string()) });
         Ok(())
     }

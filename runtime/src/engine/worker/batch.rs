@@ -24,8 +24,8 @@ pub(super) struct PendingBatch {
     pub(super) has_moved: Vec<bool>,
     /// The indexes of its records, if a batch handler processed them in one call. Their output cannot be attributed to
     /// one record.
-    pub(super) together: Vec<usize>,
-    pub(super) began: Instant,
+    pub(super) batch_indexes: Vec<usize>,
+    pub(super) started: Instant,
     /// When it began to wait for its acknowledgements.
     pub(super) sent: Instant,
 }
@@ -33,7 +33,7 @@ pub(super) struct PendingBatch {
 impl PendingBatch {
     /// Creates an empty batch for this many inputs.
     pub(super) fn new(records: Arc<Records>, acks: AckTracker, topics: usize) -> Self {
-        let began = Instant::now();
+        let started = Instant::now();
         Self {
             records,
             acks,
@@ -42,9 +42,9 @@ impl PendingBatch {
             counts: vec![0; topics],
             ends: vec![None; topics],
             has_moved: vec![false; topics],
-            together: Vec::new(),
-            began,
-            sent: began,
+            batch_indexes: Vec::new(),
+            started,
+            sent: started,
         }
     }
 

@@ -12,31 +12,31 @@ use crate::engine::raw::RawRecord;
 impl<H: EngineTask> Worker<H> {
     /// Passes up to `count` records per call. If a call fails, its records are processed one at a time, so that one bad
     /// record does not fail the others.
-    pub(super) async fn work_together(&mut self, records: &Arc<Records>, count: usize) -> Result<(), Halted> {
-        let mut index = 0;
-        while index < records.len() {
+    pub(super) async fn process_batches(&mut self, records: &Arc<Records>, count: usize) -> Result<(), Halted> {
+        let mut start = 0;
+        while start < records.len() {
             if self.partition_state().is_halted() {
                 return Err(Halted);
             }
             self.settle().await?;
-            let end = records.len().min(index + count);
-            let (mut places, mut raws) = (Vec::with_capacity(end - index), Vec::with_capacity(end - index));
-            for place in index..end {
-                if let Some(Ok(raw)) = records.get(place) {
-                    places.push(place);
+            let end = records.len().min(start + count);
+            let (mut indexes, mut raws) = (Vec::with_capacity(end - start), Vec::with_capacity(end - start));
+            for index in start..end {
+                if let Some(Ok(raw)) = records.get(index) {
+                    indexes.push(index);
                     raws.push(raw);
                 }
             }
-            index = end;
+            start = end;
             if raws.is_empty() {
                 continue;
             }
             raws.iter().for_each(|raw| self.partition_states[raw.input].take(raw.offset));
-            let mut run = self.run_of(records);
-            raws.iter().for_each(|raw| run.add(raw));
-            run.together.clone_from(&places);
-            run.acks.at(places[0]);
-            if let Err(failure) = self.try_together(&raws, records, &mut run.acks).await? {
+            let mut batch = self.new_batch(records);
+            raws.iter().for_each(|raw| batch.add(raw));
+            batch.batch_indexes.clone_from(&indexes);
+            batch.acks.at(indexes[0]);
+            if let Err(failure) = self.try_batch(&raws, records, &mut batch.acks).await? {
                 if raws.len() > 1 {
                     tracing::info!(
                         topic = self.task.topic(0),
@@ -46,29 +46,31 @@ impl<H: EngineTask> Worker<H> {
                 }
                 // For a single record, the failed call counts as its first attempt.
                 let mut first = Some(failure).filter(|_| raws.len() == 1);
-                run = self.run_of(records);
-                for (place, raw) in places.iter().zip(&raws) {
-                    run.acks.at(*place);
+                batch = self.new_batch(records);
+                for (index, raw) in indexes.iter().zip(&raws) {
+                    batch.acks.at(*index);
                     let outcome = match first.take() {
-                        Some(failure) => Box::pin(self.persist(raw, failure, records.arrived, &mut run.acks)).await,
-                        None => self.handle(raw, records.arrived, &mut run.acks).await,
+                        Some(failure) => {
+                            Box::pin(self.retry_record(raw, failure, records.arrived, &mut batch.acks)).await
+                        }
+                        None => self.handle(raw, records.arrived, &mut batch.acks).await,
                     };
                     if outcome.is_err() {
-                        return self.close(run).await.and(outcome);
+                        return self.close(batch).await.and(outcome);
                     }
-                    run.add(raw);
+                    batch.add(raw);
                 }
             } else {
                 self.succeeded();
             }
-            self.latency.alone(&self.task_context.metrics);
-            self.close(run).await?;
+            self.latency.time_individually(&self.task_context.metrics);
+            self.close(batch).await?;
         }
         self.settle().await
     }
 
     /// Makes one attempt at a batch, after fetching any unknown schemas from the registry.
-    async fn try_together(
+    async fn try_batch(
         &mut self,
         raws: &[RawRecord<'_>],
         records: &Records,

@@ -22,23 +22,23 @@ const TICK: Duration = Duration::from_secs(1);
 #[derive(Debug)]
 pub(super) struct IdleTimer {
     since: Instant,
-    asked: Instant,
+    last_tick: Instant,
     /// The number of consecutive failures to emit due results.
     failures: u32,
 }
 
 impl IdleTimer {
     pub(super) fn new() -> Self {
-        Self { since: Instant::now(), asked: Instant::now(), failures: 0 }
+        Self { since: Instant::now(), last_tick: Instant::now(), failures: 0 }
     }
 
     /// Restarts the idle period, because a record has arrived or may have.
-    pub(super) fn begin_anew(&mut self) {
+    pub(super) fn reset(&mut self) {
         self.since = Instant::now();
     }
 
     pub(super) fn next_tick(&self) -> Instant {
-        self.asked + TICK
+        self.last_tick + TICK
     }
 }
 
@@ -57,22 +57,22 @@ impl<H: EngineTask> Worker<H> {
         let Some(quiet) = &mut self.quiet else { return Ok(()) };
         let is_drained = self.record_queue.is_drained() && self.task_context.readiness.report().reasons.is_empty();
         // A process that was paused has not seen the records that arrived meanwhile.
-        if !is_drained || quiet.asked.elapsed() > 3 * TICK {
-            quiet.begin_anew();
+        if !is_drained || quiet.last_tick.elapsed() > 3 * TICK {
+            quiet.reset();
         }
-        quiet.asked = Instant::now();
-        let (lasts, positions) = (quiet.since.elapsed(), self.record_queue.positions());
+        quiet.last_tick = Instant::now();
+        let (idle_time, positions) = (quiet.since.elapsed(), self.record_queue.positions());
         if !is_drained || positions.iter().all(Option::is_none) {
             return Ok(());
         }
-        self.pass_time(lasts, positions).await
+        self.punctuate_idle(idle_time, positions).await
     }
 
     /// Commits what the task owes its downstream tasks, once it has an offset to commit it with.
     pub(super) async fn commit_without_records(&mut self) -> Result<(), Halted> {
-        let mut run = self.run_of(&Arc::new(Records::none()));
-        run.ends = self.record_queue.positions();
-        if run.ends().next().is_none() { Ok(()) } else { self.send_off(run).await }
+        let mut batch = self.new_batch(&Arc::new(Records::none()));
+        batch.ends = self.record_queue.positions();
+        if batch.ends().next().is_none() { Ok(()) } else { self.submit(batch).await }
     }
 
     /// Whether an input has passed transaction markers, or was rewound to a recreated topic, since its last
@@ -89,20 +89,24 @@ impl<H: EngineTask> Worker<H> {
 
     /// Emits the results that are due after this idle time, and commits them with the offset of each input that has
     /// one.
-    pub(super) async fn pass_time(&mut self, lasts: Duration, positions: Vec<Option<i64>>) -> Result<(), Halted> {
-        let mut run = self.run_of(&Arc::new(Records::none()));
-        run.ends = positions;
-        let is_due = match self.task.punctuate(lasts, &mut self.task_state, &mut run.acks).await {
+    pub(super) async fn punctuate_idle(
+        &mut self,
+        idle_time: Duration,
+        positions: Vec<Option<i64>>,
+    ) -> Result<(), Halted> {
+        let mut batch = self.new_batch(&Arc::new(Records::none()));
+        batch.ends = positions;
+        let is_due = match self.task.punctuate(idle_time, &mut self.task_state, &mut batch.acks).await {
             Ok(is_due) => is_due,
-            Err(failure) => return self.fail_to_pass(&failure),
+            Err(failure) => return self.fail_punctuation(&failure),
         };
         self.quiet.iter_mut().for_each(|quiet| quiet.failures = 0);
         self.task.publish(&mut self.task_state);
-        if is_due { self.send_off(run).await } else { Ok(()) }
+        if is_due { self.submit(batch).await } else { Ok(()) }
     }
 
     /// Handles a failure without an input record to skip: it is retried at each tick, and then stops the service.
-    fn fail_to_pass(&mut self, failure: &Failure) -> Result<(), Halted> {
+    fn fail_punctuation(&mut self, failure: &Failure) -> Result<(), Halted> {
         let Some(quiet) = &mut self.quiet else { return Ok(()) };
         quiet.failures += 1;
         let (tries, partition) = (quiet.failures, self.partition_states[0].partition());

@@ -22,7 +22,7 @@ use crate::service::ServiceError;
 
 impl TaskContext {
     /// Applies `on_error` to a record, which is complete once `acks` is settled. An error must stop the service.
-    pub(super) async fn give_up(
+    pub(super) async fn apply_on_error(
         &self,
         topic: &str,
         raw: &RawRecord<'_>,
@@ -30,53 +30,53 @@ impl TaskContext {
         acks: &mut AckTracker,
     ) -> Result<(), ServiceError> {
         if !failure.is_the_records_fault() {
-            return Err(self.refusal(topic, raw, failure));
+            return Err(self.stop_error(topic, raw, failure));
         }
         if let Some(failure_router) = &self.failure_router
             && !failure_router.is_refused_by(failure)
-            && let Some(place) = failure_router.place(topic, failure)
+            && let Some(destination) = failure_router.destination(topic, failure)
         {
-            return self.set_aside((failure_router, place), topic, raw, (tries, failure), acks).await;
+            return self.route_failure((failure_router, destination), topic, raw, (tries, failure), acks).await;
         }
         if self.on_error.then != Then::Skip {
-            return Err(self.refusal(topic, raw, failure));
+            return Err(self.stop_error(topic, raw, failure));
         }
         self.metrics.skipped();
-        self.tell(topic, raw, &format!("skipped: {failure}"));
+        self.report_failure(topic, raw, &format!("skipped: {failure}"));
         Ok(())
     }
 
-    async fn set_aside(
+    async fn route_failure(
         &self,
-        (failure_router, place): (&FailureRouter, FailedPosition),
+        (failure_router, destination): (&FailureRouter, FailedPosition),
         topic: &str,
         raw: &RawRecord<'_>,
         (tries, failure): (u32, &Failure),
         acks: &mut AckTracker,
     ) -> Result<(), ServiceError> {
-        if let Err(error) = failure_router.put(place, raw, (topic, tries, failure), acks).await {
+        if let Err(error) = failure_router.put(destination, raw, (topic, tries, failure), acks).await {
             // A source accepts any value that compresses well enough.
             let may_omit_value = matches!(error, SendError::Refused { .. }) && self.on_error.then == Then::DeadLetter;
             if !may_omit_value || failure_router.put_oversized(raw, (topic, tries, failure), acks).await.is_err() {
-                return Err(self.refusal(topic, raw, &error.into()));
+                return Err(self.stop_error(topic, raw, &error.into()));
             }
             self.metrics.dead();
-            self.tell(topic, raw, &format!("dead-lettered without its value ({error}): {failure}"));
+            self.report_failure(topic, raw, &format!("dead-lettered without its value ({error}): {failure}"));
             return Ok(());
         }
-        if place == FailedPosition::DeadLetters {
+        if destination == FailedPosition::DeadLetters {
             self.metrics.dead();
-            self.tell(topic, raw, &format!("dead-lettered after attempt {tries}: {failure}"));
+            self.report_failure(topic, raw, &format!("dead-lettered after attempt {tries}: {failure}"));
         } else {
             self.metrics.postponed();
-            self.tell(topic, raw, &format!("sent to a retry topic after attempt {tries}: {failure}"));
+            self.report_failure(topic, raw, &format!("sent to a retry topic after attempt {tries}: {failure}"));
         }
         Ok(())
     }
 
     /// Skips or dead-letters a due result that `topic` has refused. Returns the text for
     /// [`report_result`](Self::report_result).
-    pub(crate) async fn give_up_result(
+    pub(crate) async fn discard_result(
         &self,
         topic: &str,
         mut result: crate::record::owned::OwnedRecord,
@@ -113,7 +113,7 @@ impl TaskContext {
     }
 
     /// The error that stops the service at a record. The record is delivered again after a restart.
-    fn refusal(&self, topic: &str, raw: &RawRecord<'_>, failure: &Failure) -> ServiceError {
+    fn stop_error(&self, topic: &str, raw: &RawRecord<'_>, failure: &Failure) -> ServiceError {
         let RawRecord { partition, offset, .. } = raw;
         let help = match failure {
             Failure::Timer { .. } => {
@@ -121,16 +121,16 @@ impl TaskContext {
                     .to_owned()
             }
             Failure::Due { cause, .. } if matches!(**cause, Failure::Undelivered(_)) => {
-                "raise the limit of that topic or fix the stage, and restart: nothing was committed, and the result is due \
-                 again. With `on_error: { then: dead_letter }`, a result that a sink refuses is dead-lettered"
+                "raise the limit of that topic or fix the stage, and restart: nothing was committed, and the result \
+                 is due again. With `on_error: { then: dead_letter }`, a result that a sink refuses is dead-lettered"
                     .to_owned()
             }
             Failure::Due { .. } => {
                 "fix the stage and restart: nothing was committed, and the result is due again".to_owned()
             }
             _ if crate::record::partial_aggregate::is_subtotal(topic, raw.value) => format!(
-                "fix the cause and restart: nothing was committed. This record is a partial aggregate of one or \
-                 more source records, and `topology offsets skip {} {topic}:{partition}:{offset}` would drop all of them",
+                "fix the cause and restart: nothing was committed. This record is a partial aggregate of one or more \
+                 source records, and `topology offsets skip {} {topic}:{partition}:{offset}` would drop all of them",
                 self.context.service().name
             ),
             _ if !raw.is_in_order() => format!(
@@ -151,7 +151,7 @@ impl TaskContext {
     }
 
     /// Reports a record's failure in the log and as the service's last error.
-    pub(super) fn tell(&self, topic: &str, raw: &RawRecord<'_>, what: &str) {
+    pub(super) fn report_failure(&self, topic: &str, raw: &RawRecord<'_>, what: &str) {
         tracing::warn!(topic, partition = raw.partition, offset = raw.offset, "{what}");
         self.readiness.note_error(format!("{topic}[{}] offset {}: {what}", raw.partition, raw.offset));
     }
@@ -177,29 +177,29 @@ impl Origins {
     /// # Errors
     ///
     /// Fails if the service must stop.
-    pub(crate) fn give_up(
+    pub(crate) fn apply_on_error(
         &self,
-        place: usize,
+        index: usize,
         refused: SendError,
         outputs: &mut RecordBuffer,
     ) -> Result<(), ServiceError> {
-        let Some(Ok(raw)) = self.records.get(place) else { return Err(ServiceError::Lost(refused)) };
+        let Some(Ok(raw)) = self.records.get(index) else { return Err(ServiceError::Lost(refused)) };
         let (failure, mut acks) = (Failure::from(refused), AckTracker::new(&Arc::new(Notify::new())));
         // This thread is the one that would answer a probe.
         let task_context = TaskContext {
             failure_router: self.task_context.failure_router.clone().map(FailureRouter::without_probes),
             ..TaskContext::clone(&self.task_context)
         };
-        acks.at(place);
+        acks.at(index);
         // A transactional write only buffers the record, so the future is ready immediately.
-        match pin!(task_context.give_up(self.topics[raw.input], &raw, (1, &failure), &mut acks))
+        match pin!(task_context.apply_on_error(self.topics[raw.input], &raw, (1, &failure), &mut acks))
             .poll(&mut task::Context::from_waker(Waker::noop()))
         {
             Poll::Ready(outcome) => outcome?,
             Poll::Pending => unreachable!("a transactional write only buffers the record"),
         }
         task_context.metrics.failed();
-        outputs.replace(place, &acks.take_kept());
+        outputs.replace(index, &acks.take_kept());
         Ok(())
     }
 }

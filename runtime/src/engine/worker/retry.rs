@@ -19,13 +19,13 @@ use crate::service::backoff::Backoff;
 /// How long after a record's arrival an unknown schema id is still requested. A schema reaches a registry's followers
 /// after its leader, so a follower may not have it yet. The time runs concurrently for records that arrived together,
 /// so the waits for invalid ids do not add up.
-const PATIENCE: Duration = Duration::from_secs(5);
+const UNKNOWN_SCHEMA_TIMEOUT: Duration = Duration::from_secs(5);
 /// The pause between those requests.
-const SOON: Duration = Duration::from_millis(250);
+const SCHEMA_RETRY_BACKOFF: Duration = Duration::from_millis(250);
 
 impl<H: EngineTask> Worker<H> {
     /// Retries a record until it succeeds or `on_error` applies. `failure` is the result of its first attempt.
-    pub(super) async fn persist(
+    pub(super) async fn retry_record(
         &mut self,
         raw: &RawRecord<'_>,
         mut failure: Failure,
@@ -45,14 +45,14 @@ impl<H: EngineTask> Worker<H> {
                 self.topics[raw.input].metrics.failed();
                 if was_last || !failure.is_retryable() || tries > retries {
                     if was_last || !self.trips_breaker(raw, &failure) {
-                        return self.give_up(raw, &failure, tries, acks).await;
+                        return self.apply_on_error(raw, &failure, tries, acks).await;
                     }
                     was_last = self.turn().await?;
                     self.outage.take_if(|_| !was_last);
                 } else {
                     let pause = backoff.pause();
                     self.topics[raw.input].metrics.retried();
-                    self.task_context.tell(
+                    self.task_context.report_failure(
                         self.task.topic(raw.input),
                         raw,
                         &format!("try {tries} failed, next in {pause:?}: {failure}"),
@@ -61,7 +61,7 @@ impl<H: EngineTask> Worker<H> {
                 }
             }
             tries += 1;
-            self.latency.alone(&self.task_context.metrics);
+            self.latency.time_individually(&self.task_context.metrics);
             match self.try_once(raw, tries, acks).await {
                 Ok(()) => {
                     self.succeeded();
@@ -84,9 +84,9 @@ impl<H: EngineTask> Worker<H> {
         {
             return false;
         }
-        let reason = "all records fail: the circuit breaker is open, and the service tries one record at intervals until one \
-                      succeeds. `last_error` has the cause";
-        self.task_context.tell(topic, raw, &format!("held back by the circuit breaker: {failure}"));
+        let reason = "all records fail: the circuit breaker is open, and the service tries one record at intervals \
+                      until one succeeds. `last_error` has the cause";
+        self.task_context.report_failure(topic, raw, &format!("held back by the circuit breaker: {failure}"));
         self.outage = Some(self.task_context.readiness.stall(reason.to_owned()));
         true
     }
@@ -108,20 +108,21 @@ impl<H: EngineTask> Worker<H> {
         }
     }
 
-    async fn give_up(
+    async fn apply_on_error(
         &mut self,
         raw: &RawRecord<'_>,
         failure: &Failure,
         tries: u32,
         acks: &mut AckTracker,
     ) -> Result<(), Halted> {
-        let given_up = self.topics[raw.input].give_up(self.task.topic(raw.input), raw, (tries, failure), acks).await;
-        if let Err(error) = given_up {
+        let applied =
+            self.topics[raw.input].apply_on_error(self.task.topic(raw.input), raw, (tries, failure), acks).await;
+        if let Err(error) = applied {
             self.task_context.ending.fail(error);
             return Err(Halted);
         }
         self.task.reply_failure(raw, failure, acks);
-        self.has_given_up = true;
+        self.has_skipped_record = true;
         Ok(())
     }
 
@@ -136,7 +137,9 @@ impl<H: EngineTask> Worker<H> {
                     schemas.learn(id, reading);
                     return Ok(());
                 }
-                Err(RegistryError::NotFound { .. }) if arrived.elapsed() < PATIENCE => self.pause(SOON).await?,
+                Err(RegistryError::NotFound { .. }) if arrived.elapsed() < UNKNOWN_SCHEMA_TIMEOUT => {
+                    self.pause(SCHEMA_RETRY_BACKOFF).await?
+                }
                 Err(RegistryError::NotFound { .. }) => {
                     schemas.learn(id, Reading::unregistered());
                     return Ok(());
@@ -152,7 +155,7 @@ impl<H: EngineTask> Worker<H> {
     }
 
     /// Waits until a record of a retry topic is due.
-    pub(super) async fn await_its_time(&mut self, raw: &RawRecord<'_>) -> Result<(), Halted> {
+    pub(super) async fn wait_until_due(&mut self, raw: &RawRecord<'_>) -> Result<(), Halted> {
         let written =
             Duration::from_millis(raw.timestamp.and_then(|time| u64::try_from(time).ok()).unwrap_or_default());
         let due = UNIX_EPOCH + written + self.task_context.delay;

@@ -99,7 +99,7 @@ impl<H: EngineTask> Worker<H> {
             let from = partition_state
                 .next()
                 .map_or_else(|| "the committed offset".to_owned(), |next| format!("offset {next}"));
-            let to = self.in_flight.front().and_then(|run| run.ends[input]);
+            let to = self.in_flight.front().and_then(|batch| batch.ends[input]);
             let to = to.map(|end| format!(" up to offset {}", end - 1)).unwrap_or_default();
             format!("{}[{}] from {from}{to}", self.task.topic(input), partition_state.partition())
         };
@@ -107,7 +107,8 @@ impl<H: EngineTask> Worker<H> {
         let key = key.map(|key| format!(" with key {key}")).unwrap_or_default();
         ServiceError::Record {
             record: format!("the records at {} cause a write{key} that fails: {error}", ranges.join(" and ")),
-            help: "compare the configuration and the partitions of that topic with the manifest (`topology plan`), and restart: none of these records was committed"
+            help: "compare the configuration and the partitions of that topic with the manifest (`topology plan`), \
+                   and restart: none of these records was committed"
                 .to_owned(),
         }
     }

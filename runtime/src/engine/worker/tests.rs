@@ -22,7 +22,7 @@ use crate::service::metrics::Metrics;
 use crate::service::settings::RegistrySettings;
 
 /// The scripted result of one attempt.
-enum Answer {
+enum Attempt {
     /// The attempt succeeds, and sends a record that the test acknowledges manually.
     Sends,
     Fails(Failure),
@@ -31,12 +31,12 @@ enum Answer {
 /// A task that returns scripted results and then succeeds, and that records its attempts.
 struct Script {
     schemas: TopicSchemas,
-    answers: Mutex<VecDeque<Answer>>,
-    asked: Mutex<Vec<(i64, u32)>>,
+    results: Mutex<VecDeque<Attempt>>,
+    attempts: Mutex<Vec<(i64, u32)>>,
     ack_registry: Arc<AckRegistry>,
     receipts: Mutex<Vec<usize>>,
     /// The maximum number of records in one call.
-    together: usize,
+    batch_size: usize,
 }
 
 impl SimpleTask for Script {}
@@ -51,7 +51,7 @@ impl Task for Script {
     }
 
     fn batch_size(&self) -> usize {
-        self.together
+        self.batch_size
     }
 
     async fn process(
@@ -61,10 +61,10 @@ impl Task for Script {
         (): &mut (),
         acks: &mut AckTracker,
     ) -> Result<(), Failure> {
-        self.asked.lock().unwrap().push((raw.offset, context.attempt()));
-        match self.answers.lock().unwrap().pop_front() {
-            Some(Answer::Fails(failure)) => Err(failure),
-            Some(Answer::Sends) => {
+        self.attempts.lock().unwrap().push((raw.offset, context.attempt()));
+        match self.results.lock().unwrap().pop_front() {
+            Some(Attempt::Fails(failure)) => Err(failure),
+            Some(Attempt::Sends) => {
                 self.receipts.lock().unwrap().push(acks.count(&self.ack_registry));
                 Ok(())
             }
@@ -84,43 +84,43 @@ struct Fixture {
 
 impl Fixture {
     /// A worker with these answers and two retries of a millisecond.
-    fn new(then: Then, answers: Vec<Answer>) -> Self {
-        Self::with_backoff(then, Duration::from_millis(1), answers)
+    fn new(then: Then, results: Vec<Attempt>) -> Self {
+        Self::with_backoff(then, Duration::from_millis(1), results)
     }
 
-    fn with_backoff(then: Then, backoff: Duration, answers: Vec<Answer>) -> Self {
-        Self::with_registry(then, backoff, answers, Registry::new(None))
+    fn with_backoff(then: Then, backoff: Duration, results: Vec<Attempt>) -> Self {
+        Self::with_registry(then, backoff, results, Registry::new(None))
     }
 
-    fn with_registry(then: Then, backoff: Duration, answers: Vec<Answer>, registry: Registry) -> Self {
-        Self::with_tools(1, answers, |task_context| {
+    fn with_registry(then: Then, backoff: Duration, results: Vec<Attempt>, registry: Registry) -> Self {
+        Self::with_context(1, results, |task_context| {
             task_context.on_error = OnError { retries: 2, backoff_min: backoff, backoff_max: backoff, then };
             task_context.registry = registry;
         })
     }
 
     /// A worker that delays each record by this long after its timestamp.
-    fn delayed(delay: Duration, answers: Vec<Answer>) -> Self {
-        Self::with_tools(1, answers, |task_context| task_context.delay = delay)
+    fn delayed(delay: Duration, results: Vec<Attempt>) -> Self {
+        Self::with_context(1, results, |task_context| task_context.delay = delay)
     }
 
     /// A worker with batches of up to four records, and two retries of a millisecond.
-    fn batched(answers: Vec<Answer>) -> Self {
+    fn batched(results: Vec<Attempt>) -> Self {
         let backoff = Duration::from_millis(1);
-        Self::with_tools(4, answers, |task_context| {
+        Self::with_context(4, results, |task_context| {
             task_context.on_error =
                 OnError { retries: 2, backoff_min: backoff, backoff_max: backoff, then: Then::Skip };
         })
     }
 
-    fn with_tools(together: usize, answers: Vec<Answer>, set: impl FnOnce(&mut TaskContext)) -> Self {
+    fn with_context(batch_size: usize, results: Vec<Attempt>, set: impl FnOnce(&mut TaskContext)) -> Self {
         let script = Arc::new(Script {
             schemas: TopicSchemas::of(Topic::<Nothing, Bytes>::new("source")),
-            answers: Mutex::new(answers.into()),
-            asked: Mutex::default(),
+            results: Mutex::new(results.into()),
+            attempts: Mutex::default(),
             ack_registry: Arc::default(),
             receipts: Mutex::default(),
-            together,
+            batch_size,
         });
         let ending = Shutdown::new();
         let metrics = Metrics::new();
@@ -141,8 +141,8 @@ impl Fixture {
     }
 
     /// Waits until this many attempts were made.
-    async fn asked(&self, tries: usize) {
-        while self.script.asked.lock().unwrap().len() < tries {
+    async fn attempts(&self, tries: usize) {
+        while self.script.attempts.lock().unwrap().len() < tries {
             tokio::task::yield_now().await;
         }
     }
@@ -156,21 +156,21 @@ impl Fixture {
     async fn finish(self) -> (Option<i64>, Vec<(i64, u32)>) {
         drop(self.queue);
         self.task.await.unwrap();
-        let asked = std::mem::take(&mut *self.script.asked.lock().unwrap());
-        (self.partition_state.next(), asked)
+        let attempts = std::mem::take(&mut *self.script.attempts.lock().unwrap());
+        (self.partition_state.next(), attempts)
     }
 }
 
-fn retry() -> Answer {
-    Answer::Fails(Failure::Handler(HandlerError::retry("busy")))
+fn retry() -> Attempt {
+    Attempt::Fails(Failure::Handler(HandlerError::retry("busy")))
 }
 
-fn reject() -> Answer {
-    Answer::Fails(Failure::Handler(HandlerError::reject("wrong")))
+fn reject() -> Attempt {
+    Attempt::Fails(Failure::Handler(HandlerError::reject("wrong")))
 }
 
 #[tokio::test]
-async fn moves_the_offset_behind_each_record() {
+async fn advances_the_offset_past_each_record() {
     let fixture = Fixture::new(Then::Stop, vec![]);
     fixture.send(5);
     fixture.send(8);
@@ -180,7 +180,7 @@ async fn moves_the_offset_behind_each_record() {
 #[tokio::test]
 async fn tries_again_and_counts_the_tries() {
     let fixture =
-        Fixture::new(Then::Stop, vec![retry(), Answer::Fails(Failure::Panicked("panicked: boom".to_owned()))]);
+        Fixture::new(Then::Stop, vec![retry(), Attempt::Fails(Failure::Panicked("panicked: boom".to_owned()))]);
     fixture.send(0);
     assert_eq!(fixture.finish().await, (Some(1), vec![(0, 1), (0, 2), (0, 3)]));
 }
@@ -224,18 +224,18 @@ async fn skips_a_rejected_record_at_once() {
 async fn leaves_a_record_that_waits_for_its_retry_when_halted() {
     let fixture = Fixture::with_backoff(Then::Skip, Duration::from_hours(1), vec![retry()]);
     fixture.send(0);
-    fixture.asked(1).await;
+    fixture.attempts(1).await;
     fixture.partition_state.halt();
     assert_eq!(fixture.finish().await, (None, vec![(0, 1)]));
 }
 
 #[tokio::test]
 async fn moves_the_offset_only_over_acknowledged_records_at_the_front() {
-    let fixture = Fixture::new(Then::Stop, vec![Answer::Sends, Answer::Sends]);
+    let fixture = Fixture::new(Then::Stop, vec![Attempt::Sends, Attempt::Sends]);
     for offset in 0..3 {
         fixture.send(offset);
         // Each record forms its own batch.
-        fixture.asked(usize::try_from(offset).unwrap() + 1).await;
+        fixture.attempts(usize::try_from(offset).unwrap() + 1).await;
     }
     fixture.settle(1, Ok(()));
     tokio::task::yield_now().await;
@@ -246,9 +246,9 @@ async fn moves_the_offset_only_over_acknowledged_records_at_the_front() {
 
 #[tokio::test]
 async fn waits_for_outstanding_acknowledgements_when_halted() {
-    let fixture = Fixture::new(Then::Stop, vec![Answer::Sends]);
+    let fixture = Fixture::new(Then::Stop, vec![Attempt::Sends]);
     fixture.send(0);
-    fixture.asked(1).await;
+    fixture.attempts(1).await;
     fixture.partition_state.halt();
     tokio::task::yield_now().await;
     fixture.settle(0, Ok(()));
@@ -256,11 +256,11 @@ async fn waits_for_outstanding_acknowledgements_when_halted() {
 }
 
 #[tokio::test]
-async fn commits_nothing_behind_an_output_that_was_not_written_when_halted() {
-    let fixture = Fixture::new(Then::Stop, vec![Answer::Sends, Answer::Sends]);
+async fn commits_nothing_after_a_failed_output_when_halted() {
+    let fixture = Fixture::new(Then::Stop, vec![Attempt::Sends, Attempt::Sends]);
     fixture.send(4);
     fixture.send(5);
-    fixture.asked(2).await;
+    fixture.attempts(2).await;
     fixture.partition_state.halt();
     tokio::task::yield_now().await;
     fixture.settle(0, Ok(()));
@@ -270,17 +270,17 @@ async fn commits_nothing_behind_an_output_that_was_not_written_when_halted() {
 
 #[tokio::test]
 async fn sends_the_outputs_again_when_one_was_not_acknowledged() {
-    let fixture = Fixture::new(Then::Stop, vec![Answer::Sends]);
+    let fixture = Fixture::new(Then::Stop, vec![Attempt::Sends]);
     fixture.send(0);
     fixture.send(1);
-    fixture.asked(2).await;
+    fixture.attempts(2).await;
     fixture.settle(0, Err(timed_out()));
-    fixture.asked(3).await;
+    fixture.attempts(3).await;
     let metrics = fixture.metrics.text();
     assert!(metrics.contains("topology_records_failed_total{topic=\"source\"} 1\n"), "{metrics}");
-    let (next, mut asked) = fixture.finish().await;
-    asked.sort_unstable();
-    assert_eq!((next, asked), (Some(2), vec![(0, 1), (0, 2), (1, 1)]));
+    let (next, mut attempts) = fixture.finish().await;
+    attempts.sort_unstable();
+    assert_eq!((next, attempts), (Some(2), vec![(0, 1), (0, 2), (1, 1)]));
 }
 
 fn timed_out() -> SendError {
@@ -289,12 +289,12 @@ fn timed_out() -> SendError {
 
 #[tokio::test]
 async fn commits_what_is_done_while_the_next_record_waits_for_its_time() {
-    let fixture = Fixture::delayed(Duration::from_hours(1), vec![Answer::Sends]);
+    let fixture = Fixture::delayed(Duration::from_hours(1), vec![Attempt::Sends]);
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis();
     for (offset, timestamp) in [(0, 1), (1, i64::try_from(now).unwrap())] {
         fixture.queue.send(OwnedRecord { offset, timestamp: Some(timestamp), ..OwnedRecord::default() }).unwrap();
     }
-    fixture.asked(1).await;
+    fixture.attempts(1).await;
     fixture.settle(0, Ok(()));
     while fixture.partition_state.next().is_none() {
         tokio::task::yield_now().await;
@@ -312,10 +312,10 @@ async fn never_skips_a_record_for_what_the_cluster_did() {
         SendError::UndeclaredTopic { topic },
     ];
     for error in errors {
-        let by_the_client = || Answer::Fails(Failure::Undelivered(error.clone()));
-        let by_a_handler = || Answer::Fails(Failure::Handler(HandlerError::reject(error.clone())));
-        for answers in [vec![by_the_client(), by_the_client(), by_the_client()], vec![by_a_handler()]] {
-            let fixture = Fixture::new(Then::Skip, answers);
+        let by_the_client = || Attempt::Fails(Failure::Undelivered(error.clone()));
+        let by_a_handler = || Attempt::Fails(Failure::Handler(HandlerError::reject(error.clone())));
+        for results in [vec![by_the_client(), by_the_client(), by_the_client()], vec![by_a_handler()]] {
+            let fixture = Fixture::new(Then::Skip, results);
             fixture.send(0);
             let ending = fixture.ending.clone();
             assert_eq!(fixture.finish().await.0, None, "{error}");
@@ -326,18 +326,18 @@ async fn never_skips_a_record_for_what_the_cluster_did() {
 
 #[tokio::test]
 async fn skips_a_record_whose_output_is_refused() {
-    let fixture = Fixture::new(Then::Skip, vec![Answer::Sends]);
+    let fixture = Fixture::new(Then::Skip, vec![Attempt::Sends]);
     fixture.send(0);
-    fixture.asked(1).await;
+    fixture.attempts(1).await;
     fixture.settle(0, Err(SendError::Refused { topic: "sink".to_owned(), reason: String::new() }));
     assert_eq!(fixture.finish().await.0, Some(1));
 }
 
 /// A registry follower that catches up with its leader only `after` this time.
 async fn follower(after: Duration) -> Registry {
-    let began = Instant::now();
+    let started = Instant::now();
     let answer = move || async move {
-        if began.elapsed() < after {
+        if started.elapsed() < after {
             return (axum::http::StatusCode::NOT_FOUND, r#"{"error_code":40403,"message":"Schema not found"}"#);
         }
         (axum::http::StatusCode::OK, r#"{"schema":"{\"type\":\"record\",\"name\":\"R\",\"fields\":[]}"}"#)
@@ -352,11 +352,11 @@ async fn follower(after: Duration) -> Registry {
 async fn waits_for_a_schema_that_the_registrys_follower_does_not_have_yet() {
     const CONTRACTS: &[Contract] = &[Contract::avro("R", r#"{"type":"record","name":"R","fields":[]}"#)];
     let schemas = Arc::new(SideSchemas::new("source-value".to_owned(), CONTRACTS, &[]));
-    let unknown = Answer::Fails(Failure::UnknownSchema { schemas: Arc::clone(&schemas), id: 7 });
+    let unknown = Attempt::Fails(Failure::UnknownSchema { schemas: Arc::clone(&schemas), id: 7 });
     let registry = follower(Duration::from_secs(2)).await;
     let fixture = Fixture::with_registry(Then::Skip, Duration::from_millis(1), vec![unknown], registry);
     fixture.send(0);
-    while fixture.script.asked.lock().unwrap().len() < 2 {
+    while fixture.script.attempts.lock().unwrap().len() < 2 {
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
     assert_eq!(fixture.finish().await, (Some(1), vec![(0, 1), (0, 1)]));
@@ -369,8 +369,9 @@ async fn is_unready_while_it_waits_for_the_registry() {
     let schemas = Arc::new(SideSchemas::new("source-value".to_owned(), CONTRACTS, &[]));
     let readiness = Arc::new(Readiness::new());
     readiness.started();
-    let unknown = Answer::Fails(Failure::UnknownSchema { schemas, id: 7 });
-    let fixture = Fixture::with_tools(1, vec![unknown], |task_context| task_context.readiness = Arc::clone(&readiness));
+    let unknown = Attempt::Fails(Failure::UnknownSchema { schemas, id: 7 });
+    let fixture =
+        Fixture::with_context(1, vec![unknown], |task_context| task_context.readiness = Arc::clone(&readiness));
     fixture.send(0);
     while readiness.report().last_error.is_none() {
         tokio::task::yield_now().await;
