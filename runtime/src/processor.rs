@@ -1,7 +1,7 @@
-//! A service that turns records into other records.
+//! A service that transforms records into other records.
 //!
-//! Many records of a partition are on their way at once: a record's outputs are handed to the producer in order, and
-//! its offset counts only after every output was acknowledged. A crash in between repeats outputs; it loses none.
+//! Many records of a partition are in flight at once. A record's outputs are passed to the producer in order, and its
+//! offset is committed only after every output was acknowledged. A crash in between duplicates outputs, but loses none.
 
 #[cfg(feature = "streams")]
 pub(crate) mod stateful;
@@ -9,7 +9,7 @@ pub(crate) mod stateful;
 #[cfg(feature = "streams")]
 use stateful as variant;
 
-/// What a processor is without the feature `streams`: an application of the engine, and nothing else.
+/// Without the feature `streams`, a processor is a plain application of the engine.
 #[cfg(not(feature = "streams"))]
 mod variant {
     use std::sync::Arc;
@@ -47,11 +47,11 @@ pub use crate::engine::output::Output;
 /// The function of one source: reads a message, writes any number of records.
 type Flow<K, V> = fn(&Message<<K as Format>::Value, <V as Format>::Value>, &mut Output) -> Result<(), HandlerError>;
 
-/// The function of one source that looks at keys and values only.
+/// The function of one source that only borrows keys and values.
 type BorrowingFlow<K, V> =
     fn(&<K as Format>::Borrowed, &<V as Format>::Borrowed, &mut Output) -> Result<(), HandlerError>;
 
-/// Consumes topics as a member of a group and produces what its flow functions make of each record.
+/// Consumes topics as a member of a group, and produces the records that its flow functions emit.
 ///
 /// At least once; outputs keep their inputs' order per partition, timestamps and headers.
 pub struct Processor {
@@ -60,7 +60,7 @@ pub struct Processor {
 }
 
 impl Processor {
-    /// Begins a processor of the group `group`.
+    /// Creates a processor in the consumer group `group`.
     pub fn new(info: ServiceInfo, group: &'static str) -> Self {
         Self { application: Application::new(info, group), streams: variant::Definition::default() }
     }
@@ -69,7 +69,7 @@ impl Processor {
 
     /// Subscribes to `topic` and applies `flow` to its records.
     ///
-    /// The function must not block. A panic in it is not tried again: the same input would panic again.
+    /// The function must not block. A panic is not retried, because the same input would panic again.
     #[must_use]
     pub fn source<K: Format, V: Format>(mut self, topic: Topic<K, V>, flow: Flow<K, V>) -> Self {
         self.pass(topic, move |raw, schemas, output| Ok(flow(&raw.decode(&topic, schemas)?, output)));
@@ -78,18 +78,18 @@ impl Processor {
 
     /// Subscribes to `topic` and applies `flow` to its keys and values.
     ///
-    /// As [`source`](Self::source), for functions that need nothing else of a record: its key and its value are not copied for
-    /// that where they are texts or bytes.
+    /// As [`source`](Self::source), for functions that need only the key and value. Strings and bytes are not copied.
     #[must_use]
     pub fn flow<K: Format, V: Format>(mut self, topic: Topic<K, V>, flow: BorrowingFlow<K, V>) -> Self {
         self.pass(topic, move |raw, schemas, output| raw.lend(&topic, schemas, |key, value| flow(key, value, output)));
         self
     }
 
-    /// Asks another system about records of `topic` before the flow functions see them, several at a time. `call` gives nothing for a
-    /// record that needs no answer. The flow [takes](Output::enriched) each answer; a call that fails is a record that fails.
+    /// Calls an external system for the records of `topic`, concurrently, before the flow functions see them. `call`
+    /// returns `None` for a record that needs no call. The flow reads each result with [`Output::enriched`]; a failed
+    /// call fails its record.
     ///
-    /// Calls are made ahead of the record in work and are no part of a transaction: after a crash, some are made again.
+    /// Calls run ahead of the record in flight and outside any transaction, so some are repeated after a crash.
     #[must_use]
     pub fn enrich<K: Format, V: Format, T, F>(
         mut self,
@@ -112,21 +112,22 @@ impl Processor {
         self
     }
 
-    /// Names the stages that the flow [counts](Output::count) records of, for `/metrics`.
+    /// Declares the stages whose records the flow [counts](Output::count) for `/metrics`.
     #[must_use]
     pub fn stages(mut self, names: &'static [&'static str]) -> Self {
         self.application.stages = names;
         self
     }
 
-    /// Names a topic through which the flow hands records on to itself. What it has read there is deleted.
+    /// Declares a repartition topic, which the flow both writes and reads. Its records are deleted once they are
+    /// consumed.
     #[must_use]
     pub fn repartition<K: Format, V: Format>(mut self, topic: Topic<K, V>) -> Self {
         self.application.own_topics.push(topic.name());
         self.sink(topic)
     }
 
-    /// Names a topic that the flow functions write to.
+    /// Declares a topic that the flow functions write to.
     #[must_use]
     pub fn sink<K: Format, V: Format>(mut self, topic: Topic<K, V>) -> Self {
         self.application.sink(topic);

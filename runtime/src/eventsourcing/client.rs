@@ -1,7 +1,7 @@
-//! Commands that a service sends to aggregates, and waits for.
+//! Sends commands from a service to aggregates, and waits for their replies.
 //!
-//! Whoever has an aggregate notes where it is beside the positions that its group commits. The command goes there, and comes back
-//! with what has become of it.
+//! The instance that owns a partition stores its address in the metadata of the offsets that it commits. The client
+//! sends each command to that address over HTTP, and the response carries the outcome.
 
 use std::collections::HashMap;
 use std::fmt;
@@ -29,49 +29,49 @@ use crate::service::ServiceError;
 use crate::streams::query::address::InstanceAddress;
 use crate::streams::state::restore::{QuietContext, StandaloneConsumer};
 
-/// For how long a command is sent again until somebody says what has become of it.
+/// How long a command is retried while it is unsent or its outcome is unknown.
 const PATIENCE: Duration = Duration::from_secs(30);
-/// A pause before it is looked again who has an aggregate.
+/// The pause before a retry, which looks up the owner again.
 const SOON: Duration = Duration::from_millis(200);
-/// How long one question to the cluster may take.
+/// The timeout of one request to the cluster.
 const ANSWER: Duration = Duration::from_secs(2);
-/// For how long it is taken for true how many partitions a topic has.
+/// How long the partition count of a topic is cached.
 const REMEMBERED: Duration = Duration::from_secs(5);
 
-/// Why a command has not done what was asked.
+/// Why a command did not succeed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum CommandError {
-    /// The aggregate refuses it.
+    /// The aggregate rejected the command.
     #[error("{reason}")]
     Refused {
-        /// Why.
+        /// The reason that the aggregate gave.
         reason: String,
-        /// How many events the aggregate has had.
+        /// The version of the aggregate: its number of events.
         version: u64,
     },
-    /// The aggregate has not the version that the command was for.
-    #[error("it is at version {version} by now")]
+    /// A version conflict: the aggregate is not at the expected version.
+    #[error("version conflict: the aggregate is at version {version}")]
     Outdated {
-        /// The one that it has.
+        /// The current version of the aggregate.
         version: u64,
     },
-    /// It could not be decided about, and was given up: a panic of the rules, for example.
+    /// Processing the command failed permanently, for example because the decider panicked.
     #[error("{reason}")]
     Failed {
-        /// Why.
+        /// The cause.
         reason: String,
     },
-    /// It was not written.
+    /// The command was not written to Kafka.
     #[error("the command was not sent: {reason}")]
     Unsent {
-        /// Why.
+        /// The cause.
         reason: String,
     },
-    /// It may have been handled or not. One with an id of your own can be sent again.
-    #[error("nobody knows what has become of the command: {reason}")]
+    /// The command may or may not have been processed. It is safe to retry if you gave it an [id](CommandRequest::id).
+    #[error("the outcome of the command is unknown: {reason}")]
     Unknown {
-        /// Why.
+        /// The cause.
         reason: String,
     },
 }
@@ -83,7 +83,8 @@ impl CommandError {
     }
 }
 
-/// A command that is sent by `.await`, which gives the version of the aggregate once everything is committed that follows.
+/// A command that is sent when you `.await` it. Resolves to the version of the aggregate once the command's events are
+/// committed.
 #[must_use = "the command is sent by `.await`"]
 pub struct CommandRequest<'a> {
     producer: &'a Producer,
@@ -92,8 +93,8 @@ pub struct CommandRequest<'a> {
 }
 
 impl CommandRequest<'_> {
-    /// Gives the command an id of your own: if one with it comes again, it has no second effect, also from another process. An
-    /// aggregate deduplicates for five minutes, and its last 100 commands for ever.
+    /// Sets an idempotency key: a later command with the same id has no effect, even from another process. An aggregate
+    /// deduplicates all commands for five minutes, and its last 100 commands indefinitely.
     pub fn id(mut self, id: impl Into<String>) -> Self {
         if let Ok(demand) = &mut self.demand {
             demand.id = id.into();
@@ -101,7 +102,8 @@ impl CommandRequest<'_> {
         self
     }
 
-    /// Lets the aggregate refuse the command unless it has had so many events.
+    /// Sets the expected version: the command fails with a version conflict unless the aggregate has exactly this many
+    /// events.
     pub fn version(mut self, version: u64) -> Self {
         if let Ok(demand) = &mut self.demand {
             demand.version = Some(version);
@@ -125,17 +127,18 @@ impl<'a> IntoFuture for CommandRequest<'a> {
             let unsent = |reason: String| CommandError::Unsent { reason };
             let demand = Arc::new(self.demand.map_err(|error| unsent(error.to_string()))?);
             let owners = self.producer.extensions::<CommandClient>().find(|owners| owners.topic == self.topic);
-            let owners = owners.ok_or_else(|| unsent("no cluster is there, as in a test".to_owned()))?;
+            let owners =
+                owners.ok_or_else(|| unsent("the producer is not connected to a cluster (as in a test)".to_owned()))?;
             let began = Instant::now();
             loop {
                 let (asked, demand) = (Arc::clone(&owners), Arc::clone(&demand));
                 let answer = spawn_blocking(move || asked.ask(&demand)).await;
                 match answer.unwrap_or_else(|error| Err(unsent(error.to_string()))) {
-                    // It has no second effect.
+                    // The command has an id, so retrying is idempotent.
                     Err(error @ (CommandError::Unsent { .. } | CommandError::Unknown { .. }))
                         if began.elapsed() < PATIENCE =>
                     {
-                        tracing::debug!(topic = self.topic, "a command is sent again: {error}");
+                        tracing::debug!(topic = self.topic, "retrying a command: {error}");
                         tokio::time::sleep(SOON).await;
                     }
                     answer => return answer,
@@ -145,7 +148,7 @@ impl<'a> IntoFuture for CommandRequest<'a> {
     }
 }
 
-/// Who has which aggregates.
+/// Routes commands to the instances that own their aggregates.
 pub(crate) struct CommandClient {
     topic: &'static str,
     client: StandaloneConsumer,
@@ -153,16 +156,16 @@ pub(crate) struct CommandClient {
     known: Mutex<RoutingCache>,
 }
 
-/// What was true a moment ago.
+/// Cached partition count and owner addresses.
 #[derive(Debug, Default)]
 struct RoutingCache {
-    /// How many partitions the topic has, and since when that is known.
+    /// The partition count of the topic, and when it was fetched.
     partitions: Option<(i32, Instant)>,
     addresses: HashMap<i32, String>,
 }
 
 impl CommandClient {
-    /// Those of a group that reads `topic`. The client joins no group.
+    /// Creates a client for the group in `config`, which consumes `topic`. The client does not join the group.
     pub(crate) fn of(mut config: ClientConfig, topic: &'static str) -> Result<Arc<Self>, ServiceError> {
         config.set("enable.auto.commit", "false").set("statistics.interval.ms", "0");
         let client =
@@ -174,7 +177,7 @@ impl CommandClient {
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Asks the instance that has the aggregate. Blocks.
+    /// Sends a command to the instance that owns its aggregate. Blocks.
     fn ask(&self, demand: &Command) -> Result<u64, CommandError> {
         let unsent = |reason| CommandError::Unsent { reason };
         let partition = partition_of(&demand.key, self.partitions().map_err(unsent)?);
@@ -190,7 +193,7 @@ impl CommandClient {
         answer
     }
 
-    /// How many partitions the topic has.
+    /// The partition count of the topic.
     fn partitions(&self) -> Result<i32, String> {
         let known = self.known().partitions;
         if let Some((count, _)) = known.filter(|(_, since)| since.elapsed() < REMEMBERED) {
@@ -205,29 +208,32 @@ impl CommandClient {
                 Ok(count)
             }
             (_, Some((count, _))) => Ok(count),
-            (Ok(_), None) => Err(format!("the cluster has no topic `{}`", self.topic)),
+            (Ok(_), None) => Err(format!("topic `{}` does not exist", self.topic)),
             (Err(error), None) => Err(untold(&error)),
         }
     }
 
-    /// Where the instance is that has a partition; or, as a phrase, why nobody knows.
+    /// The address of the instance that owns a partition. The error is a phrase that gives the reason.
     fn address(&self, partition: i32) -> Result<String, String> {
         let noted = notes(&self.client, &[(self.topic, partition)], ANSWER).map_err(|error| untold(&error))?;
         let place = noted.into_iter().next().flatten().and_then(|note| note.parse::<InstanceAddress>().ok());
-        let place = place.ok_or_else(|| format!("no instance has said yet that it has partition {partition}"))?;
+        let place = place.ok_or_else(|| {
+            format!("no instance has committed an offset with its address for partition {partition} yet")
+        })?;
         place.from(&self.host).map(str::to_owned)
     }
 }
 
 fn untold(error: &KafkaError) -> String {
-    format!("the cluster does not tell who has it: {error}")
+    format!("cannot look up the owner of the aggregate: {error}")
 }
 
-/// What an instance has answered.
+/// Converts the HTTP response of an instance to the outcome of the command.
 fn told(address: &str, status: u16, text: &str) -> Result<u64, CommandError> {
     let told: Value = serde_json::from_str(text).unwrap_or_default();
     let version = told["version"].as_u64().unwrap_or_default();
-    let reason = told["error"].as_str().map_or_else(|| format!("{address} answers {status}"), str::to_owned);
+    let reason =
+        told["error"].as_str().map_or_else(|| format!("{address} responded with status {status}"), str::to_owned);
     match status {
         200 => Ok(version),
         409 => Err(CommandError::Outdated { version }),
@@ -245,7 +251,7 @@ impl fmt::Debug for CommandClient {
 }
 
 impl Producer {
-    /// Asks an aggregate to do something, by the topic of its commands.
+    /// Sends a command to the aggregate `id`, through its command topic.
     pub fn ask<K: Format, V: Format>(
         &self,
         topic: &Topic<K, V>,
@@ -262,7 +268,8 @@ impl Producer {
 }
 
 impl ProducerService {
-    /// Names the group of the aggregate that reads the commands in `topic`, so that they can be [waited for](Producer::ask).
+    /// Declares the consumer group of the aggregate whose command topic is `topic`, so that [`Producer::ask`] can find
+    /// it.
     #[must_use]
     pub fn asks<K: Format, V: Format>(mut self, topic: Topic<K, V>, group: &'static str) -> Self {
         let topic = topic.name();

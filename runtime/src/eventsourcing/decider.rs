@@ -1,8 +1,8 @@
-//! Aggregates: an account, an order, a basket, each of which is what its events have made of it.
+//! Decides the commands of event-sourced aggregates, such as accounts or orders, and applies their events.
 //!
-//! Commands of one aggregate are decided about one after the other. What follows from a command, events or a refusal, is known
-//! before anything is written; its events, what they make of the aggregate and the position behind the command are committed
-//! together. The last commands that had ids are remembered with it, so that one that comes again has no second effect.
+//! The commands of one aggregate are decided sequentially. The outcome, events or a rejection, is known before anything
+//! is written. The events, the new state and the command's offset are committed in one transaction. The state includes
+//! the ids of the latest commands, which makes retries idempotent.
 //!
 //! * `aggregates`: the state store.
 //! * `deduplication`: the ids of commands before the last 100.
@@ -24,36 +24,38 @@ use deduplication::OlderCommands;
 
 pub use aggregates::Aggregates;
 
-/// How many commands with ids an aggregate remembers.
+/// How many command ids the state of an aggregate holds.
 const REMEMBERED: usize = 100;
 
-/// What decides, and what events make of an aggregate. Generated code implements it with what a person has written.
+/// The business logic of an aggregate: decides commands and applies events. Generated code implements it by calling
+/// your functions.
 pub trait Decider: 'static {
-    /// What tells aggregates apart.
+    /// The id of an aggregate.
     type Id: ?Sized;
-    /// What an aggregate is.
+    /// The state of an aggregate.
     type State: Encode + Decode + Clone + Send + Sync + 'static;
-    /// What is asked of it.
+    /// The commands that it accepts.
     type Command: ?Sized;
-    /// What has happened to it.
+    /// The events that it emits.
     type Event;
 
-    /// What follows from a command. There is no state before the first event.
+    /// Returns the events that result from a command. `state` is `None` before the first event.
     ///
     /// # Errors
     ///
-    /// When the command is refused.
+    /// When the command is rejected.
     fn decide(
         id: &Self::Id,
         state: Option<&Self::State>,
         command: &Self::Command,
     ) -> Result<Vec<Self::Event>, Rejection>;
 
-    /// What an event makes of the aggregate.
+    /// Applies an event, and returns the new state.
     fn evolve(state: Option<Self::State>, event: &Self::Event) -> Self::State;
 }
 
-/// Why a command is refused, for whoever has sent it: `Err("the account is closed".into())`, or with `?` from a text.
+/// Why a command is rejected; returned to its sender. Write `Err("the account is closed".into())`, or use `?` on a
+/// string error.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Rejection(String);
 
@@ -76,16 +78,16 @@ impl fmt::Display for Rejection {
     }
 }
 
-/// An aggregate as state keeps it.
+/// An aggregate as it is held in the state store.
 #[derive(Clone, Debug, PartialEq)]
 pub struct AggregateState<S> {
-    /// How many events it has had.
+    /// The number of its events.
     pub(crate) version: u64,
-    /// What it is; none before the first event.
+    /// `None` before the first event.
     pub(crate) state: Option<S>,
-    /// The last commands that had ids, by their fingerprints, each with the version behind it.
+    /// The id fingerprints of the latest commands, each with the version after that command.
     recent: Vec<(u64, u64)>,
-    /// Whether events that it has written itself have happened again. That is not kept.
+    /// Whether a replay has applied an event that the aggregate wrote itself. Not stored.
     is_written: bool,
 }
 
@@ -96,32 +98,32 @@ impl<S> Default for AggregateState<S> {
 }
 
 impl<S> AggregateState<S> {
-    /// What it is.
+    /// The current state.
     ///
     /// # Panics
     ///
-    /// Before the first event. Nothing is kept of an aggregate then.
+    /// Before the first event. The store has no entry for the aggregate until then.
     pub fn state(&self) -> &S {
-        self.state.as_ref().expect("an aggregate is kept from its first event on")
+        self.state.as_ref().expect("a stored aggregate has at least one event")
     }
 
-    /// The next event has happened.
+    /// Applies the next event.
     pub(crate) fn happen<R: Decider<State = S>>(&mut self, event: &R::Event) {
         self.state = Some(R::evolve(self.state.take(), event));
         self.version += 1;
     }
 
-    /// The version behind a command that was handled before.
+    /// The version after a command, if it was already processed.
     fn behind(&self, command: u64) -> Option<u64> {
         self.recent.iter().find(|(known, _)| *known == command).map(|(_, version)| *version)
     }
 
-    /// The command that the next one pushes out, with the version after it.
+    /// The command that the next one evicts, with the version after it.
     fn next_to_forget(&self) -> Option<(u64, u64)> {
         self.recent.first().copied().filter(|_| self.recent.len() >= REMEMBERED)
     }
 
-    /// Remembers the command behind the last event. It may have led to the one before, too.
+    /// Records the command that caused the last event. It may have caused the previous event too.
     fn remember(&mut self, command: u64) {
         if let Some((last, version)) = self.recent.last_mut().filter(|(last, _)| *last == command) {
             (*last, *version) = (command, self.version);
@@ -160,8 +162,8 @@ fn number(number: u64, out: &mut Vec<u8>) {
     encode::long(number.cast_signed(), out);
 }
 
-/// Decides about a command: what follows from it, each event with the version that it makes. Whoever waits is answered once all
-/// of that is committed.
+/// Decides a command, and returns its events, each with the version that it produces. A waiting sender gets the reply
+/// after the commit.
 ///
 /// A plain table deduplicates only the last 100 commands of an aggregate. Generated code uses [`Aggregates::decide`].
 pub fn decide<R: Decider, K: Key<Borrowed = R::Id>>(
@@ -213,7 +215,7 @@ fn handle<R: Decider, K: Key<Borrowed = R::Id>>(
         let (bytes, room) = (aggregates.bytes(id), output.room());
         if bytes > room {
             aggregates.undo();
-            let reason = format!("it would have {bytes} bytes then, and a record of Kafka takes {room}");
+            let reason = format!("the state would grow to {bytes} bytes, but a changelog record holds at most {room}");
             output.answer(CommandReply::rejected(version, reason));
             return Vec::new();
         }
@@ -232,12 +234,12 @@ fn key_fingerprint<K: Key>(id: &K::Borrowed) -> u64 {
     fingerprint(&bytes)
 }
 
-/// An event of the history happens again. One without a version was written by somebody else: it counts where it was there
-/// before the aggregate was, and has been taken over by making anew what is kept; otherwise the aggregate knows nothing of it.
+/// Applies an event during a replay. An event without a version was written by another producer. It is applied if it
+/// precedes the aggregate's own events and was adopted by a rebuild; otherwise it is ignored.
 ///
 /// # Errors
 ///
-/// When it is not the next one of its aggregate.
+/// When the event is not the next one of its aggregate.
 pub fn apply<R: Decider, K: Key<Borrowed = R::Id>>(
     aggregates: &mut Table<K, AggregateState<R::State>>,
     id: &R::Id,
@@ -253,9 +255,9 @@ pub fn apply<R: Decider, K: Key<Borrowed = R::Id>>(
     let next = if begins { 1 } else { version + 1 };
     if let Some(made) = terms.made.filter(|made| *made != next) {
         return Err(HandlerError::reject(match made - next.min(made) {
-            0 => format!("it is event {made} of its aggregate, which has had that already"),
-            1 => format!("it is event {made} of its aggregate, and event {next} is missing"),
-            _ => format!("it is event {made} of its aggregate, and events {next} to {} are missing", made - 1),
+            0 => format!("event {made} of this aggregate is a duplicate: that version was already applied"),
+            1 => format!("found event {made} of this aggregate, but event {next} is missing"),
+            _ => format!("found event {made} of this aggregate, but events {next} to {} are missing", made - 1),
         }));
     }
     aggregates.update(id, output.time(), |aggregate| {

@@ -1,4 +1,4 @@
-//! The history of aggregates, gone through again: what their events make of them, without any command.
+//! Rebuilds the state of aggregates by replaying their events, without any commands.
 
 use std::borrow::Borrow as _;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -17,42 +17,42 @@ use crate::streams::state::changelog::MemoryChangelogs;
 use crate::streams::state::key::Key;
 use crate::streams::sub_topology::{Input, State, Step, SubTopology, typed_input};
 
-/// The topic of the events, and how they are gone through.
+/// The event topic of an aggregate, and the functions that replay it.
 pub(crate) struct EventLog {
     pub(crate) schemas: TopicSchemas,
     begin: Box<dyn Fn() -> Box<dyn EventReplay> + Send + Sync>,
-    /// The key of a record as state has it.
+    /// Converts the key of a record to its state-store encoding.
     id: Read,
-    /// The bytes of an event as state would have it, and what they are.
+    /// Converts an event to its state-store encoding, which `shape` describes.
     event: Read,
     shape: Shape,
     printer: JsonPrinter,
 }
 
-/// Makes the bytes that state would have of those of a record.
+/// Converts the bytes of a record to their state-store encoding.
 type Read = Box<dyn Fn(&[u8], &SideSchemas) -> Result<Vec<u8>, Undecodable> + Send + Sync>;
 
-/// Takes a changelog, and a key, its value and its time there.
+/// Receives a changelog topic, a key, its value and its timestamp.
 pub(crate) type See<'a> = &'a mut dyn FnMut(&'static str, &[u8], &[u8], i64);
 
-/// Aggregates of a partition. They have had no event at first.
+/// The aggregates of one partition during a replay. They start empty.
 pub(crate) trait EventReplay: Send {
-    /// The next event of an aggregate.
+    /// Applies the next event of an aggregate.
     fn happen(&mut self, raw: &RawRecord<'_>) -> Result<(), Failure>;
 
-    /// What each aggregate has come to, as its changelog has it: the topic, its key, its value and its time.
+    /// Visits the state of each aggregate as a changelog record: topic, key, value and timestamp.
     fn each(&mut self, see: See<'_>);
 
-    /// What an aggregate is, as people see it.
+    /// The state of an aggregate as JSON.
     fn shown(&self, key: &[u8]) -> String;
 
-    /// The same of a key.
+    /// A key as JSON.
     fn shown_key(&self, key: &[u8]) -> String;
 
-    /// Whether keys here are the bytes by which records have their partitions.
+    /// Whether stored keys equal the record keys, so that the partition can be computed from them.
     fn keys_have_places(&self) -> bool;
 
-    /// Goes on from what a test keeps.
+    /// Starts from the in-memory changelogs of a test.
     fn resume(&mut self, memory: &MemoryChangelogs, partition: i32);
 }
 
@@ -85,12 +85,13 @@ impl EventLog {
         (self.begin)()
     }
 
-    /// Which aggregate an event is of. None of its own can be of one whose key does not read.
+    /// The id of the aggregate that an event belongs to. Empty if the key cannot be decoded: the aggregate writes no
+    /// such keys.
     pub(crate) fn id(&self, raw: &RawRecord<'_>) -> Vec<u8> {
         (self.id)(raw.key.unwrap_or_default(), &self.schemas.key).unwrap_or_default()
     }
 
-    /// An event as people see it, and what its record is called.
+    /// An event as JSON, and the name of its record type.
     pub(crate) fn event(&self, value: &[u8]) -> Result<(String, &'static str), Undecodable> {
         let bytes = (self.event)(value, &self.schemas.value)?;
         let contract = bytes.first().and_then(|number| self.shape.contracts().get(usize::from(*number)));
@@ -98,7 +99,7 @@ impl EventLog {
         Ok((self.printer.json(&bytes), name))
     }
 
-    /// Lets an event happen to what a test keeps.
+    /// Applies an event to the in-memory state of a test.
     pub(crate) fn happen_in(&self, memory: &MemoryChangelogs, raw: &RawRecord<'_>) -> Result<(), Failure> {
         let mut replay = self.begin();
         replay.resume(memory, raw.partition);
@@ -124,7 +125,7 @@ impl<S: State> Replayed<S> {
     fn of(input: Arc<dyn Input<S>>) -> Self {
         let kept = StoreCatalog::of::<S>(Vec::new());
         let stage = kept.stages.iter().find_map(|stage| Some((stage.name, stage.rows?)));
-        let (stage, rows) = stage.expect("an aggregate keeps what it is");
+        let (stage, rows) = stage.expect("an aggregate has a queryable state store");
         let [keys, printer] = [rows.key, rows.value].map(|shape| shape.printer(&kept.described));
         let has_places = rows.key.has_place();
         Self { state: S::new(), input, output: Output::new(None), stage, keys, has_places, printer }
@@ -181,13 +182,13 @@ impl<S: State> EventReplay for Replayed<S> {
 }
 
 impl<S: State> SubTopology<S> {
-    /// Applies `step` to the events of an aggregate when its history is gone through again. A running service does not read them.
+    /// Applies `step` to the events of an aggregate when they are replayed. A running service does not read them.
     #[must_use]
     pub fn past<K: Key, V: Key>(self, topic: Topic<K, V>, step: Step<K, V, S>) -> Self {
         self.past_as(topic, step, |event| event)
     }
 
-    /// The same where old events read as others: people are shown what `today` makes of each.
+    /// As [`past`](Self::past), for events that are upcast: `today` converts each event before it is displayed.
     #[must_use]
     pub fn past_as<K: Key, V: Key>(
         mut self,

@@ -1,4 +1,4 @@
-//! A command on its way to the instance that has its aggregate, over HTTP, as the bytes of its record.
+//! Forwards a command over HTTP, as the bytes of its record, to the instance that owns its aggregate.
 
 use std::time::Duration;
 
@@ -8,15 +8,16 @@ use ureq::Agent;
 
 use super::gateway::Command;
 
-/// How long the instance may take to answer. It gives up a little earlier.
+/// The timeout of the request. The owner's own timeout for the reply is slightly shorter.
 const PATIENCE: Duration = Duration::from_secs(12);
 
-/// What the body is.
+/// The content type of a forwarded command.
 pub(crate) const RECORD: &str = "application/octet-stream";
 
-/// Hands a command on. Gives the status and the body of the answer; or, as a phrase, why there is none. Blocks.
+/// Forwards a command, and returns the status and body of the response. The error is a phrase that gives the reason.
+/// Blocks.
 pub(crate) fn post(address: &str, demand: &Command) -> Result<(u16, String), String> {
-    let gone = |error: ureq::Error| format!("the instance at {address}, which has it, does not answer ({error})");
+    let gone = |error: ureq::Error| format!("the owning instance at {address} does not respond ({error})");
     let config = Agent::config_builder().timeout_global(Some(PATIENCE)).http_status_as_error(false).proxy(None);
     let mut request = Agent::from(config.build()).post(format!("http://{address}/commands")).content_type(RECORD);
     request = request.query("here", BASE64.encode(&demand.key));
@@ -27,7 +28,7 @@ pub(crate) fn post(address: &str, demand: &Command) -> Result<(u16, String), Str
     Ok((answer.status().as_u16(), text.trim_end().to_owned()))
 }
 
-/// The key in the parameter `here`.
+/// Decodes the key in the parameter `here`.
 pub(crate) fn key(here: &str) -> Option<Vec<u8>> {
     BASE64.decode(here).ok()
 }

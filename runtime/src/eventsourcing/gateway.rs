@@ -1,7 +1,8 @@
-//! Hands commands to the instance that has their aggregate, and waits for what becomes of them.
+//! Writes commands to the command topic, and waits for their replies.
 //!
-//! A command is a record of the topic of commands, whoever sends it. The instance that has the partition writes it there and
-//! sees it come back, so that a crash loses no command that somebody was told about. Others hand it on to that instance.
+//! Every command is a record in the command topic, regardless of its sender. The instance that owns the partition
+//! produces the record and then consumes it, so a crash loses no acknowledged command. Other instances forward commands
+//! to the owner.
 
 use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
@@ -22,19 +23,19 @@ use crate::streams::query::dispatch::Queries;
 use crate::streams::query::json::{Described, JsonPrinter, Shape};
 use crate::streams::state::key::Key;
 
-/// How long somebody waits for an answer.
+/// How long a sender waits for the reply.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// How often it is looked whether the aggregate is still here.
+/// How often a waiting sender checks that the partition is still assigned to this instance.
 const GLANCE: Duration = Duration::from_millis(200);
 
-/// The topic of commands, and what is in it.
+/// The command topic and its formats.
 #[derive(Clone, Debug)]
 pub(crate) struct CommandTopic {
     pub(crate) schemas: TopicSchemas,
     key: Shape,
     value: Shape,
-    /// Whether the aggregate will be able to read a value.
+    /// Checks that the aggregate can decode a value.
     check: fn(&[u8], &SideSchemas) -> Result<(), Undecodable>,
 }
 
@@ -49,48 +50,48 @@ impl CommandTopic {
     }
 }
 
-/// A command on its way.
+/// An encoded command.
 #[derive(Clone, Debug)]
 pub(crate) struct Command {
-    /// The bytes of its record.
+    /// The key and value of its record.
     pub(crate) key: Vec<u8>,
     pub(crate) value: Vec<u8>,
-    /// What it is known by if it comes again. So it can be sent until somebody says what has become of it.
+    /// The idempotency key, which makes it safe to retry until the outcome is known.
     pub(crate) id: String,
-    /// The version that the aggregate has to have.
+    /// The expected version of the aggregate.
     pub(crate) version: Option<u64>,
 }
 
 impl Command {
-    /// One with an id that no other has.
+    /// Creates a command with a random id.
     pub(crate) fn new(key: Vec<u8>, value: Vec<u8>) -> Self {
         let random = || RandomState::new().hash_one(Instant::now());
         Self { key, value, id: format!("{:016x}{:016x}", random(), random()), version: None }
     }
 }
 
-/// Why nobody knows what has become of a command.
+/// Why a command got no reply.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum CallError {
-    #[error("it was not written")]
+    #[error("cannot write the command")]
     Unwritten(#[source] SendError),
-    #[error("it was written, and nobody knows yet what has become of it")]
+    #[error("the command was written, but its outcome is not known yet")]
     Unknown,
 }
 
-/// Whoever hands on commands.
+/// Writes the commands that arrive over HTTP.
 #[derive(Debug)]
 pub(crate) struct CommandGateway {
     pub(crate) commands: CommandTopic,
-    /// What knows the JSON of commands.
+    /// Converts commands from JSON.
     json: JsonPrinter,
     producer: Producer,
     calls: Arc<PendingReplies>,
 }
 
 impl CommandGateway {
-    /// Writes commands with `producer`; whoever decides about them tells `calls`. Those in Protobuf are among the messages that
-    /// are described.
+    /// Creates a gateway that writes with `producer`, and receives the tasks' replies through `calls`. `described` must
+    /// include the descriptors of Protobuf commands.
     pub(crate) fn new(
         commands: CommandTopic,
         described: &[Described],
@@ -101,13 +102,13 @@ impl CommandGateway {
         Self { commands, json, producer, calls }
     }
 
-    /// The value that JSON stands for; or what is wrong with it.
+    /// Encodes a JSON command as a record value. The error describes the mismatch.
     pub(crate) fn value(&self, json: &Value) -> Result<Vec<u8>, String> {
         let CommandTopic { schemas, value: shape, check, .. } = &self.commands;
         let contracts = shape.contracts();
         if contracts.is_empty() {
             let text = json.as_str().map_or_else(|| json.to_string(), str::to_owned);
-            return shape.parse(&text).map_err(|why| why.replace("keys", "commands"));
+            return shape.parse(&text).map_err(|expected| format!("the command must be {expected}"));
         }
         let (number, body) = chosen(contracts, json)?;
         let mut value = Vec::new();
@@ -117,14 +118,14 @@ impl CommandGateway {
         Ok(value)
     }
 
-    /// The partition of an aggregate, of so many, and whether its task is here.
+    /// The partition of an aggregate, given the partition count, and whether its task runs in this instance.
     pub(crate) fn partition(&self, queries: &Queries, key: &[u8], count: i32) -> (i32, bool) {
         let partition = partition_of(key, count);
-        // An aggregate has one part.
+        // An aggregate has one sub-topology.
         (partition, queries.open_partitions(0).contains(&partition))
     }
 
-    /// Writes a command to a partition whose task is here, and waits for its answer.
+    /// Writes a command to a locally owned partition, and waits for the reply.
     pub(crate) async fn call(
         &self,
         queries: &Queries,
@@ -146,7 +147,7 @@ impl CommandGateway {
         };
         self.producer.deliver(&record).await.map_err(CallError::Unwritten)?;
         let began = Instant::now();
-        // Whoever gets the partition next decides, and does not know who waits here.
+        // After a rebalance the new owner decides the command, and cannot reply to this sender.
         while began.elapsed() < PATIENCE && queries.open_partitions(0).contains(&partition) {
             if let Ok(answer) = tokio::time::timeout(GLANCE, &mut waiting.answered).await {
                 return answer.map_err(|_| CallError::Unknown);
@@ -157,13 +158,13 @@ impl CommandGateway {
 }
 
 impl CommandTopic {
-    /// The key that a text stands for; or, as a phrase, what keys are.
-    pub(crate) fn key(&self, text: &str) -> Result<Vec<u8>, &'static str> {
-        self.key.parse(text)
+    /// Parses a key. The error describes the expected format.
+    pub(crate) fn key(&self, text: &str) -> Result<Vec<u8>, String> {
+        self.key.parse(text).map_err(|expected| format!("the key must be {expected}"))
     }
 }
 
-/// Which of several kinds of commands it is: `{"Deposit": {...}}`.
+/// Selects the command type in a topic with several: `{"Deposit": {...}}`.
 fn chosen<'j>(contracts: &[Contract], json: &'j Value) -> Result<(usize, &'j Value), String> {
     if contracts.len() == 1 {
         return Ok((0, json));
@@ -176,6 +177,6 @@ fn chosen<'j>(contracts: &[Contract], json: &'j Value) -> Result<(usize, &'j Val
     });
     found.ok_or_else(|| {
         let names: Vec<&str> = contracts.iter().map(simple).collect();
-        format!("expected `{{\"{}\": {{...}}}}`, which names one of {}", names[0], names.join(", "))
+        format!("expected `{{\"{}\": {{...}}}}`, where the field name is one of {}", names[0], names.join(", "))
     })
 }

@@ -1,8 +1,7 @@
-//! `/commands`: what an aggregate is asked to do, and what becomes of that.
+//! `POST /commands`: sends a command to an aggregate, and returns the outcome.
 //!
-//! Any instance takes a command. The one that has the aggregate writes it to the topic of commands and answers once what follows
-//! from it is committed; others hand it on as the bytes of its record, with its key in
-//! the parameter `here`.
+//! Any instance accepts a command. The owner of the aggregate writes it to the command topic, and responds after the
+//! outcome is committed. Other instances forward it as the bytes of its record, with its key in the parameter `here`.
 
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
@@ -23,11 +22,11 @@ use crate::streams::query::address::InstanceAddress;
 use crate::streams::query::routes::parameters::Parameters;
 use crate::streams::query::routes::{HERE, HttpError, QueryServer, SOON};
 
-/// For how long a command waits for an instance that takes it, and how long between two tries.
+/// How long a command is retried while no instance accepts it.
 const PATIENCE: Duration = Duration::from_secs(15);
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// What a page of a browser cannot send elsewhere without being allowed to.
+/// Browsers do not send this content type across origins without a CORS preflight.
 const JSON: &str = "application/json";
 
 /// Serves `/commands`. It finds the owner of a partition as interactive queries do.
@@ -73,7 +72,7 @@ impl CommandServer {
         let (is_handed_on, began) = (parameters.get(HERE).is_some(), Instant::now());
         loop {
             match self.hand_over(caller, &demand, is_handed_on).await {
-                // Partitions move when instances come and go. A command that comes again has no second effect.
+                // Partitions move during a rebalance. The command has an id, so retrying is idempotent.
                 Err(refusal) if refusal.status.is_server_error() && !is_handed_on && began.elapsed() < PATIENCE => {
                     tokio::time::sleep(PAUSE).await;
                 }
@@ -82,7 +81,7 @@ impl CommandServer {
         }
     }
 
-    /// Gives a command to the task that has the aggregate, here or at another instance.
+    /// Passes a command to the task that owns the aggregate, in this instance or another.
     async fn hand_over(
         self: &Arc<Self>,
         caller: &CommandGateway,
@@ -106,27 +105,26 @@ impl CommandServer {
         handed_on.unwrap_or_else(|error| Err(HttpError::not_now(error.to_string())))
     }
 
-    /// Whoever hands on commands. It is there before the service has begun, if it ever is.
+    /// The gateway. In an aggregate, it is set before the service has started.
     fn caller(&self) -> Result<&CommandGateway, HttpError> {
         self.server.begun()?;
         self.gateway.get().ok_or_else(|| {
-            let error = format!("`{}` is no aggregate", self.server.service);
-            HttpError::new(StatusCode::NOT_FOUND, error, "only those of `aggregates` take commands")
+            let error = format!("`{}` is not an aggregate", self.server.service);
+            HttpError::new(StatusCode::NOT_FOUND, error, "only services declared under `aggregates` accept commands")
         })
     }
 
-    /// How many partitions the topic of commands has.
+    /// The partition count of the command topic.
     async fn count(self: &Arc<Self>, caller: &CommandGateway) -> Result<i32, HttpError> {
         let (front, topic) = (Arc::clone(self), caller.commands.schemas.topic);
         let count = tokio::task::spawn_blocking(move || front.server.partitions_of(topic)).await;
         count.unwrap_or_else(|error| Err(HttpError::not_now(error.to_string())))
     }
 
-    /// Asks the instance that has the partition.
+    /// Forwards a command to the instance that owns the partition.
     fn hand_on(&self, partition: i32, demand: &Command) -> Result<(StatusCode, String), HttpError> {
         let (parts, own) = self.server.begun()?;
-        let moving =
-            || HttpError::not_now(format!("no instance has partition {partition} now, and the group gives it to one"));
+        let moving = || HttpError::not_now(format!("partition {partition} has no owner while the group rebalances"));
         let notes = self.server.notes(parts.first().ok_or_else(moving)?, &[partition].into())?;
         let place: InstanceAddress = notes.into_keys().next().and_then(|note| note.parse().ok()).ok_or_else(moving)?;
         if place == *own {
@@ -141,49 +139,51 @@ impl CommandServer {
     }
 }
 
-/// The command behind a request.
+/// Parses the command in a request.
 fn demand(caller: &CommandGateway, parameters: &Parameters, kind: &str, body: &[u8]) -> Result<Command, HttpError> {
     let here = parameters.get(HERE).and_then(forward::key);
     let key = match (parameters.get("key"), &here) {
         (Some(key), _) => {
-            caller.commands.key(key).map_err(|why| HttpError::wrong(format!("`{key}` is no key"), why))?
+            caller.commands.key(key).map_err(|why| HttpError::wrong(format!("cannot parse key `{key}`"), why))?
         }
         (None, Some(key)) => key.clone(),
         (None, None) => {
-            let error = "nothing says which aggregate the command is for";
-            return Err(HttpError::wrong(error, "add `?key=...` to the address"));
+            let error = "the request has no aggregate key";
+            return Err(HttpError::wrong(error, "add `?key=...` to the URL"));
         }
     };
     let version = parameters.get("version").map(|version| {
-        let wrong = || HttpError::wrong(format!("`{version}` is no version"), "it is a number of events");
+        let wrong =
+            || HttpError::wrong(format!("cannot parse version `{version}`"), "pass the expected number of events");
         version.parse().map_err(|_| wrong())
     });
     let value = match kind.split(';').next().unwrap_or_default().trim() {
         RECORD if here.is_some() => body.to_vec(),
         JSON => {
-            let json: Value = serde_json::from_slice(body)
-                .map_err(|error| HttpError::wrong(format!("the command is no JSON: {error}"), "send one JSON value"))?;
-            let help = "the schema of the topic of commands says what they are";
+            let json: Value = serde_json::from_slice(body).map_err(|error| {
+                HttpError::wrong(format!("the command is not valid JSON: {error}"), "send one JSON value")
+            })?;
+            let help = "send a command that matches the schema of the command topic";
             caller.value(&json).map_err(|why| HttpError::wrong(why, help))?
         }
         _ => {
             let help = "send JSON, with the header `Content-Type: application/json`";
-            let error = format!("a command is JSON, and this is `{kind}`");
+            let error = format!("unsupported content type `{kind}`");
             return Err(HttpError::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, error, help));
         }
     };
     if parameters.get("id") == Some("") {
-        return Err(HttpError::wrong("the id of the command is empty", "give each command an id of its own, or none"));
+        return Err(HttpError::wrong("the id of the command is empty", "give each command a unique id, or omit `id`"));
     }
     let demand = Command::new(key, value);
     let id = parameters.get("id").map_or(demand.id, str::to_owned);
     Ok(Command { id, version: version.transpose()?, ..demand })
 }
 
-/// The command has not come whole.
+/// The error for a request body that could not be read completely.
 fn unread(rejection: &BytesRejection) -> HttpError {
-    let help = "a command is a record of Kafka, which takes about 1 MB unless the topic says otherwise";
-    HttpError::new(rejection.status(), format!("the command cannot be taken: {}", rejection.body_text()), help)
+    let help = "a command must fit into a Kafka record: about 1 MB, unless the topic sets another limit";
+    HttpError::new(rejection.status(), format!("cannot read the request body: {}", rejection.body_text()), help)
 }
 
 fn told(answer: &CommandReply) -> (StatusCode, String) {
@@ -199,14 +199,14 @@ fn told(answer: &CommandReply) -> (StatusCode, String) {
 fn unknown(error: &CallError) -> HttpError {
     match error {
         CallError::Unwritten(SendError::Refused { .. }) => {
-            HttpError::wrong(Chain(error).to_string(), "the topic of commands does not take it")
+            HttpError::wrong(Chain(error).to_string(), "the command topic rejects this record")
         }
         CallError::Unwritten(_) | CallError::Unknown => unknown_because(Chain(error).to_string()),
     }
 }
 
-/// The command may be handled or not.
+/// The error for a command that may or may not have been processed.
 fn unknown_because(error: String) -> HttpError {
-    let help = format!("{SOON}; a command that was sent with an `id` has no second effect");
+    let help = format!("{SOON}; retrying is idempotent if the command has an `id`");
     HttpError::new(StatusCode::GATEWAY_TIMEOUT, error, help)
 }

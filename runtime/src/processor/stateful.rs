@@ -57,8 +57,8 @@ pub(super) fn route<P: RecordFn>(
 }
 
 impl Processor {
-    /// Subscribes to the topics of a part of the flow that keeps state. What it keeps is committed with the records that
-    /// changed it, so the processor is [`exactly_once`](Self::exactly_once) from here on.
+    /// Adds a stateful sub-topology, and subscribes to its topics. State changes are committed with the records that
+    /// caused them, so this also enables [`exactly_once`](Self::exactly_once).
     #[must_use]
     pub fn part<S: State>(mut self, mut part: SubTopology<S>) -> Self {
         let event_log = part.past.take().and_then(|log| log.downcast().ok());
@@ -79,23 +79,23 @@ impl Processor {
         self
     }
 
-    /// Keeps a copy of what the other instances keep, so that a partition that comes from one of them is ready at once. That takes as
-    /// much memory as the state of all partitions together.
+    /// Maintains standby replicas of the partitions of other instances, so that a failover needs almost no restore.
+    /// Each instance then needs memory for the state of all partitions.
     #[must_use]
     pub fn standby(mut self) -> Self {
         self.streams.stands_by = true;
         self
     }
 
-    /// Takes commands for an aggregate over HTTP too, and writes them to `topic`, which a part of it reads.
+    /// Accepts commands for an aggregate over HTTP, and writes them to `topic`, which one of its sub-topologies reads.
     #[must_use]
     pub fn commands<K: Key, V: Key>(mut self, topic: Topic<K, V>) -> Self {
         self.streams.commands = Some(CommandTopic::of(topic));
         self
     }
 
-    /// Reads `topic` as a global table: each instance has all of it, and the flow functions
-    /// [look up](Output::look_up) its rows. No record is handled before it was read to its end.
+    /// Reads `topic` as a global table: every instance holds all its rows, and the flow functions [look them
+    /// up](Output::look_up). Processing starts only after the topic has been read to its end.
     #[must_use]
     pub fn global<K: Key, V: Format>(mut self, topic: Topic<K, V>) -> Self {
         self.streams.globals.push(GlobalTable::of(topic));
@@ -124,15 +124,15 @@ impl Processor {
         self
     }
 
-    /// Names the inputs that must have reached the event time of a record of `topic` before it is processed. Default: all inputs of
-    /// its part. That would deadlock where one of them is computed from `topic`.
+    /// Names the inputs that must have reached the event time of a record of `topic` before it is processed. Default:
+    /// all inputs of its sub-topology, which would deadlock if one of them is computed from `topic`.
     #[must_use]
     pub fn waits_for(mut self, topic: &'static str, inputs: &'static [&'static str]) -> Self {
         self.streams.event_time.waits.push((topic, inputs));
         self
     }
 
-    /// The topics that its checkpoints are about; none if it is stateless.
+    /// The topics that its checkpoints cover; `None` if it is stateless.
     pub(crate) fn layout(&self) -> Option<Layout> {
         let Self { application, streams } = self;
         let is_aggregate = streams.commands.is_some() || streams.past.is_some();

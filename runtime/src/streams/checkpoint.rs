@@ -8,7 +8,7 @@
 //!
 //! * `format`: the records; `changelog_ids`: the offset metadata.
 //! * `task`: what a stateful task writes with each commit, and verifies after each restore.
-//! * `recovery`: reads offsets back for a group, with a `scan` of the changelogs; `probe` asks the cluster.
+//! * `recovery`: reads offsets back for a group, with a `scan` of the changelogs; `probe` queries the cluster.
 //! * `guard`: all of that for a running service, which `monitor` stops when a changelog is lost.
 //! * `rewrite`: the checkpoints of state that `replay` or `aggregates rebuild` has written.
 //! * `loss`: what the service reports when it stops.

@@ -12,12 +12,12 @@ use crate::schema::format::{Format, Nullable, Presence, private};
 use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::{SideSchemas, Undecodable};
 
-/// What a processor writes for itself, between the parts of its flow: a value by its encoding, and nothing else.
+/// The format of values that a processor passes between its sub-topologies: the plain encoding, without a schema id.
 #[derive(Clone, Copy, Debug)]
 pub struct Plain<T>(PhantomData<fn() -> T>);
 
-/// What a processor writes for itself where a stage adds records up: what several of a key come to. Single records, in the
-/// format `F`, are read too.
+/// The format of partial aggregates in a repartition topic: each combines several records of one key. Single records in
+/// the format `F` are read too.
 #[derive(Clone, Copy, Debug)]
 pub struct Subtotals<F, T>(PhantomData<fn() -> (F, T)>);
 

@@ -14,7 +14,7 @@ use crate::schema::format::Format;
 use crate::schema::topic::Topic;
 
 impl Output {
-    /// Writes the new value of a key to `topic`: of those that are committed together, only the last one is written.
+    /// Writes the new value of a key to `topic`. Only the last value of each key in a commit is written.
     ///
     /// # Errors
     ///
@@ -29,7 +29,7 @@ impl Output {
         Ok(())
     }
 
-    /// Writes what records of a key come to: of those that are committed together, one is written that stands for all.
+    /// Writes a partial aggregate. All those of one key in a commit are combined into one record.
     ///
     /// # Errors
     ///
@@ -45,27 +45,27 @@ impl Output {
         Ok(())
     }
 
-    /// Says of which window values are passed on from here on.
+    /// Sets the window that the values emitted from now on belong to.
     pub fn set_window(&mut self, window: Window) {
         self.stage_context.window = window.start.0;
     }
 
-    /// Where that window begins.
+    /// The start of the current window.
     pub fn window(&self) -> i64 {
         self.stage_context.window
     }
 
-    /// What a [global table](crate::Processor::global) has for a key at this moment.
+    /// The current value of a key in a [global table](crate::Processor::global).
     pub fn look_up<K: Key, V: Format>(&self, topic: &Topic<K, V>, key: &K::Borrowed) -> Option<Arc<V::Value>> {
         self.stage_context.global_tables.as_ref()?.downcast_ref::<Globals>()?.look_up(topic, key)
     }
 
-    /// Takes note that a stage leaves the record in work out, because it comes too late.
+    /// Reports that a stage dropped the record in flight as late.
     pub fn late(&mut self, stage: &'static str) {
         self.stage_context.late.push(stage);
     }
 
-    /// The stages that left the record out.
+    /// The stages that dropped the record as late.
     pub(crate) fn left_out(&self) -> &[&'static str] {
         &self.stage_context.late
     }

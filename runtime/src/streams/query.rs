@@ -1,8 +1,8 @@
-//! What a part of a flow answers when somebody asks what it keeps.
+//! Interactive queries: reading the state stores of a sub-topology.
 //!
-//! Generated code shows a [`Query`] the store of each stage, and how the stage makes what it passes on of what it keeps: an
-//! average, not a sum and a count. A query is answered between two records, in the task that owns the state, and takes no more
-//! than bytes from there.
+//! Generated code passes a [`Query`] the store of each stage, and a function from the stored value to the stage's
+//! result: an average, for example, rather than a sum and a count. The task that owns the state answers between two
+//! records, and only copies bytes.
 
 pub(crate) mod address;
 pub(crate) mod dispatch;
@@ -21,7 +21,7 @@ use super::state::store::{Readable, Span, Store};
 use crate::schema::format::Format;
 use json::{Described, JsonPrinter, Shape};
 
-/// A query on its way through the stages of a part.
+/// A query that visits the stages of a sub-topology.
 #[derive(Debug, Default)]
 pub struct Query {
     wanted: Option<QueryFilter>,
@@ -30,39 +30,39 @@ pub struct Query {
     rows: Vec<Row>,
 }
 
-/// What somebody wants to know of a stage.
+/// Selects rows of one stage.
 #[derive(Clone, Debug)]
 pub(crate) struct QueryFilter {
     pub(crate) stage: &'static str,
     pub(crate) keys: Keys,
-    /// Of windows, those that reach into the time from the first moment until before the second.
+    /// Selects the windows that overlap this half-open time range.
     pub(crate) time: (i64, i64),
 }
 
-/// Which keys are wanted.
+/// Selects keys.
 #[derive(Clone, Debug)]
 pub(crate) enum Keys {
     One(Vec<u8>),
-    /// Those with a schema that people would write so.
+    /// The keys with a schema whose JSON form equals this value.
     Like(Value, Arc<JsonPrinter>),
-    /// The first of those that begin so, by their bytes.
+    /// The first keys with this prefix, in byte order.
     First {
         prefix: Vec<u8>,
         limit: usize,
     },
 }
 
-/// A stage that keeps something.
+/// A stateful stage.
 #[derive(Clone, Debug)]
 pub(crate) struct QueryableStage {
     pub(crate) name: &'static str,
-    /// How many keys it has something for; each window of a key counts.
+    /// The number of its keys; each window of a key counts separately.
     pub(crate) keys: usize,
-    /// What its rows are; none if it only holds what is on its way.
+    /// The types of its rows; `None` if it only buffers records.
     pub(crate) rows: Option<Rows>,
 }
 
-/// What the rows of a stage are.
+/// The types of the rows of a stage.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Rows {
     pub(crate) key: Shape,
@@ -70,14 +70,14 @@ pub(crate) struct Rows {
     pub(crate) has_windows: bool,
 }
 
-/// What a stage has for a key, or for a window of it.
+/// The result of a stage for a key, or for one window of a key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Row {
     pub(crate) key: Vec<u8>,
     pub(crate) window: Option<Window>,
-    /// None if it is remembered that there is nothing.
+    /// `None` for a stored tombstone.
     pub(crate) value: Option<Vec<u8>>,
-    /// The latest time of what the value is made of.
+    /// The latest event time that contributed to the value.
     pub(crate) time: i64,
 }
 
@@ -86,7 +86,7 @@ impl Query {
         Self { wanted, ..Self::default() }
     }
 
-    /// The stages that were shown, and the rows that were wanted.
+    /// The visited stages, and the selected rows.
     pub(crate) fn into_answer(self) -> (Vec<QueryableStage>, Vec<Row>) {
         (self.stages, self.rows)
     }
@@ -96,23 +96,23 @@ impl Query {
         &self.described
     }
 
-    /// Says what is in a Protobuf message that stages have: `files` is the `FileDescriptorSet` that defines it.
+    /// Registers a Protobuf message that stages store. `files` is the `FileDescriptorSet` that defines it.
     pub fn describe(&mut self, message: &'static str, files: &'static [u8]) {
         self.described.push((message, files));
     }
 
-    /// Shows a stage with its store; [`gives`](Asked::gives) says what it passes on.
+    /// Registers a stage and its store. Call [`gives`](Asked::gives) on the result to define its rows.
     pub fn stage<'a, S: Readable>(&'a mut self, name: &'static str, store: &'a S) -> Asked<'a, S> {
         Asked { query: self, name, store }
     }
 
-    /// Shows a stage that only holds what is on its way: it says how much that is.
+    /// Registers a stage that only buffers records. Queries report its size, but no rows.
     pub fn size(&mut self, name: &'static str, store: &dyn Store) {
         self.stages.push(QueryableStage { name, keys: store.len(), rows: None });
     }
 }
 
-/// A stage that is asked.
+/// A stage that a query is visiting.
 #[derive(Debug)]
 pub struct Asked<'a, S> {
     query: &'a mut Query,
@@ -121,7 +121,7 @@ pub struct Asked<'a, S> {
 }
 
 impl<S: Readable> Asked<'_, S> {
-    /// Answers with what the stage passes on for a key: `value` makes that of what is kept.
+    /// Adds the selected rows of the stage. `value` computes the stage's result for a key from the stored value.
     pub fn gives<V: Key>(self, value: impl Fn(&<S::Key as Format>::Borrowed, S::Span, &S::Kept) -> V::Value) {
         let Self { query: Query { wanted, stages, rows, .. }, name, store } = self;
         let shapes = Rows { key: Shape::of::<S::Key>(), value: Shape::of::<V>(), has_windows: S::Span::HAS_WINDOW };
@@ -160,7 +160,7 @@ impl QueryFilter {
         window.is_none_or(|window| window.end.0 > since && window.start.0 < until)
     }
 
-    /// The wanted keys that a store can have, in order.
+    /// The selected keys that the store may contain, in order.
     fn keys<S: Readable>(&self, store: &S) -> Vec<Vec<u8>> {
         let limit = match &self.keys {
             Keys::One(key) => return vec![key.clone()],

@@ -1,4 +1,4 @@
-//! What the tasks of a stream processor share.
+//! The resources that the tasks of a stream processor share.
 
 use std::sync::Arc;
 

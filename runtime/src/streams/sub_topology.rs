@@ -18,46 +18,46 @@ use crate::schema::format::{Bytes, Format, Nullable};
 use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::TopicSchemas;
 
-/// What a part of a flow keeps for one partition. Generated code implements it.
+/// The state of a sub-topology for one partition. Generated code implements it.
 pub trait State: Send + Sync + 'static {
-    /// What there is before the first record.
+    /// Creates the empty state.
     fn new() -> Self;
 
-    /// Shows every store, with the topic that holds its changes.
+    /// Visits every store, with the name of its changelog topic.
     fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store));
 
-    /// Shows every stage that can be asked for what it keeps.
+    /// Registers every queryable stage with a query.
     fn show(&self, _query: &mut Query) {}
 }
 
-/// What is done with each record of a topic.
+/// The function that processes each record of a topic.
 pub type Step<K, V, S> =
     fn(&<K as Format>::Borrowed, &<V as Format>::Borrowed, &mut S, &mut Output) -> Result<(), HandlerError>;
 
 /// Emits what is due at a watermark. Returns whether anything was.
 pub type Tick<S> = fn(i64, &mut S, &mut Output) -> Result<bool, HandlerError>;
 
-/// A part of a flow with state.
+/// A sub-topology: stages that share state and run in one task.
 pub struct SubTopology<S> {
     pub(crate) inputs: Vec<Arc<dyn Input<S>>>,
     pub(crate) watermarks: Vec<Watermark<S>>,
-    /// The idle timeout, and the function that it calls in a part without watermarks.
+    /// The idle timeout, and the function that it calls in a sub-topology without watermarks.
     pub(crate) idle: Option<(Duration, Option<Tick<S>>)>,
-    /// The topic of its events, if it decides about commands.
+    /// Its event topic, if it is an aggregate.
     pub(crate) events: Option<&'static str>,
-    /// What replays those events. The event sourcing layer knows its type.
+    /// The `EventLog` that replays those events. Only the event sourcing layer knows that type.
     pub(crate) past: Option<Box<dyn Any + Send + Sync>>,
 }
 
 impl<S: State> SubTopology<S> {
-    /// One that reads nothing yet.
-    #[expect(clippy::new_without_default, reason = "a part that reads nothing is no default")]
+    /// Creates a sub-topology without inputs.
+    #[expect(clippy::new_without_default, reason = "a sub-topology without inputs is not a useful default")]
     pub fn new() -> Self {
         Self { inputs: Vec::new(), watermarks: Vec::new(), idle: None, events: None, past: None }
     }
 
-    /// Lets time pass without records: `tick` is called every second with the time of the latest record, plus how long ago the last
-    /// one came, less `idle`. Default: time passes with records only.
+    /// Advances time while no records arrive: `tick` is called every second with the latest event time, plus the
+    /// wall-clock time since the last record, minus `idle`. Default: only records advance time.
     #[must_use]
     pub fn idle(mut self, idle: Duration, tick: Tick<S>) -> Self {
         self.idle = Some((idle, Some(tick)));
@@ -86,7 +86,7 @@ impl<S: State> SubTopology<S> {
         self
     }
 
-    /// The topics that hold the changes of its stores.
+    /// The changelog topics of its stores.
     pub(crate) fn changelogs() -> Vec<Topic<Bytes, Nullable<Bytes>>> {
         let mut topics = Vec::new();
         S::new().each(&mut |topic, _| topics.push(Topic::new(topic)));
@@ -96,11 +96,11 @@ impl<S: State> SubTopology<S> {
 
 impl<S> fmt::Debug for SubTopology<S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Part").field("inputs", &self.inputs.len()).finish()
+        f.debug_struct("Part").field("SubTopology", &self.inputs.len()).finish()
     }
 }
 
-/// One of the topics that a part reads.
+/// One input topic of a sub-topology.
 pub(crate) trait Input<S>: Send + Sync {
     fn schemas(&self) -> &TopicSchemas;
 
@@ -136,7 +136,7 @@ impl<K: Format, V: Format, S: State> Input<S> for TypedInput<K, V, S> {
             tracing::warn!(
                 topic = self.topic.name(),
                 offset = raw.offset,
-                "a subtotal is passed over: the flow has no stage any more that adds it up"
+                "skipped a partial aggregate: the flow no longer has a stage that merges it"
             );
             return Ok(());
         }

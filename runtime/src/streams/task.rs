@@ -36,22 +36,22 @@ use crate::service::metrics::Metrics;
 use crate::service::panics;
 use misrouted::CommandRouter;
 
-/// Runs a part.
+/// Runs a sub-topology.
 pub(super) struct StreamTask<S> {
-    /// Its number among those of the processor.
+    /// The index of the sub-topology in the processor.
     pub(super) part: usize,
     pub(super) inputs: Vec<Arc<dyn Input<S>>>,
     pub(super) plan: Arc<Plan>,
-    /// For each stage of the plan, what emits its delayed records.
+    /// For each stage of the plan, the function that emits its delayed records.
     pub(super) fires: Vec<Option<Tick<S>>>,
     pub(super) idle: Option<(Duration, Option<Tick<S>>)>,
     pub(super) events: Option<&'static str>,
     pub(super) resources: StreamResources,
-    /// What other instances keep, if this one stands by.
+    /// The standby replicas of other instances' partitions, if enabled.
     pub(super) copies: Option<Arc<StandbyReplicas<Checkpointed<S>>>>,
 }
 
-/// What the task of a partition has.
+/// The state of the task of one partition.
 pub(crate) struct StreamTaskState<S> {
     stores: Checkpointed<S>,
     tracker: Tracker,
@@ -59,21 +59,21 @@ pub(crate) struct StreamTaskState<S> {
     /// Set for an aggregate on a cluster.
     router: Option<CommandRouter>,
     output: Output,
-    /// The time of the latest record, for the idle timeout of a part without watermarks.
+    /// The latest event time, for the idle timeout of a sub-topology without watermarks.
     latest: i64,
     sizes: StoreSizes,
-    /// What the state contained when it had come back.
+    /// The changelog offsets up to which the state was restored.
     marks: RestorePositions,
     /// Marks this partition as local, so that no standby replica of it is maintained here.
     here: Option<ActivePartition<Checkpointed<S>>>,
-    /// There until then.
+    /// Set until the state is restored.
     waiting: Option<RestoreInProgress>,
-    /// What is asked from outside, once the state is there, and the first query that was taken from there.
+    /// The channel of interactive queries, opened after the restore. `asked` is the first query received from it.
     queries: Option<UnboundedReceiver<PendingQuery>>,
     asked: Option<PendingQuery>,
 }
 
-/// What `/metrics` says of the stores of a partition, for as long as the partition is here.
+/// Reports the store sizes of a partition to `/metrics` while the partition is assigned.
 struct StoreSizes {
     metrics: Arc<Metrics>,
     told: Vec<(&'static str, i32)>,
@@ -99,7 +99,8 @@ impl<S: State> StreamTask<S> {
         &self.inputs[raw.input]
     }
 
-    /// The time of the latest record, as far as state that has come back tells it. A test has a task for each record, and remembers.
+    /// The latest event time according to the restored state. A test creates a task for each record, so it stores that
+    /// time.
     fn latest(&self, state: &mut S, partition: i32) -> i64 {
         let mut latest = i64::MIN;
         state.each(&mut |_, store| latest = latest.max(store.now().unwrap_or(i64::MIN)));
@@ -109,7 +110,7 @@ impl<S: State> StreamTask<S> {
         }
     }
 
-    /// Up to where a changelog was written since this was last called.
+    /// The end offset of the writes to a changelog since the last call.
     fn written(&self, changelog: &'static str, partition: i32) -> i64 {
         self.resources
             .engine
@@ -213,7 +214,7 @@ impl<S: State> Task for StreamTask<S> {
         if let (Some(calls), Some(answer)) = (&self.resources.calls, output.take_answer()) {
             if let Some(reason) = answer.reason() {
                 self.resources.engine.metrics.refused();
-                tracing::debug!(topic = self.topic(raw.input), offset = raw.offset, "a command is refused: {reason}");
+                tracing::debug!(topic = self.topic(raw.input), offset = raw.offset, "rejected a command: {reason}");
             }
             calls.note(raw, &answer);
             calls.promise(output.terms(), answer).into_iter().for_each(|promise| acks.on_commit(promise));
@@ -245,7 +246,7 @@ impl<S: State> StreamTask<S> {
         Ok(has_emitted)
     }
 
-    /// Processes an item that is no data.
+    /// Processes a control item, as opposed to a data record.
     async fn control(
         &self,
         raw: &RawRecord<'_>,
@@ -265,8 +266,8 @@ impl<S: State> StreamTask<S> {
         })
     }
 
-    /// Runs `emit` and writes its output. Clocks advance only if it returns true: a quiet topic then causes no transactions, and no
-    /// record is late for nothing.
+    /// Runs `emit` and writes its output. Clocks advance only if it returns true, so an idle topic causes no
+    /// transactions, and makes no record late needlessly.
     async fn emit_due(
         &self,
         task_state: &mut StreamTaskState<S>,

@@ -1,6 +1,7 @@
-//! Begins the task of a part for a partition once all its inputs are there.
+//! Starts the task of a sub-topology for a partition once all its inputs are assigned.
 //!
-//! A part that joins topics needs the same partition of each. They come together, but one after the other.
+//! A sub-topology that joins topics needs the same partition of each. They are assigned together, but arrive here one
+//! by one.
 
 use std::collections::HashMap;
 use std::pin::Pin;
@@ -29,9 +30,9 @@ use crate::record::error::HandlerError;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::context::Context;
 
-/// A part that waits for its partitions.
+/// Collects the assigned partitions of a sub-topology.
 pub(crate) struct TaskFactory<S> {
-    /// Its number among those of the processor.
+    /// The index of the sub-topology in the processor.
     number: usize,
     part: SubTopology<S>,
     stages: OnceLock<Arc<StreamTask<S>>>,
@@ -41,7 +42,7 @@ pub(crate) struct TaskFactory<S> {
 /// A partition of one input, with its records.
 type AssignedInput = (Arc<PartitionState>, Arc<TaskContext>, RecordQueue);
 
-/// What has come of one partition: a place for each input.
+/// The inputs of one partition that have arrived: a slot for each input.
 struct PartialAssignment {
     seats: Vec<Option<AssignedInput>>,
     /// Dropped when the task has ended.
@@ -53,12 +54,12 @@ impl<S: State> TaskFactory<S> {
         Arc::new(Self { number, part, stages: OnceLock::new(), waiting: Mutex::default() })
     }
 
-    /// Gives up a partition that was still waiting. Says whether it was.
+    /// Removes an incomplete assignment. Returns whether there was one.
     fn forget(&self, partition: i32) -> bool {
         self.waiting.lock().unwrap_or_else(PoisonError::into_inner).remove(&partition).is_some()
     }
 
-    /// The topics that the part reads.
+    /// The input topics of the sub-topology.
     pub(crate) fn schemas(&self) -> impl Iterator<Item = &TopicSchemas> {
         self.part.inputs.iter().map(|input| input.schemas())
     }
@@ -96,7 +97,7 @@ impl<S: State> TaskFactory<S> {
     }
 }
 
-/// The route of one topic of a part.
+/// The route of one input topic of a sub-topology.
 struct InputRoute<S> {
     factory: Arc<TaskFactory<S>>,
     input: usize,
@@ -164,7 +165,8 @@ impl<S: State> Route for InputRoute<S> {
             });
         }
         let factory = Arc::clone(&self.factory);
-        // Lasts as long as the task that works for it: whoever gives up the partition waits for both, or marks both as lost.
+        // Lives as long as the task that processes this input, so that a revocation waits for both, or marks both as
+        // lost.
         runtime.spawn(async move {
             tokio::select! {
                 biased;
@@ -178,7 +180,7 @@ impl<S: State> Route for InputRoute<S> {
     }
 
     fn bench(self: Arc<Self>) -> Box<dyn OfflineTask> {
-        let stages = self.factory.stages.get().expect("whoever has made this route has set them");
+        let stages = self.factory.stages.get().expect("`TaskFactory::route` creates the task before the route");
         Box::new(OfflineRunner::new(Arc::clone(stages)))
     }
 }

@@ -9,10 +9,10 @@
 //! In reading order:
 //!
 //! * `plan`: what generated code declares, and its resolved form for one kind of task.
-//! * `wire`: stamps and markers as bytes.
+//! * `engine::watermark`: stamps and markers as bytes.
 //! * `ends`: the end offsets that decide idleness; `poller` fetches them from a cluster.
-//! * `sequencer`: merges the inputs of a task into a `batch` of items. A `direct` input is one partition; a `shuffled` input has a
-//!   `channel` for each upstream task.
+//! * `sequencer`: merges the inputs of a task into a batch of items. A `direct` input is one partition; a `shuffled`
+//!   input has a `channel` for each upstream task.
 //! * `tracker`: advances the watermarks of a task's stages, fires what is due, and stamps the output.
 //! * `forwarding`: the same for a stateless task.
 //! * `checkpoint`: that progress in the changelogs.

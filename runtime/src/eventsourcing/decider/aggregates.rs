@@ -26,7 +26,7 @@ impl<K: Key, S: Encode + Decode + Clone + Send + Sync> Aggregates<K, S> {
         Self { table: Table::new(form), older: OlderCommands::new(StateFingerprint(form)) }
     }
 
-    /// The same with the states on disk; see [`Table::on_disk`].
+    /// Stores the states on disk; see [`Table::on_disk`].
     #[must_use]
     pub fn on_disk(self) -> Self {
         Self { table: self.table.on_disk(), ..self }
@@ -43,7 +43,7 @@ impl<K: Key, S: Encode + Decode + Clone + Send + Sync> Aggregates<K, S> {
         super::handle::<R, K>((&mut self.table, Some(&mut self.older)), id, command, output)
     }
 
-    /// Applies an event of the history.
+    /// Applies an event during a replay.
     ///
     /// # Errors
     ///

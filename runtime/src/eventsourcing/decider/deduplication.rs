@@ -1,8 +1,8 @@
 //! The ids of recent commands that no longer fit into the state of their aggregate.
 //!
-//! An aggregate stores the ids of its last 100 commands. A busy one pushes them out within moments, while a retry may still be on
-//! its way, so they move here until the deduplication window has passed. The changelog has them in segments under reserved keys:
-//! one record for the ids of a commit, and a tombstone when they expire.
+//! An aggregate stores the ids of its last 100 commands. A busy aggregate evicts them quickly, while a retry may still
+//! be in flight, so they move here until the deduplication window has passed. The changelog stores them in segments
+//! under reserved keys: one record for the ids of a commit, and a tombstone when they expire.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,7 @@ use crate::streams::state::store::{ChangeSink, IncompatibleState, StateFingerpri
 pub(super) const WINDOW: i64 = 5 * 60 * 1000;
 /// The start of the key of a segment, with the format version. Its sequence number follows.
 const PREFIX: &[u8] = b"\xff\xfftopology-commands\x01";
-/// The most ids in a segment, which keeps its record below 10 kB.
+/// The maximum number of ids in a segment, which keeps its record below 10 kB.
 const SEGMENT: usize = 400;
 
 /// How many ids a partition holds beyond their window, for up to one window of wall-clock time. Timestamps are those of producers,
@@ -34,9 +34,9 @@ pub(super) struct OlderCommands {
     /// The version of the aggregate after each command.
     versions: HashMap<CommandKey, u64>,
     segments: BTreeMap<u64, CommandSegment>,
-    /// The commands that are in no segment yet.
+    /// The commands that are not in a segment yet.
     unwritten: Vec<OlderCommand>,
-    /// The one that the record in progress has pushed out.
+    /// The command that the record in flight has evicted.
     staged: Option<OlderCommand>,
     /// The latest timestamp of a command, so that a backlog is deduplicated as it would have been live.
     clock: i64,
@@ -79,7 +79,7 @@ impl OlderCommands {
         }
     }
 
-    /// Adds a command, unless the record in progress is rolled back.
+    /// Adds a command, unless the record in flight is rolled back.
     pub(super) fn stage(&mut self, key: CommandKey, version: u64) {
         self.staged = Some(OlderCommand { key, version });
     }

@@ -16,7 +16,7 @@ use crate::streams::watermark::ends::Ends;
 
 /// What differs between a test, a replay and a simulation.
 pub(crate) struct OfflineConfig {
-    /// None for changelogs in memory.
+    /// `None` for in-memory changelogs.
     pub(crate) changelogs: Option<Changelogs>,
     pub(crate) horizon: MaxClockSkew,
     /// How many bytes a task buffers for each partition of a shuffle.

@@ -30,7 +30,7 @@ use crate::streams::state::snapshot::Snapshots;
 use crate::streams::watermark::ends::Ends;
 use crate::streams::watermark::poller;
 
-/// What `/state` and `/commands` reach. The port is open before either is ready.
+/// The backends of `/state` and `/commands`. The port is open before either is ready.
 #[derive(Clone, Default)]
 struct Endpoints {
     queries: Arc<Queries>,
@@ -59,7 +59,8 @@ impl Processor {
             Some(commands) => Some(endpoints.accept_commands(commands, &streams.kept, service).await?),
             None => None,
         };
-        // Callers of earlier releases take all of an aggregate's metadata for its address. Its events reveal lost state instead.
+        // Clients of earlier releases read all of an aggregate's offset metadata as its address, so changelog ids are
+        // omitted. An aggregate detects lost state from its events instead.
         let metadata = endpoints.accept_queries(streams.kept, guard.as_deref().filter(|_| calls.is_none()), service);
         let mut membership = application.membership(producer.as_ref(), &metadata, service)?;
         membership.hooks = GroupHooks {
@@ -101,7 +102,8 @@ impl Endpoints {
         })
     }
 
-    /// Lets the state be queried. Returns the metadata of this instance's offsets: its address, and the changelogs of `guard`.
+    /// Enables interactive queries. Returns this instance's offset metadata: its address, and the changelog ids of
+    /// `guard`.
     fn accept_queries(&self, stores: Vec<StoreCatalog>, guard: Option<&CheckpointGuard>, service: &Service) -> String {
         let address = tokio::task::block_in_place(|| InstanceAddress::of(service.settings(), service.http()));
         let mut metadata = if stores.is_empty() { String::new() } else { address.to_string() };

@@ -29,7 +29,7 @@ pub(super) struct OffsetCheckpoint {
     pub(super) flow: FlowSummary,
 }
 
-/// What a changelog partition has to be like for its state to be complete.
+/// The conditions that a changelog partition must meet for its state to be complete.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct StoreSummary {
     pub(super) log: LogIdentity,

@@ -55,7 +55,8 @@ impl CheckpointGuard {
         Ok(None)
     }
 
-    /// Waits for `connecting`, unless that waits for a changelog that has had state: creating the topic would not bring it back.
+    /// Waits for `connecting`, unless that waits for a deleted changelog: creating the topic would not restore its
+    /// state.
     pub(crate) async fn unless_changelog_deleted<T>(
         recovery: Option<&Arc<Recovery>>,
         connecting: impl Future<Output = Result<T, ServiceError>>,
@@ -81,7 +82,7 @@ impl CheckpointGuard {
         self.flow.changelogs.to_metadata()
     }
 
-    /// How many partitions an input has. Blocks until the cluster answers; none if the service ends first.
+    /// The partition count of an input. Blocks until the cluster responds; `None` if the service shuts down first.
     pub(crate) fn partition_count(&self, topic: &'static str) -> Option<i32> {
         let mut backoff = Backoff::startup();
         loop {

@@ -1,7 +1,7 @@
 //! Stops a running service whose changelog is deleted, recreated or truncated.
 //!
-//! The state in memory is still right then, but the next restore could not rebuild it. The sooner the service stops, the more of the
-//! source records that repair it are still there.
+//! The state in memory is still correct, but the next restore could not rebuild it. The sooner the service stops, the
+//! more of the source records needed for a rebuild are still retained.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -16,7 +16,7 @@ use super::recovery::Recovery;
 use crate::service::ServiceError;
 
 const TICK: Duration = Duration::from_millis(100);
-/// After how many ticks the cluster is asked.
+/// The number of ticks between two checks.
 const TICKS_PER_CHECK: u32 = 10;
 
 /// The changelogs as the service has found them.
@@ -58,7 +58,7 @@ impl Monitor {
         thread::Builder::new().name("changelogs".to_owned()).spawn(run).map(drop).map_err(ServiceError::Threads)
     }
 
-    /// What the cluster cannot tell now is asked again at the next check.
+    /// A failed request is retried at the next check.
     fn find_loss(&self, recovery: &Recovery) -> Option<(&'static str, Loss)> {
         let Recovery { layout, probe, .. } = recovery;
         let described = probe.describe(&layout.changelogs);

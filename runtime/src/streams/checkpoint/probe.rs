@@ -1,4 +1,5 @@
-//! A client that asks the cluster about topics and committed offsets, without waiting for open transactions. Every call blocks.
+//! A client that fetches topic metadata and committed offsets, without waiting for open transactions. Every call
+//! blocks.
 
 use std::collections::HashMap;
 use std::fmt;

@@ -41,7 +41,7 @@ impl<'r> Rewrite<'r> {
         Ok(Self { recovery, flow, logs })
     }
 
-    /// Whether the service would stop without new checkpoints, even if its state is right.
+    /// Whether the service would stop without new checkpoints, even if its state is correct.
     pub(crate) fn is_needed(&self) -> KafkaResult<bool> {
         if self.recovery.verify(&self.flow.changelogs)?.is_err() {
             return Ok(true);

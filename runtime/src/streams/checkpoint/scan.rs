@@ -30,7 +30,7 @@ pub(super) struct Scan {
     next: HashMap<ChangelogPartition, i64>,
     /// The last value of each key.
     checkpoints: HashMap<(ChangelogPartition, Vec<u8>), Vec<u8>>,
-    /// Whether any record was one of a store.
+    /// Whether any record belonged to a store.
     pub(super) has_state: bool,
 }
 
@@ -97,7 +97,7 @@ impl Scan {
         Ok(())
     }
 
-    /// Returns the offset up to which the partition is read by this.
+    /// Returns the offset that the scan of the partition has reached.
     fn add(&mut self, place: ChangelogPartition, fetched: Fetched<'_>) -> KafkaResult<i64> {
         match fetched.error() {
             Some(RDKafkaErrorCode::PartitionEOF) => return Ok(fetched.offset()),

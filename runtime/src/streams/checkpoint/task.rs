@@ -15,7 +15,7 @@ use crate::streams::watermark::checkpoint::Checkpointed;
 /// What a task knows about its changelogs and its inputs. It writes nothing until it has verified them.
 #[derive(Debug, Default)]
 pub(crate) struct TaskCheckpoint {
-    /// None where the cluster is a model.
+    /// `None` for a simulated cluster.
     guard: Option<Arc<CheckpointGuard>>,
     /// One for each store.
     logs: Vec<LogIdentity>,
@@ -62,7 +62,7 @@ impl TaskCheckpoint {
         Ok(Self { guard, logs, inputs })
     }
 
-    /// Makes sure that no input begins before the offset that the state reflects. `topics` are those of the supplies.
+    /// Ensures that no input starts before the offset that the state reflects. `topics` are those of the record queues.
     pub(crate) fn align(&mut self, topics: &[&'static str], record_queues: &mut [RecordQueue]) {
         self.inputs.retain(|input| {
             let position = topics.iter().position(|topic| *topic == input.topic);
@@ -90,7 +90,7 @@ impl TaskCheckpoint {
         let sizes = sizes(&mut stores.state).into_iter();
         for (((changelog, keys), stored), log) in sizes.zip(&mut stores.offsets).zip(&self.logs) {
             let value = flow.checkpoint(Some(StoreSummary { log: *log, keys: Some(keys) }), &self.inputs);
-            // State files and standby replicas get it from here.
+            // Snapshots and standby replicas get it from here.
             stored.get_or_insert_default().clone_from(&value);
             acks.broadcast(store_record(changelog, partition, value));
         }

@@ -1,6 +1,6 @@
-//! What many records come to: one type for each function that `aggregate` of a flow knows.
+//! Aggregate functions: one accumulator type for each function of the `aggregate` stage.
 //!
-//! Each takes the records of a key one by one, and says at any time what they have come to.
+//! An accumulator takes the records of a key one at a time, and can return its current result at any point.
 //!
 //! * `sum`: the accumulator of sums, and its encoding.
 //! * `exact`: sums of floating-point numbers that can be retracted.
@@ -20,7 +20,7 @@ use crate::record::nullable::Nullable;
 pub use number::{Number, OutOfRange};
 pub use sum::Sum;
 
-/// Encodes a type as the fields that it has.
+/// Implements `Encode` and `Decode` as the sequence of a type's fields.
 macro_rules! encoded {
     ($name:ident<$($parameter:ident)?> { $($field:tt),* }) => {
         impl<$($parameter: Encode)?> Encode for $name<$($parameter)?> {
@@ -39,24 +39,24 @@ macro_rules! encoded {
     };
 }
 
-/// `count()`: how many there were.
+/// `count()`: the number of records.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Count(i64);
 
 encoded!(Count<> { 0 });
 
 impl Count {
-    /// One more.
+    /// Counts a record.
     pub fn add(&mut self) {
         self.0 = self.0.saturating_add(1);
     }
 
-    /// One less.
+    /// Retracts a record.
     pub fn remove(&mut self) {
         self.0 = self.0.saturating_sub(1);
     }
 
-    /// Those of another one, too.
+    /// Adds a partial count.
     pub fn merge(&mut self, other: Self) {
         self.0 = self.0.saturating_add(other.0);
     }
@@ -70,7 +70,7 @@ impl Count {
         if T::holds_count(self.0) { Ok(()) } else { Err(OutOfRange { what }) }
     }
 
-    /// How many.
+    /// The count.
     ///
     /// # Panics
     ///
@@ -91,41 +91,41 @@ pub struct Average {
 encoded!(Average<> { sum, count });
 
 impl Average {
-    /// Adds one.
+    /// Adds a value.
     pub fn add(&mut self, value: impl Number) {
         self.sum.add(value.as_f64());
         self.count += 1;
     }
 
-    /// Takes one out that was added.
+    /// Retracts a value.
     pub fn remove(&mut self, value: impl Number) {
         self.sum.remove(value.as_f64());
         self.count -= 1;
     }
 
-    /// Makes the values that are added from now on retractable without a trace.
+    /// Makes the values that are added from now on retractable without rounding errors.
     pub fn make_retractable(&mut self) {
         self.sum.make_retractable();
     }
 
-    /// Adds what another one is made of.
+    /// Adds a partial average.
     pub fn merge(&mut self, other: Self) {
         self.sum.merge(other.sum);
         self.count += other.count;
     }
 
-    /// Whether it is made of nothing.
+    /// Whether it has no values.
     pub fn is_empty(&self) -> bool {
         self.count == 0
     }
 
-    /// The average; 0 of nothing.
+    /// The average; 0 if there are no values.
     pub fn value(&self) -> f64 {
         if self.count == 0 { 0.0 } else { self.sum.divided_by(self.count.as_f64()) }
     }
 }
 
-/// Says why there is a value: state is asked for what it has come to after a record was added, and only then.
+/// The `expect` message for results: an accumulator is only read after a record was added.
 const ADDED: &str = "a record was added before";
 
 macro_rules! extremes {
@@ -143,7 +143,7 @@ macro_rules! extremes {
         }
 
         impl<T: PartialOrd + Clone> $name<T> {
-            /// Compares with one more. What has no order, as a `NaN` has none, counts until there is something else.
+            /// Adds a value. An unordered value such as `NaN` is the result only until another value is added.
             pub fn add(&mut self, value: impl Into<T>) {
                 let value = value.into();
                 if self.0.as_ref().is_none_or(|best| value $order *best || best.partial_cmp(best).is_none()) {
@@ -151,7 +151,7 @@ macro_rules! extremes {
                 }
             }
 
-            /// Compares with what another one has found.
+            /// Adds a partial result.
             pub fn merge(&mut self, other: Self) {
                 other.0.into_iter().for_each(|value| self.add(value));
             }
@@ -195,14 +195,14 @@ macro_rules! ends {
         }
 
         impl<T: Clone> $name<T> {
-            /// Looks at a record of this time.
+            /// Adds the value of a record with this event time.
             pub fn add(&mut self, time: i64, value: impl Into<T>) {
                 if self.0.as_ref().is_none_or(|(best, _)| time $order *best) {
                     self.0 = Some((time, value.into()));
                 }
             }
 
-            /// Looks at what another one has found.
+            /// Adds a partial result.
             pub fn merge(&mut self, other: Self) {
                 other.0.into_iter().for_each(|(time, value)| self.add(time, value));
             }
@@ -225,13 +225,13 @@ macro_rules! ends {
 }
 
 ends! {
-    /// `first(...)`: that of the record with the earliest time; of several, the one that came first.
+    /// `first(...)`: the value of the record with the earliest event time. On a tie, the first to arrive wins.
     First <;
-    /// `last(...)`: that of the record with the latest time; of several, the one that came last.
+    /// `last(...)`: the value of the record with the latest event time. On a tie, the last to arrive wins.
     Last >=;
 }
 
-/// `collect(...)`: all of them, in the order in which they came.
+/// `collect(...)`: all values, in arrival order.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Collect<T>(Vec<T>);
 
@@ -244,12 +244,12 @@ impl<T> Default for Collect<T> {
 }
 
 impl<T: Clone> Collect<T> {
-    /// Adds one.
+    /// Appends a value.
     pub fn add(&mut self, value: impl Into<T>) {
         self.0.push(value.into());
     }
 
-    /// Takes out the first that is equal to this one.
+    /// Retracts the first value that equals this one.
     pub fn remove(&mut self, value: impl Into<T>)
     where
         T: PartialEq,
@@ -260,18 +260,18 @@ impl<T: Clone> Collect<T> {
         }
     }
 
-    /// Adds those of another one.
+    /// Appends the values of a partial result.
     pub fn merge(&mut self, other: Self) {
         self.0.extend(other.0);
     }
 
-    /// All.
+    /// All values.
     pub fn value(&self) -> Vec<T> {
         self.0.clone()
     }
 }
 
-/// `count_distinct(...)`: how many different ones there were. It keeps a hash of 8 bytes of each.
+/// `count_distinct(...)`: the number of distinct values. It stores an 8-byte hash of each.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CountDistinct(BTreeSet<u64>);
 
@@ -288,7 +288,7 @@ impl Decode for CountDistinct {
 }
 
 impl CountDistinct {
-    /// Looks at one.
+    /// Adds a value.
     pub fn add(&mut self, value: impl Hash) {
         self.0.insert(hash(value));
     }
@@ -305,12 +305,12 @@ impl CountDistinct {
         }
     }
 
-    /// Looks at those of another one.
+    /// Adds the values of a partial result.
     pub fn merge(&mut self, other: Self) {
         self.0.extend(other.0);
     }
 
-    /// How many.
+    /// The number of distinct values.
     pub fn value<T: Number>(&self) -> T {
         T::of_count(i64::try_from(self.0.len()).unwrap_or(i64::MAX))
     }
@@ -322,7 +322,7 @@ fn hash(value: impl Hash) -> u64 {
     hasher.finish()
 }
 
-/// `fold(...)`: what an expression has made of each record and of what it had made before.
+/// `fold(...)`: the result of applying an expression to the previous result and each record.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Fold<T>(Option<T>);
 
@@ -335,17 +335,17 @@ impl<T> Default for Fold<T> {
 }
 
 impl<T: Clone> Fold<T> {
-    /// Goes on with one more. The first one finds nothing.
+    /// Folds in a record. For the first record, `step` receives `None`.
     pub fn add<V: Into<T>>(&mut self, step: impl FnOnce(Option<T>) -> V) {
         self.0 = Some(step(self.0.take()).into());
     }
 
-    /// Goes back from one that was added. Where none was, there is nothing to go back from.
+    /// Retracts a record. Does nothing if none was added.
     pub fn remove<V: Into<T>>(&mut self, step: impl FnOnce(T) -> V) {
         self.0 = self.0.take().map(|before| step(before).into());
     }
 
-    /// Puts what another one has come to behind what this one has: `both` makes one of the two.
+    /// Appends a partial result. `both` combines this result with the other, in that order.
     pub fn merge<V: Into<T>>(&mut self, other: Self, both: impl FnOnce(T, T) -> V) {
         self.0 = match (self.0.take(), other.0) {
             (Some(before), Some(other)) => Some(both(before, other).into()),
@@ -358,7 +358,7 @@ impl<T: Clone> Fold<T> {
         self.0.is_none()
     }
 
-    /// What it has come to.
+    /// The result.
     ///
     /// # Panics
     ///
@@ -368,7 +368,7 @@ impl<T: Clone> Fold<T> {
     }
 }
 
-/// FNV-1a, which is the same in every process and release.
+/// FNV-1a, which is stable across processes and releases.
 pub(crate) struct Fnv(u64);
 
 impl Default for Fnv {
@@ -379,7 +379,7 @@ impl Default for Fnv {
 
 impl Hasher for Fnv {
     fn finish(&self) -> u64 {
-        // The last bytes would reach only the low half otherwise.
+        // Without this mixing, the last bytes would affect only the low half.
         let hash = (self.0 ^ (self.0 >> 32)).wrapping_mul(0xd6e8_feb8_6659_fd93);
         hash ^ (hash >> 32)
     }

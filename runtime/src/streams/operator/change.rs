@@ -1,9 +1,9 @@
-//! What becomes of a row: tables are followed by their changes.
+//! Table updates, as pairs of the old and the new row.
 //!
-//! A stage over a table gets what the row was as well as what it is. So a row that no longer passes a filter goes away behind
-//! it, and a total can be rid of the old value before it gets the new one.
+//! A stage over a table receives the old row as well as the new one. So a row that no longer passes a filter is deleted
+//! downstream, and an aggregate can retract the old value before it adds the new one.
 //!
-//! Stages that keep two tables, join them, and write the table of the result:
+//! Stages that store two tables, join them, and write the resulting table:
 //!
 //! ```
 //! use topology_runtime::format::{Nullable, Utf8};
@@ -19,7 +19,7 @@
 //!
 //! fn name(key: &str, event: &Option<String>, state: &mut State, output: &mut Output) -> Result<(), HandlerError> {
 //!     let change = state.names.change(key, output.time(), event.clone());
-//!     // An inner join: there is an address where there are both.
+//!     // An inner join: an address needs both a name and a street.
 //!     let change = change.join(state.streets.row(key), |name, street| Some(format!("{}, {}", name?, street?)));
 //!     change.map_or(Ok(()), |change| address(key, &change, output))
 //! }
@@ -40,14 +40,14 @@ use topology_codec::{Cursor, Decode, DecodeError, Encode};
 
 use crate::record::error::HandlerError;
 
-/// What a row was, and what it is. It is never nothing on both sides where a function of this module gives it.
+/// The old and the new value of a row. The functions of this module never return one in which both are `None`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Change<V> {
-    /// What the row was; nothing if it is new.
+    /// The old row; `None` for an insertion.
     pub old: Option<V>,
-    /// What it is; nothing if it is gone.
+    /// The new row; `None` for a deletion.
     pub new: Option<V>,
-    /// When that was, in milliseconds since 1970.
+    /// The event time of the change, in milliseconds since 1970.
     pub time: i64,
 }
 
@@ -61,16 +61,16 @@ impl<V> Change<V> {
         padded(old).zip(padded(new)).map(move |(old, new)| Self { old, new, time })
     }
 
-    /// The change of a row that is made of this one: of what `of` makes of it. None if there was and is nothing.
+    /// Applies `of` to the old and the new row. Returns `None` if neither has a result.
     ///
-    /// This is `map` as well as `filter`.
+    /// This implements both `map` and `filter`.
     pub fn then<W>(&self, mut of: impl FnMut(&V) -> Option<W>) -> Option<Change<W>> {
         self.join(None, |row, _: Option<&()>| row.and_then(&mut of))
     }
 
-    /// The change of a row that is made of this one and one of another table. None if there was and is nothing.
+    /// Joins the old and the new row with the row of another table. Returns `None` if neither has a result.
     ///
-    /// `of` decides which rows there must be: an inner join makes nothing where one is missing.
+    /// `of` determines the join type: for an inner join it returns `None` if either row is missing.
     pub fn join<W, R>(
         &self,
         other: Option<(&R, i64)>,
@@ -81,8 +81,8 @@ impl<V> Change<V> {
         (old.is_some() || new.is_some()).then_some(Change { old, new, time })
     }
 
-    /// The changes of the groups that the row was and is in, by their keys: of one group if that is the same, else first of the
-    /// one that it leaves.
+    /// Regroups the change by a new key. Returns one change if the key is the same; otherwise a retraction for the old
+    /// key, then an insertion for the new one.
     pub fn by<K: PartialEq>(self, mut group: impl FnMut(&V) -> K) -> impl Iterator<Item = (K, Self)> {
         let Self { old, new, time } = self;
         let (from, to) = (old.as_ref().map(&mut group), new.as_ref().map(&mut group));
@@ -117,11 +117,11 @@ pub fn or_remaining<V: Clone>(
     (old, new)
 }
 
-/// Why a stage cannot go on that is to take back a row which it never had: what its rows come to would be wrong from here on.
+/// The error of a stage that must retract a row that it never added. Continuing would give wrong results.
 pub fn unknown_row(stage: &str) -> HandlerError {
     HandlerError::reject(format!(
-        "stage `{stage}` is to take back a row that it never had: the table had it before the stage was there, or its record was \
-         skipped. `topology processors reset` lets the processor read all rows again"
+        "stage `{stage}` cannot retract a row that it never added: the row is older than the stage, or its record \
+         was skipped. Run `topology processors reset` to reprocess all rows"
     ))
 }
 
@@ -176,7 +176,7 @@ mod tests {
             (left.is_some() || right.is_some()).then(|| left.unwrap_or(&0) + right.unwrap_or(&0))
         };
         assert_eq!(change(None, None).join(None, outer), None);
-        // It has the later time of the two rows.
+        // The result has the later time of the two rows.
         assert_eq!(
             change(Some(1), None).join(Some((&1, 9)), outer),
             Some(Change { old: Some(2), new: Some(1), time: 9 })

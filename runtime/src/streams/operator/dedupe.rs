@@ -1,25 +1,25 @@
-//! Which records came before: duplicates are left out.
+//! Deduplication: drops records whose key was seen recently.
 //!
-//! A record counts if none with the same key has counted whose time is near. What came is remembered for twice that long by the
-//! clock of the records, so that late ones find those that they repeat.
+//! A record passes unless another with the same key has passed within the deduplication window, by event time. Keys are
+//! retained for twice that window of stream time, so that late duplicates are detected too.
 //!
-//! A stage that passes on each payment once in ten minutes:
+//! A stage that emits each payment at most once in ten minutes:
 //!
 //! ```
 //! use topology_runtime::format::{Long, Utf8};
-//! use topology_runtime::stream::Once;
+//! use topology_runtime::stream::Deduplicate;
 //! use topology_runtime::{HandlerError, Output, Topic};
 //!
 //! const UNIQUE: Topic<Utf8, Long> = Topic::new("unique-payments");
 //!
 //! struct State {
-//!     payments: Once<Utf8>,
+//!     payments: Deduplicate<Utf8>,
 //! }
 //!
 //! fn payment(key: &str, event: &i64, state: &mut State, output: &mut Output) -> Result<(), HandlerError> {
 //!     if state.payments.is_first(key, output.time()) { output.send(&UNIQUE, key, event) } else { Ok(()) }
 //! }
-//! # let _ = (payment, Once::<Utf8>::new(1, 600_000));
+//! # let _ = (payment, Deduplicate::<Utf8>::new(1, 600_000));
 //! ```
 
 use std::fmt;
@@ -30,7 +30,7 @@ use crate::streams::state::key::Key;
 use crate::streams::state::store::{ChangeSink, IncompatibleState, Store};
 use crate::streams::state::time_indexed::TimeIndexedStore;
 
-/// The keys that came, and when.
+/// The keys that have passed, with their event times.
 pub struct Deduplicate<K> {
     within: i64,
     series: TimeIndexedStore<i64, ()>,
@@ -39,13 +39,13 @@ pub struct Deduplicate<K> {
 }
 
 impl<K: Key> Deduplicate<K> {
-    /// One that has seen nothing. `form` differs between keys that mean different things; `within` is the longest time between
-    /// two records that are the same, in milliseconds.
+    /// An empty store. `form` is the fingerprint of the key's definition. `within` is the longest time between a record
+    /// and its duplicate, in milliseconds.
     pub fn new(form: u32, within: i64) -> Self {
         Self { within, series: TimeIndexedStore::new(form, |time, _| time), key: Vec::new(), keys: PhantomData }
     }
 
-    /// Whether a record of this key and time is none that came before. From now on it did.
+    /// Whether a record with this key and event time is not a duplicate. If so, it is recorded.
     pub fn is_first(&mut self, key: &K::Borrowed, time: i64) -> bool {
         self.series.pass(time);
         let key = written::<K>(&mut self.key, key);
@@ -105,7 +105,7 @@ impl<K: Key> Store for Deduplicate<K> {
 
 impl<K> fmt::Debug for Deduplicate<K> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Once").field("within", &self.within).field("seen", &self.series).finish_non_exhaustive()
+        f.debug_struct("Deduplicate").field("within", &self.within).field("seen", &self.series).finish_non_exhaustive()
     }
 }
 
@@ -134,7 +134,7 @@ mod tests {
         assert!(seen.is_first("a", 5));
         seen.undo();
         assert!(first(&mut seen, "a", 5));
-        // It is so after a restart too.
+        // The same holds after a restart.
         let mut again = Deduplicate::<Utf8>::new(1, 10);
         seen.changes(&mut |key, value, time| again.restore(key, value, time).expect("it is of the same form"));
         assert!(!first(&mut again, "a", 6));

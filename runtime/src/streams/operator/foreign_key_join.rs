@@ -1,20 +1,21 @@
-//! Joins of tables where a row on the left names the key of the one on the right.
+//! Foreign-key joins of tables: a left row contains the key of a right row.
 //!
-//! The two rows are in different partitions, so they write to each other. A row on the left asks the one that it names, which
-//! remembers who refers to it, and answers now and whenever it changes. An answer says which version of the row on the left has
-//! asked: if that has changed since, the answer comes too late and says nothing.
+//! The two rows are in different partitions, so they communicate through two internal topics. A left row subscribes to
+//! the right row that it references. The right side stores the subscription, and responds immediately and whenever its
+//! row changes. A response carries the version of the left row that subscribed, and is dropped if that row has changed
+//! since.
 //!
-//! Stages that put the name of its customer to each order. The first and the last share the state of the orders, the others
-//! that of the customers:
+//! Stages that add the customer's name to each order. The first and the last share the state of the orders, the other
+//! two that of the customers:
 //!
 //! ```
 //! use topology_runtime::format::{Nullable, Plain, Utf8};
-//! use topology_runtime::stream::references::{Answer, Question, References, ask};
+//! use topology_runtime::stream::operator::foreign_key_join::{ForeignKeyIndex, Subscription, SubscriptionResponse, ask};
 //! use topology_runtime::stream::{Join, Table};
 //! use topology_runtime::{HandlerError, Output, Topic};
 //!
-//! const QUESTIONS: Topic<Utf8, Plain<Question>> = Topic::new("orders-customers-questions");
-//! const ANSWERS: Topic<Utf8, Plain<Answer<String>>> = Topic::new("orders-customers-answers");
+//! const SUBSCRIPTIONS: Topic<Utf8, Plain<Subscription>> = Topic::new("orders-customers-questions");
+//! const RESPONSES: Topic<Utf8, Plain<SubscriptionResponse<String>>> = Topic::new("orders-customers-answers");
 //! const NAMED: Topic<Utf8, Nullable<Utf8>> = Topic::new("named-orders");
 //!
 //! struct Orders {
@@ -23,39 +24,39 @@
 //!
 //! struct Customers {
 //!     customers: Table<Utf8, String>,
-//!     orders: References<Utf8, Utf8>,
+//!     orders: ForeignKeyIndex<Utf8, Utf8>,
 //! }
 //!
 //! fn order(key: &str, event: &Option<String>, state: &mut Orders, output: &mut Output) -> Result<(), HandlerError> {
 //!     let change = state.orders.change(key, output.time(), event.clone());
 //!     let customer = |order: &String| order.split_once(' ').map(|(customer, _)| customer.to_owned());
-//!     for (customer, question) in ask::<Utf8, _, _>(key, &change, Join::Inner, customer) {
-//!         output.send(&QUESTIONS, &customer, &question)?;
+//!     for (customer, subscription) in ask::<Utf8, _, _>(key, &change, Join::Inner, customer) {
+//!         output.send(&SUBSCRIPTIONS, &customer, &subscription)?;
 //!     }
-//!     // Nobody answers for an order that names no customer, or that is gone.
+//!     // No response follows for an order that has no customer, or that was deleted.
 //!     if change.new.as_ref().and_then(customer).is_none() { output.send(&NAMED, key, &None) } else { Ok(()) }
 //! }
 //!
-//! fn question(key: &str, event: &Question, state: &mut Customers, output: &mut Output) -> Result<(), HandlerError> {
-//!     let Some((order, answer, time)) = state.orders.ask(key, event, output.time(), state.customers.row(key)) else {
+//! fn subscription(key: &str, event: &Subscription, state: &mut Customers, output: &mut Output) -> Result<(), HandlerError> {
+//!     let Some((order, response, time)) = state.orders.ask(key, event, output.time(), state.customers.row(key)) else {
 //!         return Ok(());
 //!     };
-//!     output.at(time, |output| output.send(&ANSWERS, &order, &answer))
+//!     output.at(time, |output| output.send(&RESPONSES, &order, &response))
 //! }
 //!
 //! fn customer(key: &str, event: &Option<String>, state: &mut Customers, output: &mut Output) -> Result<(), HandlerError> {
 //!     state.customers.change(key, output.time(), event.clone());
-//!     for (order, answer) in state.orders.answers(key, event.as_ref()) {
-//!         output.send(&ANSWERS, &order, &answer)?;
+//!     for (order, response) in state.orders.answers(key, event.as_ref()) {
+//!         output.send(&RESPONSES, &order, &response)?;
 //!     }
 //!     Ok(())
 //! }
 //!
-//! fn answer(key: &str, event: &Answer<String>, state: &mut Orders, output: &mut Output) -> Result<(), HandlerError> {
+//! fn response(key: &str, event: &SubscriptionResponse<String>, state: &mut Orders, output: &mut Output) -> Result<(), HandlerError> {
 //!     let Some(order) = state.orders.get(key).filter(|order| event.is_for(*order)) else { return Ok(()) };
 //!     output.send(&NAMED, key, &event.row.as_ref().map(|customer| format!("{order}, {customer}")))
 //! }
-//! # let _ = (order, question, customer, answer);
+//! # let _ = (order, subscription, customer, response);
 //! ```
 
 use std::collections::BTreeSet;
@@ -74,28 +75,28 @@ use crate::streams::state::key::Key;
 use crate::streams::state::key_value::KeyValueStore;
 use crate::streams::state::store::{ChangeSink, IncompatibleState, StateFingerprint, Store};
 
-/// What a row on the left has to say to the one that it refers to, or did.
+/// A message from a left row to the right row that it references, or no longer references.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Subscription {
-    /// The key of the row on the left, as state has it.
+    /// The key of the left row, in its state-store encoding.
     by: Vec<u8>,
-    /// Its version; none if it no longer refers to the other.
+    /// The version of the left row; `None` to unsubscribe.
     version: Option<u64>,
-    /// Whether it must know if there is no row on the right.
+    /// Whether a response is required even if the right row does not exist.
     must_know: bool,
 }
 
-/// What the row on the right says.
+/// The response of the right side to a subscription.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SubscriptionResponse<V> {
-    /// The version of the row on the left that has asked.
+    /// The version of the left row that subscribed.
     version: u64,
-    /// The row on the right, if there is one.
+    /// The right row, if it exists.
     pub row: Option<V>,
 }
 
-/// What a change on the left leads to: a question for each row on the right that it concerns, by its key. `to` says which one a
-/// row refers to, if any.
+/// The subscription messages for a change of a left row, each with the key of its right row. `to` extracts the foreign
+/// key of a row, if it has one.
 pub fn ask<K: Key, V: Encode, F: PartialEq>(
     key: &K::Borrowed,
     change: &Change<V>,
@@ -104,7 +105,7 @@ pub fn ask<K: Key, V: Encode, F: PartialEq>(
 ) -> impl Iterator<Item = (F, Subscription)> {
     let (from, to) = (change.old.as_ref().and_then(&to), change.new.as_ref().and_then(&to));
     let has_moved = from.is_some() && from != to;
-    // Where there was no result, none has to be taken back.
+    // If there was no result before, none has to be retracted.
     let must_know = from.is_some() || join != Join::Inner;
     let version = change.new.as_ref().map(version);
     let mut by = Vec::new();
@@ -116,7 +117,7 @@ pub fn ask<K: Key, V: Encode, F: PartialEq>(
     gone.into_iter().chain(to.map(|to| (to, Subscription { by, version, must_know })))
 }
 
-/// Tells versions of a row apart, and is the same in every process.
+/// A hash that identifies a version of a row, and is stable across processes.
 fn version(row: &impl Encode) -> u64 {
     let (mut bytes, mut hasher) = (Vec::new(), Fnv::default());
     row.encode(&mut bytes);
@@ -125,26 +126,26 @@ fn version(row: &impl Encode) -> u64 {
 }
 
 impl Subscription {
-    /// Whether the row on the left refers to the row that it asks, and does not just end its subscription.
+    /// Whether this message subscribes rather than unsubscribes.
     pub fn subscribes(&self) -> bool {
         self.version.is_some()
     }
 }
 
 impl<V> SubscriptionResponse<V> {
-    /// Whether it is the answer to this version of the row on the left.
+    /// Whether it responds to this version of the left row.
     pub fn is_for(&self, row: &impl Encode) -> bool {
         self.version == version(row)
     }
 }
 
-/// Which rows on the left refer to a row on the right.
+/// The subscriptions of left rows, indexed by the right row that they reference.
 pub struct ForeignKeyIndex<F, K> {
-    /// The version of each that refers, by both keys.
+    /// The version of each subscribed left row, keyed by the right and the left key.
     slots: KeyValueStore<u64>,
-    /// The keys of `slots` in order, and those that the record in work has removed.
+    /// The keys of `slots` in order, including those that the record in flight has removed.
     order: BTreeSet<Box<[u8]>>,
-    /// Those that the record in work has changed.
+    /// The keys that the record in flight has changed.
     touched: Vec<Box<[u8]>>,
     form: StateFingerprint,
     key: Vec<u8>,
@@ -153,7 +154,7 @@ pub struct ForeignKeyIndex<F, K> {
 }
 
 impl<F: Key, K: Key> ForeignKeyIndex<F, K> {
-    /// An empty store. `form` differs between keys that mean different things.
+    /// An empty store. `form` is the fingerprint of the keys' definition.
     pub fn new(form: u32) -> Self {
         Self {
             slots: KeyValueStore::default(),
@@ -166,7 +167,8 @@ impl<F: Key, K: Key> ForeignKeyIndex<F, K> {
         }
     }
 
-    /// Remembers who asks, and gives the answer with its time, and the key that it is for. `row` is the one on the right.
+    /// Applies a subscription message. Returns the left key, the response and its time, if a response is needed. `row`
+    /// is the right row.
     pub fn ask<V: Clone>(
         &mut self,
         key: &F::Borrowed,
@@ -184,7 +186,7 @@ impl<F: Key, K: Key> ForeignKeyIndex<F, K> {
         Some((K::read(&question.by)?, SubscriptionResponse { version, row: row.map(|(row, _)| row.clone()) }, time))
     }
 
-    /// The answers that a changed row on the right gives to all that refer to it, by their keys.
+    /// The responses to all subscribers of a changed right row, each with its left key.
     pub fn answers<V: Clone>(
         &mut self,
         key: &F::Borrowed,
@@ -201,7 +203,7 @@ impl<F: Key, K: Key> ForeignKeyIndex<F, K> {
         all.filter_map(answer).collect()
     }
 
-    /// Begins a key with that of the row on the right, and its length: no other row has keys that begin the same.
+    /// Starts a key with the length-prefixed right key, so that no other right row shares that prefix.
     fn begin(&mut self, key: &F::Borrowed) {
         let length = written::<F>(&mut self.value, key).len();
         self.key.clear();
@@ -209,7 +211,7 @@ impl<F: Key, K: Key> ForeignKeyIndex<F, K> {
         self.key.extend_from_slice(&self.value);
     }
 
-    /// Has those in order that are there.
+    /// Updates `order` for the keys that have changed.
     fn settle(&mut self) {
         for key in self.touched.drain(..) {
             if self.slots.get(&key).is_some() {
@@ -302,7 +304,7 @@ mod tests {
         Change { old: old.map(str::to_owned), new: new.map(str::to_owned), time: 0 }
     }
 
-    /// The questions of a row whose first letter is the key that it refers to.
+    /// The subscription messages of a row whose first character is its foreign key.
     fn asked(old: Option<&str>, new: Option<&str>) -> Vec<(char, Subscription)> {
         ask::<Utf8, _, _>("a", &change(old, new), Join::Inner, |row| row.chars().next()).collect()
     }

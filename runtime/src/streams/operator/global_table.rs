@@ -1,7 +1,7 @@
-//! Global tables: topics that every instance has whole, so that a record can be put beside any row.
+//! Global tables: topics that every instance holds in full, so that a record can be joined with any row.
 //!
-//! The rows of other tables are where the records of their keys are handled, and come and go with the partitions. These are
-//! shared by all tasks, and belong to no transaction: a record finds what the table has when it is handled.
+//! Other tables are partitioned, and move with their partitions. A global table is shared by all tasks and is outside
+//! any transaction: a record sees the rows that the table has when the record is processed.
 
 pub(crate) mod follow;
 
@@ -17,16 +17,16 @@ use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::streams::state::key::Key;
 
-/// A value, whose type the topic says.
+/// A value of the topic's value type.
 type Row = Arc<dyn Any + Send + Sync>;
-/// The key of a record as state has it, and its value; none where it removes the row.
+/// Decodes a record into its key, in state-store encoding, and its value; `None` for a tombstone.
 type Read = Box<dyn Fn(&RawRecord<'_>) -> Result<(Vec<u8>, Option<Row>), Failure> + Send + Sync>;
 
 /// All global tables of a service.
 #[derive(Debug, Default)]
 pub(crate) struct Globals(pub(crate) Vec<GlobalTable>);
 
-/// A topic that is kept whole.
+/// A topic that is held in memory in full.
 pub(crate) struct GlobalTable {
     pub(crate) schemas: TopicSchemas,
     read: Read,
@@ -63,7 +63,7 @@ impl GlobalTable {
         Self { schemas, read: Box::new(read), rows: RwLock::default() }
     }
 
-    /// Takes the next record of the topic.
+    /// Applies the next record of the topic.
     pub(crate) fn put(&self, raw: &RawRecord<'_>) -> Result<(), Failure> {
         let (key, row) = (self.read)(raw)?;
         let mut rows = self.rows.write().unwrap_or_else(PoisonError::into_inner);

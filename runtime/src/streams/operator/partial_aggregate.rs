@@ -1,31 +1,31 @@
-//! Records of one key that are one on their way to their partition.
+//! Partial aggregation: combines the records of one key before they are repartitioned.
 //!
-//! Whoever counts the records of a key has to know only how many there are. So where a stage adds records up that have got new
-//! keys, what it would make of them is added up before they are written to the topic between: one record there stands for all of
-//! a key that are committed together.
+//! A count needs only the number of records, not the records themselves. So when a stage aggregates re-keyed records,
+//! they are pre-aggregated before the repartition topic: one record there represents all records of a key in one
+//! commit.
 //!
-//! Earlier releases wrote each record as it is. What they have left in the topic is read as that; what is written now they
-//! refuse, for no format of theirs has bytes like these, and so none of them counts several records as one.
+//! Earlier releases wrote each record unchanged, and such records are still read. Those releases reject a partial
+//! aggregate, because none of their formats matches its bytes, so they never count several records as one.
 
 use topology_codec::{Cursor, Decode, Encode};
 
 use crate::record::partial_aggregate::MARK;
 
-/// What records come to that can be added to what others come to. Generated code implements it.
+/// An accumulator that can be merged with another. Generated code implements it.
 pub trait Total: Encode + Decode + Send + Sync + 'static {
-    /// Differs between totals whose bytes mean different things.
+    /// The fingerprint of its definition, which differs between incompatible encodings.
     const FORM: u32;
 
-    /// Adds what another one is made of.
+    /// Merges another accumulator into this one.
     fn merge(&mut self, other: Self);
 }
 
-/// What has come to the partition of a key.
+/// A value in a repartition topic that may hold partial aggregates.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Subtotal<V, T> {
-    /// A record as it is.
+    /// A single record.
     One(V),
-    /// What several come to.
+    /// The partial aggregate of several records.
     Of(T),
 }
 
@@ -39,14 +39,14 @@ fn form_of<T: Total>(_: &T) -> u32 {
     T::FORM
 }
 
-/// The total in these bytes, if they are one of this form.
+/// Decodes a partial aggregate; `None` unless the bytes are one with this fingerprint.
 pub(crate) fn read<T: Total>(bytes: &[u8]) -> Option<T> {
     let mut cursor = Cursor::new(bytes.strip_prefix(&MARK)?.strip_prefix(&T::FORM.to_be_bytes())?);
     let total = T::decode(&mut cursor).ok()?;
     cursor.finish().is_ok().then_some(total)
 }
 
-/// Appends what two totals come to. Says whether both are such.
+/// Merges two encoded partial aggregates into `out`. Returns whether both could be decoded.
 pub(crate) fn join<T: Total>(earlier: &[u8], later: &[u8], out: &mut Vec<u8>) -> bool {
     let (Some(mut total), Some(other)) = (read::<T>(earlier), read::<T>(later)) else { return false };
     total.merge(other);
@@ -77,7 +77,7 @@ mod tests {
     const BY_WORD: Topic<Utf8, Utf8> = Topic::new("texts-words-by-word-repartition");
     const COUNTS: Topic<Utf8, Long> = Topic::new("counts");
 
-    /// How often there was a word. Differs in what its bytes mean by `FORM`.
+    /// The count of a word. `FORM` varies its fingerprint.
     #[derive(Clone, Debug, Default, PartialEq)]
     struct Words<const FORM: u32>(Count);
 
@@ -136,7 +136,7 @@ mod tests {
         output.at(time, |output| output.update(&COUNTS, word, &words.0.value()))
     }
 
-    /// One whose first part writes subtotals of a form.
+    /// A processor whose first sub-topology writes partial aggregates with this fingerprint.
     fn counter<const FORM: u32>() -> Harness {
         let part = SubTopology::<Kept>::new().input(BY_WORD.with_subtotals::<Words<1>>(), count);
         Harness::from(
@@ -173,7 +173,7 @@ mod tests {
         assert!(read::<Words<2>>(&both).is_none() && !join::<Words<2>>(&first, &first, &mut both));
     }
 
-    /// The formats in which releases before subtotals read a topic that may have some.
+    /// The formats in which releases without partial aggregates read such a topic.
     #[test]
     fn earlier_releases_take_no_subtotal_for_a_record() {
         fn refuses<F: Format>(bytes: &[u8]) -> bool {
@@ -182,7 +182,7 @@ mod tests {
         }
         let mut bytes = Vec::new();
         write(&Words::<0>::default(), &mut bytes);
-        // However little follows, it is longer than any number.
+        // Even without a body, it is longer than any number.
         bytes.truncate(MARK.len() + size_of::<u32>());
         assert!(refuses::<Utf8>(&bytes) && refuses::<Int>(&bytes) && refuses::<Long>(&bytes));
         let framed = SideSchemas::new("t-value".to_owned(), &[], &[]).read_frame(&bytes, |_, _| Ok(()));

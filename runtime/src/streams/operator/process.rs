@@ -1,42 +1,43 @@
-//! What functions of one's own do in a flow: they keep something for each key, and are called again at a time that they set.
+//! The API of `process` functions: user code with per-key state and event-time timers.
 //!
-//! A function is called for each record, and without one when a time has come that it has asked for. That is a time by the clock
-//! of the records: it comes with the next record of the partition that is as late, and before that record is handled.
+//! The function is called for each record, and without a record when the key's timer fires. Timers use event time: a
+//! timer fires when the stream time of the partition reaches it, before the record that advanced the time is processed.
 //!
-//! One that tells of each order that is not paid within ten minutes, and a test of it:
+//! A function that reports each order that is not paid within ten minutes, and a test of it:
 //!
 //! ```
 //! use std::time::Duration;
 //!
 //! use topology_runtime::stream::ProcessContext;
 //!
-//! pub fn unpaid(status: Option<&str>, kept: &mut Option<i64>, context: &mut ProcessContext<String>) {
+//! pub fn unpaid(status: Option<&str>, state: &mut Option<i64>, context: &mut ProcessContext<String>) {
 //!     match status {
 //!         Some("paid") => {
-//!             *kept = None;
+//!             *state = None;
 //!             context.cancel_timer();
 //!         }
-//!         Some(_) if kept.is_none() => {
-//!             *kept = Some(context.time().0);
+//!         Some(_) if state.is_none() => {
+//!             *state = Some(context.time().0);
 //!             context.set_timer(context.time() + Duration::from_secs(600));
 //!         }
 //!         Some(_) => {}
-//!         None => context.send("nobody has paid"),
+//!         None => context.send("payment overdue"),
 //!     }
 //! }
 //!
-//! let (mut kept, mut context) = (None, ProcessContext::new(0));
-//! unpaid(Some("new"), &mut kept, &mut context);
-//! assert_eq!((kept, context.timer()), (Some(0), Some(600_000.into())));
-//! unpaid(None, &mut kept, &mut context);
-//! assert_eq!(context.sent(), ["nobody has paid"]);
+//! let (mut state, mut context) = (None, ProcessContext::new(0));
+//! unpaid(Some("new"), &mut state, &mut context);
+//! assert_eq!((state, context.timer()), (Some(0), Some(600_000.into())));
+//! unpaid(None, &mut state, &mut context);
+//! assert_eq!(context.sent(), ["payment overdue"]);
 //! ```
 
 use topology_codec::TimestampMillis;
 
 use crate::record::error::HandlerError;
 
-/// What a function sees of the stage that calls it. `T` is what the stage passes on.
+/// The context of one call of a `process` function: its time, its timer and its output. `T` is the output type of the
+/// stage.
 #[derive(Clone, Debug)]
 pub struct ProcessContext<T> {
     pub(super) time: i64,
@@ -45,51 +46,52 @@ pub struct ProcessContext<T> {
 }
 
 impl<T> ProcessContext<T> {
-    /// One at this time that will not call again: for tests, which call the function themselves.
+    /// Creates a context at this time, without a timer. For tests that call the function directly.
     pub fn new(time: impl Into<TimestampMillis>) -> Self {
         Self { time: time.into().0, wake: None, sent: Vec::new() }
     }
 
-    /// Passes a value on, with the key and the time of this call. None leaves if the record fails.
+    /// Emits a value downstream, with the key and time of this call. Nothing is emitted if the record fails.
     pub fn send(&mut self, value: impl Into<T>) {
         self.sent.push(value.into());
     }
 
-    /// The time of the record, or without one the time that was asked for.
+    /// The event time of the record, or the time of the timer that fired.
     pub fn time(&self) -> TimestampMillis {
         TimestampMillis(self.time)
     }
 
-    /// Asks for a call at a time, in the place of the one that this key has asked for before.
+    /// Sets the timer of this key, replacing any previous one.
     ///
-    /// It comes before the first record that is not earlier. If that time has passed already, it comes before the next record.
+    /// It fires before the first record whose time is at or after `time`. If that time has already passed, it fires
+    /// before the next record.
     pub fn set_timer(&mut self, time: impl Into<TimestampMillis>) {
         self.wake = Some(time.into().0);
     }
 
-    /// Takes back what this key has asked for.
+    /// Cancels the timer of this key.
     pub fn cancel_timer(&mut self) {
         self.wake = None;
     }
 
-    /// The time that this key has asked for.
+    /// The time of this key's timer, if one is set.
     pub fn timer(&self) -> Option<TimestampMillis> {
         self.wake.map(TimestampMillis)
     }
 
-    /// What was passed on in this call.
+    /// The values emitted in this call.
     pub fn sent(&self) -> &[T] {
         &self.sent
     }
 }
 
-/// What a function can end with: nothing, or a [`Result`] whose error fails the record.
+/// The return type of a `process` function: `()`, or a [`Result`] whose error fails the record.
 #[diagnostic::on_unimplemented(
-    message = "a `process` makes nothing, or a `Result<(), HandlerError>`, and this makes `{Self}`",
-    note = "`stage.send(...)` passes a value on."
+    message = "a `process` function must return `()` or `Result<(), HandlerError>`, not `{Self}`",
+    note = "use `context.send(...)` to emit a value"
 )]
 pub trait Ending {
-    /// The same as a result.
+    /// Converts it to a result.
     ///
     /// # Errors
     ///

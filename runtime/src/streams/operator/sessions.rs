@@ -1,15 +1,15 @@
-//! One value for each key and session.
+//! Session windows: one value for each key and session.
 //!
-//! A session lasts for as long as records of a key come with no gap that is longer than allowed. A late record can make one of
-//! several: their values are merged. When the gap and the grace have passed by the clock of the records, a session takes no more
-//! of them, its value is final, and it is forgotten.
+//! A session lasts as long as the records of a key are at most the inactivity gap apart. A late record can bridge
+//! several sessions, whose values are then merged. When the gap and the grace period have passed in stream time, the
+//! session closes: its value is final, and it is removed.
 //!
-//! A stage that counts the pages of each visit, and tells every change:
+//! A stage that counts the pages of each visit, and emits every update:
 //!
 //! ```
 //! use topology_runtime::format::{Long, Nullable, Utf8};
 //! use topology_runtime::stream::aggregate::Count;
-//! use topology_runtime::stream::{Gap, Sessions};
+//! use topology_runtime::stream::{SessionWindows, Sessions};
 //! use topology_runtime::{HandlerError, Output, Topic};
 //!
 //! const VISITS: Topic<Utf8, Nullable<Long>> = Topic::new("visits");
@@ -30,7 +30,7 @@
 //!     }
 //!     Ok(())
 //! }
-//! # let _ = (page, Sessions::<Utf8, Count>::new(1, Gap { gap: 60_000, grace: 0 }));
+//! # let _ = (page, Sessions::<Utf8, Count>::new(1, SessionWindows { gap: 60_000, grace: 0 }));
 //! ```
 
 use std::fmt;
@@ -46,35 +46,35 @@ use crate::streams::state::key::Key;
 use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, Store};
 use crate::streams::state::time_indexed::TimeIndexedStore;
 
-/// When a session is over.
+/// The definition of session windows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SessionWindows {
-    /// The longest time between two records of a session, in milliseconds.
+    /// The inactivity gap: the longest time between two records of a session, in milliseconds.
     pub gap: i64,
-    /// For how long after that a session takes late records.
+    /// How long after the gap a session still accepts late records, in milliseconds.
     pub grace: i64,
 }
 
 /// Values by key and session.
 pub struct Sessions<K, V> {
     gap: SessionWindows,
-    /// By the time of the first record; the time of a value is that of the last one.
+    /// Sorted by the time of the session's first record. The timestamp of a value is that of its last record.
     series: TimeIndexedStore<i64, V>,
-    /// What has become a part of another session, the earliest last.
+    /// The sessions that were merged into another, the earliest last.
     merged: Vec<Window>,
     key: Vec<u8>,
     keys: PhantomData<fn() -> K>,
 }
 
 impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sessions<K, V> {
-    /// An empty store. `form` differs between values that mean different things.
+    /// An empty store. `form` is the fingerprint of the values' definition.
     pub fn new(form: u32, gap: SessionWindows) -> Self {
         let series = TimeIndexedStore::new(form, |_, last| last);
         Self { gap, series, merged: Vec::new(), key: Vec::new(), keys: PhantomData }
     }
 
-    /// The session that takes a record of this time; none if it comes too late. What was several sessions until now is one,
-    /// and `merge` puts each later value into the earliest.
+    /// The session of a record with this event time; none if the record is late. If it bridges several sessions,
+    /// `merge` merges each later value into the earliest.
     pub fn of(&mut self, key: &K::Borrowed, time: i64, mut merge: impl FnMut(&mut V, V)) -> IntoIter<Window> {
         self.merged.clear();
         self.series.pass(time);
@@ -103,22 +103,23 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sessions<K, V> 
         Some(session(first, last)).into_iter()
     }
 
-    /// Changes the value of a key in a session, which begins as the default one. Says the time of its last record as well.
+    /// Updates the value of a key in a session, starting from the default. Returns it with the time of the session's
+    /// last record.
     pub fn update(&mut self, key: &K::Borrowed, window: Window, time: i64, change: impl FnOnce(&mut V)) -> (&V, i64) {
         self.series.update(written::<K>(&mut self.key, key), window.start.0, time, V::default, change)
     }
 
-    /// The next session that has become a part of the one that takes the record in work: what was told of it is no more.
+    /// The next session that the record in flight has merged into its own. Its result must be retracted.
     pub fn next_merged(&mut self) -> Option<Window> {
         self.merged.pop()
     }
 
-    /// The clock goes on without a record.
+    /// Advances the stream time without a record.
     pub fn pass(&mut self, time: i64) {
         self.series.pass(time);
     }
 
-    /// The next final value of the sessions that the record in work has closed.
+    /// The next final value of the sessions that the record in flight has closed.
     pub fn next_final(&mut self) -> Option<Final<K::Value, V>> {
         let open = self.open();
         while let Some(due) = self.series.next_due(open) {
@@ -222,7 +223,7 @@ mod tests {
 
     type Letters = Sessions<Utf8, String>;
 
-    /// Adds a letter. Says which sessions are no more, and what there is instead.
+    /// Adds a character. Returns the merged sessions, and the session that replaces them.
     fn add(sessions: &mut Letters, time: i64, letter: char) -> Option<(Vec<i64>, Window, String)> {
         let window = sessions.of("a", time, |all, one| *all = format!("({all}{one})")).next()?;
         let merged = std::iter::from_fn(|| sessions.next_merged()).map(|window| window.start.0).collect();
@@ -239,7 +240,7 @@ mod tests {
     fn a_record_between_sessions_makes_them_one_the_earliest_first_and_is_added_last() {
         let mut sessions = letters();
         for (time, letter) in [(0, 'a'), (12, 'b'), (24, 'c')] {
-            // The sessions that are merged are told as gone in order.
+            // The merged sessions are retracted in order.
             assert_eq!(add(&mut sessions, time, letter), Some((vec![], session(time, time), letter.to_string())));
         }
         assert_eq!(add(&mut sessions, 18, 'd'), Some((vec![12, 24], session(12, 24), "(bc)d".to_owned())));
@@ -250,7 +251,7 @@ mod tests {
         let mut sessions = letters();
         add(&mut sessions, 20, 'a');
         add(&mut sessions, 35, 'b');
-        // By itself a session of 19 would be over.
+        // On its own, a session at 19 would already be closed.
         assert_eq!(add(&mut sessions, 19, 'c'), Some((vec![20], session(19, 20), "ac".to_owned())));
         assert_eq!(add(&mut sessions, 8, 'd'), None);
     }

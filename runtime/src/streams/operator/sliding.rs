@@ -1,15 +1,15 @@
-//! One value for each key and sliding window.
+//! Sliding windows: one value for each key and window.
 //!
-//! Wherever a person puts a window of this length over the records of a key, its value is here: there is a window that ends
-//! with each record, and one that begins after each. A window takes late records until its grace has passed by the clock of the
-//! records.
+//! Every distinct set of a key's records that fits into the window length has a value: one window ends with each
+//! record, and one starts right after each. A window accepts late records until its grace period has passed in stream
+//! time.
 //!
-//! A stage that counts the attempts of any ten minutes, and tells every change:
+//! A stage that counts the attempts in any ten minutes, and emits every update:
 //!
 //! ```
 //! use topology_runtime::format::{Long, Utf8};
 //! use topology_runtime::stream::aggregate::Count;
-//! use topology_runtime::stream::{Reach, Sliding};
+//! use topology_runtime::stream::{SlidingWindows, Sliding};
 //! use topology_runtime::{HandlerError, Output, Topic};
 //!
 //! const ATTEMPTS: Topic<Utf8, Long> = Topic::new("attempts");
@@ -27,7 +27,7 @@
 //!     }
 //!     Ok(())
 //! }
-//! # let _ = (attempt, Sliding::<Utf8, Count>::new(1, Reach { reach: 600_000, grace: 0 }));
+//! # let _ = (attempt, Sliding::<Utf8, Count>::new(1, SlidingWindows { reach: 600_000, grace: 0 }));
 //! ```
 
 use std::fmt;
@@ -44,22 +44,22 @@ use crate::streams::state::key::Key;
 use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, Store};
 use crate::streams::state::time_indexed::TimeIndexedStore;
 
-/// How long a sliding window is.
+/// The definition of sliding windows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SlidingWindows {
     /// The longest time between two records of a window, in milliseconds.
     pub reach: i64,
-    /// For how long after its end a window takes late records.
+    /// How long after its end a window still accepts late records, in milliseconds.
     pub grace: i64,
 }
 
 /// Values by key and sliding window.
 pub struct Sliding<K, V> {
     reach: SlidingWindows,
-    /// By the start of the window; the time of a value is that of its last record. Windows are kept for as long as the values
-    /// of others can begin with theirs.
+    /// Sorted by window start. The timestamp of a value is that of its last record. A window is retained as long as its
+    /// value can seed that of another.
     series: TimeIndexedStore<i64, V>,
-    /// Behind the last final value that was given for the record in work.
+    /// The position after the last final value that was returned for the record in flight.
     next: Option<(i64, KeyId)>,
     key: Vec<u8>,
     keys: PhantomData<fn() -> K>,
@@ -68,26 +68,27 @@ pub struct Sliding<K, V> {
 /// The windows of a key around the time of a record.
 #[derive(Default)]
 struct Around {
-    /// Where those begin that the record is in.
+    /// The starts of the windows that contain the record.
     starts: Vec<i64>,
-    /// Whether the window that ends with the record is there, and the one that begins after it.
+    /// Whether the window that ends with the record exists. `has_right` is for the one that starts after it.
     has_left: bool,
     has_right: bool,
-    /// The last window that ends before the record, and the latest that has the record and perhaps later ones.
+    /// The last window that ends before the record. `later` is the latest that contains the record, and perhaps later
+    /// ones.
     earlier: Option<i64>,
     later: Option<(i64, i64)>,
-    /// When the record before this one was.
+    /// The time of the previous record.
     previous: Option<i64>,
 }
 
 impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sliding<K, V> {
-    /// An empty store. `form` differs between values that mean different things.
+    /// An empty store. `form` is the fingerprint of the values' definition.
     pub fn new(form: u32, reach: SlidingWindows) -> Self {
         let series = TimeIndexedStore::new(form, |start, _| start);
         Self { reach, series, next: None, key: Vec::new(), keys: PhantomData }
     }
 
-    /// The windows whose values a record of this time changes or begins; none if it comes too late.
+    /// The windows that a record with this event time updates or creates; none if the record is late.
     pub fn of(&mut self, key: &K::Borrowed, time: i64) -> IntoIter<Window> {
         self.series.pass(time);
         let (reach, open) = (self.reach.reach, self.open(self.series.now()));
@@ -123,8 +124,8 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sliding<K, V> {
         windows.into_iter()
     }
 
-    /// Changes the value of a key in a window, which begins as the default one; the window that begins after the record stays
-    /// as it is. Says the time of the latest record as well.
+    /// Updates the value of a key in a window, starting from the default. The window that starts after the record is
+    /// left unchanged. Returns the value with the time of its latest record.
     pub fn update(&mut self, key: &K::Borrowed, window: Window, time: i64, change: impl FnOnce(&mut V)) -> (&V, i64) {
         let (key, start) = (written::<K>(&mut self.key, key), window.start.0);
         let is_in = start <= time;
@@ -136,12 +137,12 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sliding<K, V> {
         self.series.update(key, start, if is_in { time } else { i64::MIN }, V::default, change)
     }
 
-    /// The clock goes on without a record.
+    /// Advances the stream time without a record.
     pub fn pass(&mut self, time: i64) {
         self.series.pass(time);
     }
 
-    /// The next final value of the windows that the record in work has closed.
+    /// The next final value of the windows that the record in flight has closed.
     pub fn next_final(&mut self) -> Option<Final<K::Value, V>> {
         let from = self.next.unwrap_or((self.open(self.series.before()), 0));
         let open = self.open(self.series.now());
@@ -164,7 +165,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sliding<K, V> {
 impl Around {
     fn new<V: Encode + Decode + Clone>(series: &TimeIndexedStore<i64, V>, key: &[u8], time: i64, reach: i64) -> Self {
         let mut around = Self::default();
-        // No window begins before 1970: records before the end of the first one share it.
+        // No window starts before 1970: records before the end of the first window share it.
         let is_early = time < reach;
         for (start, _, last) in series.range(key, (time - 2 * reach).max(0)..=time + 1).rev() {
             if start == time + 1 {
@@ -183,7 +184,7 @@ impl Around {
             if start + reach > time {
                 around.later.get_or_insert((start, last));
             } else if last == time {
-                // The windows around this time are all there since the last record of it.
+                // An earlier record with the same time has already created all windows around it.
                 around.has_right = true;
                 break;
             }
@@ -243,7 +244,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Slidi
     }
 }
 
-/// Windows that are over are still there for those to come, and not to be seen.
+/// Closed windows are retained to seed later ones, but are hidden from queries.
 impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Readable for Sliding<K, V> {
     type Key = K;
     type Kept = V;
@@ -272,7 +273,7 @@ mod tests {
     use super::*;
     use crate::schema::format::Utf8;
 
-    /// Adds a letter. Says where the windows begin that have changed, and what is in them.
+    /// Adds a character. Returns the start and the content of each changed window.
     fn add(windows: &mut Sliding<Utf8, String>, time: i64, letter: char) -> Vec<(i64, String)> {
         let all = windows.of("a", time).map(|window| {
             let letters = windows.update("a", window, time, |letters| letters.push(letter)).0;

@@ -1,19 +1,19 @@
-//! Records of two streams that belong together: those with the same key whose times are near.
+//! Windowed stream-stream joins: matches records with the same key whose event times are close.
 //!
-//! A record waits for as long as one of the other stream can come that belongs to it, by the clock of both. One that nothing
-//! came for is told then, if the join asks for it.
+//! A record is buffered as long as a match can still arrive, by the stream time of both inputs. In a left or outer
+//! join, an unmatched record is emitted when its window closes.
 //!
-//! Stages that put payments beside their orders, and tell of orders that nobody has paid within an hour:
+//! Stages that join payments with their orders, and also emit orders that are not paid within an hour:
 //!
 //! ```
 //! use topology_runtime::format::{Long, Utf8};
-//! use topology_runtime::stream::{Join, Pair, Pairs, Within};
+//! use topology_runtime::stream::{Join, Joined, StreamJoin, JoinWindow};
 //! use topology_runtime::{HandlerError, Output, Topic};
 //!
 //! const PAID: Topic<Utf8, Utf8> = Topic::new("paid");
 //!
 //! struct State {
-//!     paid: Pairs<Utf8, String, i64>,
+//!     paid: StreamJoin<Utf8, String, i64>,
 //! }
 //!
 //! fn order(key: &str, event: &str, state: &mut State, output: &mut Output) -> Result<(), HandlerError> {
@@ -30,13 +30,13 @@
 //!     Ok(())
 //! }
 //!
-//! fn paid(pair: &Pair<String, String, i64>, output: &mut Output) -> Result<(), HandlerError> {
+//! fn paid(pair: &Joined<String, String, i64>, output: &mut Output) -> Result<(), HandlerError> {
 //!     let Some(order) = &pair.left else { return Ok(()) };
 //!     let event = format!("{order}: {}", pair.right.unwrap_or(0));
 //!     output.at(pair.time, |output| output.send(&PAID, &pair.key, &event))
 //! }
-//! # let within = Within { before: 0, after: 3_600_000, grace: 60_000 };
-//! # let _ = (order, payment, Pairs::<Utf8, String, i64>::new(1, within, Join::Left));
+//! # let within = JoinWindow { before: 0, after: 3_600_000, grace: 60_000 };
+//! # let _ = (order, payment, StreamJoin::<Utf8, String, i64>::new(1, within, Join::Left));
 //! ```
 
 use std::fmt;
@@ -50,42 +50,42 @@ use crate::streams::state::key::Key;
 use crate::streams::state::store::{ChangeSink, IncompatibleState, Store};
 use crate::streams::state::time_indexed::TimeIndexedStore;
 
-/// How near the times of two records must be.
+/// The join window: how far apart the event times of two records may be.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct JoinWindow {
-    /// How much earlier than the record on the left the one on the right can be, in milliseconds.
+    /// How much earlier than the left record the right one may be, in milliseconds.
     pub before: i64,
-    /// How much later it can be.
+    /// How much later the right record may be, in milliseconds.
     pub after: i64,
-    /// For how long after that late records are waited for.
+    /// How long after the window late records are still accepted, in milliseconds.
     pub grace: i64,
 }
 
-/// Which records are told that nothing came for.
+/// The join type, which determines whether unmatched records are emitted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Join {
-    /// None.
+    /// Emits only matches.
     Inner,
-    /// Those on the left.
+    /// Also emits unmatched left records.
     Left,
-    /// Those of both sides.
+    /// Also emits unmatched records of both sides.
     Outer,
 }
 
-/// Two records that belong together, or one that nothing came for.
+/// Two matching records, or an unmatched one.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Joined<K, L, R> {
-    /// The key of both.
+    /// The join key.
     pub key: K,
-    /// The one on the left.
+    /// The left record.
     pub left: Option<L>,
-    /// The one on the right.
+    /// The right record.
     pub right: Option<R>,
-    /// The later of their times.
+    /// The later of their event times.
     pub time: i64,
 }
 
-/// Records that wait for those that belong to them.
+/// The records of both sides that are buffered for a join.
 pub struct StreamJoin<K, L, R> {
     within: JoinWindow,
     join: Join,
@@ -96,10 +96,10 @@ pub struct StreamJoin<K, L, R> {
     keys: PhantomData<fn() -> K>,
 }
 
-/// The records of one stream, by time and by a number among those of the same time; each with whether another has come for it.
+/// The records of one stream, sorted by time and sequence number, each with whether it has been matched.
 type Side<T> = TimeIndexedStore<(i64, u32), (bool, T)>;
 
-/// The numbers of the records on the right begin here, and so the changelog can have both sides.
+/// The first sequence number of right records, so that both sides can share one changelog.
 const RIGHT: u32 = 1 << 31;
 
 impl<K, L, R> StreamJoin<K, L, R>
@@ -108,14 +108,14 @@ where
     L: Encode + Decode + Clone + Send + Sync,
     R: Encode + Decode + Clone + Send + Sync,
 {
-    /// An empty store. `form` differs between values that mean different things.
+    /// An empty store. `form` is the fingerprint of the values' definition.
     pub fn new(form: u32, within: JoinWindow, join: Join) -> Self {
         let (left, right) =
             (TimeIndexedStore::new(form, |(time, _), _| time), TimeIndexedStore::new(form, |(time, _), _| time));
         Self { within, join, left, right, was_late: false, key: Vec::new(), keys: PhantomData }
     }
 
-    /// What a record on the left leads to: first the records that nothing comes for any more, then its own pairs.
+    /// Processes a left record. Returns the unmatched records whose windows have closed, then its own matches.
     pub fn left(&mut self, key: &K::Borrowed, time: i64, value: L) -> IntoIter<Joined<K::Value, L, R>> {
         let mut pairs = self.over(time);
         let (JoinWindow { before, after, .. }, tells) = (self.within, self.join != Join::Inner);
@@ -135,7 +135,7 @@ where
         pairs.into_iter()
     }
 
-    /// What a record on the right leads to: first the records that nothing comes for any more, then its own pairs.
+    /// Processes a right record. Returns the unmatched records whose windows have closed, then its own matches.
     pub fn right(&mut self, key: &K::Borrowed, time: i64, value: R) -> IntoIter<Joined<K::Value, L, R>> {
         let mut pairs = self.over(time);
         let (JoinWindow { before, after, .. }, tells) = (self.within, self.join == Join::Outer);
@@ -155,8 +155,8 @@ where
         pairs.into_iter()
     }
 
-    /// The clock goes on, which lets go of the records that nothing comes for any more. Says which of them are to be told, the
-    /// earliest first.
+    /// Advances the stream time, and removes the records whose windows have closed. Returns the unmatched ones that the
+    /// join type emits, the earliest first.
     pub fn over(&mut self, time: i64) -> Vec<Joined<K::Value, L, R>> {
         self.left.pass(time);
         self.right.pass(time);
@@ -195,7 +195,7 @@ where
         Some(left.into_iter().chain(right).min()?.saturating_add(grace).saturating_add(1))
     }
 
-    /// The earliest time of a record on the left that one on the right can still come for.
+    /// The earliest time of a left record that can still be matched.
     fn left_open(&self) -> i64 {
         self.left.now().saturating_sub(self.within.grace).saturating_sub(self.within.after)
     }
@@ -205,7 +205,7 @@ where
     }
 }
 
-/// The records of a key that wait with these times. Something has come for them.
+/// The buffered records of a key in a time range. Marks them as matched.
 fn meet<T: Encode + Decode + Clone>(side: &mut Side<T>, key: &[u8], (from, to): (i64, i64)) -> Vec<(T, i64)> {
     let mut alone = Vec::new();
     let met = side.range(key, (from, 0)..=(to, u32::MAX)).map(|(place, (is_met, value), time)| {
@@ -216,13 +216,13 @@ fn meet<T: Encode + Decode + Clone>(side: &mut Side<T>, key: &[u8], (from, to): 
     });
     let met = met.collect();
     for place in alone {
-        let (_, value) = side.get(key, place).expect("it was found").0.clone();
+        let (_, value) = side.get(key, place).expect("the record was found above").0.clone();
         side.replace(key, place, place.0, Some((true, value)));
     }
     met
 }
 
-/// Lets a record wait behind those of the same time.
+/// Buffers a record after those with the same time.
 fn wait<T: Encode + Decode + Clone>(side: &mut Side<T>, key: &[u8], (time, first): (i64, u32), value: (bool, T)) {
     let last = side.range(key, (time, 0)..=(time, u32::MAX)).next_back();
     let number = last.map_or(first, |((_, number), ..)| number + 1);
@@ -370,7 +370,7 @@ mod tests {
         right(&mut pairs, "c", 11, "y");
         right(&mut pairs, "d", 11, "y");
         left(&mut pairs, "d", 11, "x");
-        // The other side moves time as well.
+        // The other side advances the stream time too.
         assert_eq!(right(&mut pairs, "e", 17, "y"), []);
         assert_eq!(text(pairs.right("e", 19, "z".to_owned())), found(&[("ax-", 2), ("bx-", 3), ("c-y", 11)]));
         pairs.undo();

@@ -1,19 +1,19 @@
-//! Changes that are held back for a while, so that one that comes soon after takes their place.
+//! Suppression: delays the updates of a key, so that a later update replaces an earlier one.
 //!
-//! A key whose value changes is told after a wait by the clock of the records, which begins with the first change that is held
-//! back, and then with the last value. Time stands still while no records come, and so does what is held back.
+//! The wait starts with the first suppressed update of a key, and is measured in stream time. When it ends, the latest
+//! value is emitted. Stream time does not advance while no records arrive, so suppressed updates then stay buffered.
 //!
-//! A stage that tells the level of a tank once a minute:
+//! A stage that emits the level of a tank once a minute:
 //!
 //! ```
 //! use topology_runtime::format::{Long, Nullable, Utf8};
-//! use topology_runtime::stream::{Held, Hold};
+//! use topology_runtime::stream::{SuppressBuffer, SuppressConfig};
 //! use topology_runtime::{HandlerError, Output, Topic};
 //!
 //! const LEVELS: Topic<Utf8, Nullable<Long>> = Topic::new("levels");
 //!
 //! struct State {
-//!     levels: Held<Utf8, i64>,
+//!     levels: SuppressBuffer<Utf8, i64>,
 //! }
 //!
 //! fn level(key: &str, event: &Option<i64>, state: &mut State, output: &mut Output) -> Result<(), HandlerError> {
@@ -23,7 +23,7 @@
 //!     }
 //!     Ok(())
 //! }
-//! # let _ = (level, Held::<Utf8, i64>::new(1, Hold { wait: 60_000, most: 100_000 }));
+//! # let _ = (level, SuppressBuffer::<Utf8, i64>::new(1, SuppressConfig { wait: 60_000, most: 100_000 }));
 //! ```
 
 use std::fmt;
@@ -37,19 +37,19 @@ use crate::streams::state::key::Key;
 use crate::streams::state::store::{ChangeSink, IncompatibleState, Store};
 use crate::streams::state::time_indexed::{SortKey, TimeIndexedStore};
 
-/// How much is held back.
+/// The limits of a suppression buffer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SuppressConfig {
-    /// For how long, in milliseconds.
+    /// How long an update is delayed, in milliseconds.
     pub wait: i64,
-    /// How many keys at most: of more, those that have waited longest are told early.
+    /// The maximum number of buffered keys. Beyond it, the oldest are emitted early.
     pub most: usize,
 }
 
-/// The last value of each key that has changed. With `i64` for `W`, that of each key and window.
+/// The latest value of each changed key, or of each key and window if `W` is `i64`.
 pub struct SuppressBuffer<K, V, W = ()> {
     hold: SuppressConfig,
-    /// The time is that of the first change that is held back.
+    /// The timestamp of an entry is that of its first suppressed update.
     series: TimeIndexedStore<W, SuppressedUpdate<V>>,
     key: Vec<u8>,
     keys: PhantomData<fn() -> K>,
@@ -83,24 +83,24 @@ impl<V: Decode> Decode for SuppressedUpdate<V> {
     }
 }
 
-/// A value that has been held back for long enough.
+/// A value whose wait has ended.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Emitted<K, V> {
     /// The key.
     pub key: K,
-    /// Its last value; none if it is gone.
+    /// Its latest value; `None` for a deletion.
     pub value: Option<V>,
-    /// When that came.
+    /// The event time of that value.
     pub time: i64,
 }
 
 impl<K: Key, V: Encode + Decode + Clone + Send + Sync> SuppressBuffer<K, V> {
-    /// One that holds nothing back. `form` differs between values that mean different things.
+    /// An empty buffer. `form` is the fingerprint of the values' definition.
     pub fn new(form: u32, hold: SuppressConfig) -> Self {
         Self::empty(form, hold)
     }
 
-    /// Holds a value back, in the place of the one before it.
+    /// Buffers a value, replacing the previous one.
     pub fn put(&mut self, key: &K::Borrowed, time: i64, value: Option<V>) {
         self.put_in(key, (), time, value);
     }
@@ -112,12 +112,13 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync, W: SortKey> SuppressBuffe
         Self { hold, series: TimeIndexedStore::new(form, |_, first| first), key: Vec::new(), keys: PhantomData }
     }
 
-    /// Holds a value back, in the place of the one before it in the window that begins there.
+    /// Buffers a value, replacing the previous one in the window that starts at `window`.
     pub fn put_in(&mut self, key: &K::Borrowed, window: W, time: i64, value: Option<V>) {
         self.put_change(key, window, Change { old: None, new: value, time });
     }
 
-    /// Holds a change back. It is combined with the pending change of its row, and retracts the version that was last emitted.
+    /// Buffers a change. It is combined with the pending change of its row, and retracts the version that was last
+    /// emitted.
     pub fn put_change(&mut self, key: &K::Borrowed, window: W, change: Change<V>) {
         self.combine(key, window, change, |first| first);
     }
@@ -140,12 +141,12 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync, W: SortKey> SuppressBuffe
         self.series.replace(key, window, since(first), Some(SuppressedUpdate(change)));
     }
 
-    /// The clock goes on without a record.
+    /// Advances the stream time without a record.
     pub fn pass(&mut self, time: i64) {
         self.series.pass(time);
     }
 
-    /// The next value that is told now. All of them must be taken before the record in work is done.
+    /// The next value to emit. All of them must be taken before the record in flight is committed.
     pub fn next_due(&mut self) -> Option<Emitted<K::Value, V>> {
         self.next_pending().map(|(key, change)| Emitted { key, value: change.new, time: change.time })
     }
@@ -215,7 +216,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync, W: SortKey> Store for Sup
 
 impl<K, V, W> fmt::Debug for SuppressBuffer<K, V, W> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Held").field("hold", &self.hold).field("values", &self.series).finish_non_exhaustive()
+        f.debug_struct("SuppressBuffer").field("hold", &self.hold).field("values", &self.series).finish_non_exhaustive()
     }
 }
 
@@ -271,7 +272,7 @@ mod tests {
     #[test]
     fn an_entry_of_format_1_is_restored_as_an_insertion_and_one_of_an_unknown_format_is_refused() {
         let mut held = SuppressBuffer::<Utf8, i64>::new(1, SuppressConfig { wait: 10, most: 100 });
-        // The form, the age, the time 5 and the value 3.
+        // The fingerprint, the age, the time 5 and the value 3.
         held.restore(b"a", Some(b"\0\0\0\x01\0\x0a\x02\x06"), 5).expect("format 1 is readable");
         assert!(held.restore(b"b", Some(b"\0\0\0\x01\0\x0a\x02\x06\x06\x02"), 5).is_err());
         held.pass(15);
@@ -303,7 +304,7 @@ mod tests {
             put(&mut held, key, time, 0);
             held.changes(&mut |key, value, time| again.restore(key, value, time).expect("it is of the same form"));
         }
-        // That `a` has waited since 1 was once.
+        // The earlier wait of `a`, since 1, no longer counts.
         assert_eq!(put(&mut again, "b", 26, 0), [("c".to_owned(), 0, 20)]);
     }
 }

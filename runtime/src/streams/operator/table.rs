@@ -1,4 +1,4 @@
-//! One value for each key.
+//! A key-value state store: one value for each key.
 
 use std::fmt;
 use std::io;
@@ -17,20 +17,20 @@ use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See,
 /// Values by key.
 pub struct Table<K, V> {
     slots: KeyValueStore<V>,
-    /// Where all values are, if not in memory.
+    /// All values, if the table is on disk.
     disk: Option<Box<Disk>>,
     is_on_disk: bool,
-    /// How many values are in memory then.
+    /// How many values are cached in memory if the table is on disk.
     most: usize,
     form: StateFingerprint,
-    /// The bytes of the key in work, and those of a value on its way to the changelog.
+    /// Reusable buffers for the current key, and for a changelog value.
     key: Vec<u8>,
     value: Vec<u8>,
     keys: PhantomData<fn() -> K>,
 }
 
 impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Table<K, V> {
-    /// An empty one. `form` differs between values that mean different things.
+    /// An empty table. `form` is the fingerprint of the values' definition.
     pub fn new(form: u32) -> Self {
         Self {
             slots: KeyValueStore::default(),
@@ -44,19 +44,20 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Table<K, V> {
         }
     }
 
-    /// The same with its values on disk, of which only those that were used last are in memory too. For more than fits there.
+    /// Stores the values on disk, and caches only recently used ones in memory. For state that does not fit into
+    /// memory.
     #[must_use]
     pub fn on_disk(self) -> Self {
         Self { is_on_disk: true, ..self }
     }
 
-    /// The bytes of a key, whose value is in memory from here on if it has one.
+    /// Encodes a key into `self.key`, and loads its value from disk into the cache.
     fn warm(&mut self, key: &K::Borrowed) {
         let key = written::<K>(&mut self.key, key);
         if let Some(disk) = &mut self.disk
             && !self.slots.knows(key)
             && let Some(record) = disk.get(key)
-            // It was read once before it was put there.
+            // The value was decoded once before it was written to disk.
             && let Ok(value) = self.form.read(record.value)
         {
             self.slots.restore(key, Some(value), record.time);
@@ -68,13 +69,13 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Table<K, V> {
         self.row(key).map(|(value, _)| value)
     }
 
-    /// The value of a key, and when it came.
+    /// The value of a key, and its timestamp.
     pub fn row(&mut self, key: &K::Borrowed) -> Option<(&V, i64)> {
         self.warm(key);
         self.slots.get(&self.key)
     }
 
-    /// How many bytes the changelog gets for a key.
+    /// The size of a key's changelog record in bytes.
     pub(crate) fn bytes(&mut self, key: &K::Borrowed) -> usize {
         self.warm(key);
         self.value.clear();
@@ -84,7 +85,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Table<K, V> {
         self.key.len() + self.value.len()
     }
 
-    /// Changes the value of a key, which begins as the default one. Says the time of the latest change as well.
+    /// Updates the value of a key, starting from the default. Returns it with the time of its latest change.
     pub fn update(&mut self, key: &K::Borrowed, time: i64, change: impl FnOnce(&mut V)) -> (&V, i64)
     where
         V: Default,
@@ -93,8 +94,8 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Table<K, V> {
         self.slots.update(&self.key, time, V::default, change)
     }
 
-    /// Changes the value of a key that is made of rows, because one of them has changed. None if there is no value from which the old
-    /// row could be taken back: it was there before the store was.
+    /// Updates an aggregate of rows after one of them has changed. Returns `None` if there is no value to retract the
+    /// old row from, because that row is older than the store.
     pub fn update_by<R>(
         &mut self,
         key: &K::Borrowed,
@@ -117,19 +118,19 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Table<K, V> {
         self.slots.previous()
     }
 
-    /// Puts a value, or removes the one that is there. Gives the old one.
+    /// Sets or removes a value. Returns the old one.
     pub fn replace(&mut self, key: &K::Borrowed, time: i64, value: Option<V>) -> Option<V> {
         self.warm(key);
         self.slots.replace(&self.key, time, value).cloned()
     }
 
-    /// Puts a row, or removes the one that is there. The last one to come is the row, whatever its time is.
+    /// Sets or removes a row, and returns the change. The last row to arrive wins, regardless of its event time.
     pub fn change(&mut self, key: &K::Borrowed, time: i64, row: Option<V>) -> Change<V> {
         Change { old: self.replace(key, time, row.clone()), new: row, time }
     }
 }
 
-/// The bytes of a key, in a buffer that is used again.
+/// Encodes a key into a reusable buffer.
 pub(crate) fn written<'b, K: Key>(buffer: &'b mut Vec<u8>, key: &K::Borrowed) -> &'b [u8] {
     buffer.clear();
     K::write(key, buffer);
@@ -182,7 +183,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Table<K, V> {
             (Some(disk), Some(value)) => disk.restore(StateEntry { key, value, time }),
             (Some(disk), None) => disk.remove(key),
         }
-        // A copy that an instance has left still has values in memory, which would be found before those on disk.
+        // A standby replica that was active before still has cached values, which would hide those on disk.
         self.slots.restore(key, read.filter(|_| self.disk.is_none()), time);
         Ok(())
     }
@@ -240,7 +241,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Readable for Table<K, V> 
                     see(record.key, ());
                 }
             });
-            others.unwrap_or_else(|error| tracing::warn!("the keys on disk cannot be read: {error}"));
+            others.unwrap_or_else(|error| tracing::warn!("cannot read the keys of a state store on disk: {error}"));
         }
     }
 
@@ -251,7 +252,8 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Readable for Table<K, V> 
                     see((), Some(&value), record.time);
                 }
             });
-            return shown.unwrap_or_else(|error| tracing::warn!("a value on disk cannot be read: {error}"));
+            return shown
+                .unwrap_or_else(|error| tracing::warn!("cannot read a value of a state store on disk: {error}"));
         }
         self.slots.get(key).into_iter().for_each(|(value, time)| see((), Some(value), time));
     }

@@ -1,14 +1,14 @@
-//! What functions of one's own keep for each key, and when they are to be called again.
+//! The state store of a `process` stage: a value and a timer for each key.
 //!
-//! A timer rings when the clock of the records has come to its time, before the record that has moved the clock is handled: what
-//! the call sees is not ahead of its time. A key has one timer. One that rings can be set again, and rings again before the same
-//! record if its new time is a later one that has come too; if it is not later, it waits for the next record.
+//! A timer fires when the stream time reaches it, before the record that advanced the time is processed, so the call
+//! sees no state from after its time. A key has one timer. A firing timer can be set again. It fires again before the
+//! same record if its new time is later and has also been reached; if it is not later, it waits for the next record.
 //!
-//! A stage that tells once a minute how many sales there have been:
+//! A stage that emits the number of sales once a minute:
 //!
 //! ```
 //! use topology_runtime::format::{Long, Utf8};
-//! use topology_runtime::stream::{Stage, Timers};
+//! use topology_runtime::stream::{ProcessContext, Timers};
 //! use topology_runtime::{HandlerError, Output, Topic};
 //!
 //! const SALES: Topic<Utf8, Long> = Topic::new("sales-so-far");
@@ -17,14 +17,14 @@
 //!     sales: Timers<Utf8, i64>,
 //! }
 //!
-//! fn count(event: Option<i64>, kept: &mut Option<i64>, stage: &mut Stage<i64>) {
-//!     let count = kept.get_or_insert_default();
+//! fn count(event: Option<i64>, state: &mut Option<i64>, context: &mut ProcessContext<i64>) {
+//!     let count = state.get_or_insert_default();
 //!     match event {
 //!         Some(_) => *count += 1,
-//!         None => stage.send(*count),
+//!         None => context.send(*count),
 //!     }
-//!     if stage.wakes_at().is_none() {
-//!         stage.wake_at(stage.time().0 + 60_000);
+//!     if context.timer().is_none() {
+//!         context.set_timer(context.time().0 + 60_000);
 //!     }
 //! }
 //!
@@ -61,66 +61,67 @@ use crate::streams::state::key::Key;
 use crate::streams::state::key_value::KeyValueStore;
 use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, StateFingerprint, Store};
 
-/// How often one timer can ring before one record. A timer that rings each minute comes to that in two years without records.
+/// How often one timer may fire before one record. A timer that fires every minute reaches this after two years without
+/// records.
 const MOST_RINGS: u32 = 1_000_000;
 
-/// What the changelog has behind each key: the entry of the clock has no key at all.
+/// The suffix of every key in the changelog, which distinguishes it from the empty key of the clock entry.
 const BEHIND_KEYS: u8 = 0;
 
-/// Values by key, each with the time at which its key wants to be called.
+/// Values by key, each with an optional timer.
 pub struct Timers<K, V> {
     slots: KeyValueStore<KeyState<V>>,
     agenda: TimerQueue,
-    /// The time of the timer whose call is in work.
+    /// The time of the timer that is firing.
     rings: Option<i64>,
     /// The key and the time of the record in flight, while it is ahead of the watermark and its own timer may be due.
     ahead: Option<(Arc<[u8]>, i64)>,
     clock: Clock,
-    /// What time it is by the changelog.
+    /// The latest time that was written to the changelog.
     logged: i64,
     form: StateFingerprint,
-    /// The bytes of the key in work, and those of a key and a value on their way to the changelog.
+    /// Reusable buffers for the current key, and for the key and value of a changelog record.
     key: Vec<u8>,
     whole: Vec<u8>,
     value: Vec<u8>,
     keys: PhantomData<fn() -> K>,
 }
 
-/// When a key wakes, and what is kept for it.
+/// The timer of a key, and its value.
 type KeyState<V> = (Option<i64>, Option<V>);
 
-/// The keys by the times at which they wake. What a key has says whether it still does.
+/// The keys in the order of their timers. An entry can be stale: the state of the key is authoritative.
 #[derive(Default)]
 struct TimerQueue {
     order: BTreeSet<(i64, Arc<[u8]>)>,
-    /// Those whose time had come when they asked for it: they wait for the next record.
+    /// The timers that were set to a time that had already passed. They wait for the next record.
     next: BTreeSet<(i64, Arc<[u8]>)>,
-    /// The keys whose timers the record in work has changed, and how often each has rung before it.
+    /// The keys whose timers the record in flight has changed, and how often each has fired before it.
     changed: HashMap<Arc<[u8]>, u32>,
 }
 
-/// A key whose time has come.
+/// A timer that is due.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Due<K> {
     /// The key.
     pub key: K,
-    /// The time that it has asked for.
+    /// The time of the timer.
     pub time: i64,
 }
 
-/// One call of a function: what is kept for the key, and the stage as the function sees it.
+/// One call of a `process` function: the state of the key, and the context.
 #[derive(Debug)]
 pub struct Turn<V, T> {
-    /// What is kept for the key.
+    /// The state of the key.
     pub value: Option<V>,
-    /// The stage.
+    /// The context of the call.
     pub stage: ProcessContext<T>,
-    /// The timer that the key has.
+    /// The timer of the key before the call.
     wake: Option<i64>,
 }
 
 impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
-    /// An empty store. `form` differs between values that mean different things.
+    /// An empty store. `form` is the fingerprint of the values' definition.
     pub fn new(form: u32) -> Self {
         Self {
             slots: KeyValueStore::default(),
@@ -137,7 +138,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
         }
     }
 
-    /// Sees a record of this time.
+    /// Observes the event time of a record.
     pub fn pass(&mut self, time: i64) {
         self.clock.pass(time);
         // A watermark can advance several times for one record.
@@ -155,11 +156,11 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
         }
     }
 
-    /// The next key whose time has come, the earliest first. All of them must be called before the record is handled.
+    /// The next timer that is due, the earliest first. All of them must fire before the record is processed.
     ///
     /// # Errors
     ///
-    /// When a timer rings without an end in sight.
+    /// When one timer fires more than a million times before one record.
     pub fn next_due(&mut self) -> Result<Option<Due<K::Value>>, HandlerError> {
         let now = self.clock.now();
         self.rings = None;
@@ -175,7 +176,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
         Ok(None)
     }
 
-    /// Takes the timer of the record in flight off the agenda, if it is due by the time of that record.
+    /// Removes the timer of the record in flight from the queue, if it is due by the time of that record.
     fn due_ahead(&mut self) -> Option<(i64, Arc<[u8]>)> {
         let (name, time) = self.ahead.take()?;
         let wake = self.slots.get(&name).and_then(|((wake, _), _)| *wake).filter(|wake| *wake <= time)?;
@@ -184,16 +185,16 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
         Some(due)
     }
 
-    /// The call for a key that was due, or else for a record.
+    /// Starts a call for a due timer, or for a record.
     pub fn turn<T>(&mut self, key: &K::Borrowed, time: i64) -> Turn<V, T> {
         let kept = self.slots.get(written::<K>(&mut self.key, key));
         let (wake, value) = kept.map(|(kept, _)| kept.clone()).unwrap_or_default();
-        // A timer that has rung is none any more.
+        // A timer that has fired is no longer set.
         let wake = wake.filter(|_| self.rings.is_none());
         Turn { value, stage: ProcessContext { wake, ..ProcessContext::new(time) }, wake }
     }
 
-    /// Keeps what a call has left. Gives what it sends.
+    /// Stores the state and the timer after a call. Returns the values that it emitted.
     pub fn put<T>(&mut self, key: &K::Borrowed, turn: Turn<V, T>) -> IntoIter<T> {
         let Turn { value, stage: ProcessContext { time, wake, sent }, wake: before } = turn;
         let key = written::<K>(&mut self.key, key);
@@ -207,7 +208,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
         sent.into_iter()
     }
 
-    /// Forgets what is kept for a key, and its timer.
+    /// Removes the state and the timer of a key.
     pub fn forget(&mut self, key: &K::Borrowed) {
         let mut turn = self.turn::<()>(key, i64::MIN);
         turn.value = None;
@@ -217,12 +218,12 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
 }
 
 impl TimerQueue {
-    /// What waits for the next record waits no more.
+    /// Releases the timers that waited for the next record.
     fn go_on(&mut self) {
         self.order.extend(std::mem::take(&mut self.next));
     }
 
-    /// Takes the first key away whose time has come.
+    /// Removes and returns the first timer that is due.
     fn next_due(&mut self, now: i64) -> Option<(i64, Arc<[u8]>)> {
         self.order.first().filter(|(time, _)| *time <= now)?;
         self.order.pop_first()
@@ -242,7 +243,7 @@ impl TimerQueue {
         }
     }
 
-    /// Takes note that a timer rings. Says how often it has done so before the record in work.
+    /// Records that a timer fires. Returns how often it has fired before the record in flight.
     fn ring(&mut self, name: Arc<[u8]>) -> u32 {
         let rings = self.changed.entry(name).or_default();
         *rings += 1;
@@ -250,7 +251,7 @@ impl TimerQueue {
     }
 }
 
-/// A key as the changelog has it.
+/// The changelog key of a key.
 fn logged<'b>(buffer: &'b mut Vec<u8>, key: &[u8]) -> &'b [u8] {
     buffer.clear();
     buffer.extend_from_slice(key);
@@ -261,8 +262,8 @@ fn logged<'b>(buffer: &'b mut Vec<u8>, key: &[u8]) -> &'b [u8] {
 fn endless(time: i64, now: i64) -> HandlerError {
     let [time, now] = [time, now].map(TimestampMillis);
     HandlerError::reject(format!(
-        "a timer has rung {MOST_RINGS} times before this record, and has only come to {time}, while the record is of {now}: \
-         either the time of the record is wrong, or `wake_at` is given times that are too near"
+        "a timer fired {MOST_RINGS} times before this record and only reached {time}, but the record's time is {now}: \
+         either that time is wrong, or `set_timer` is called with too short an interval"
     ))
 }
 
@@ -271,7 +272,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Timers<K, V> {
         self.slots.keep();
         self.clock.keep();
         self.agenda.go_on();
-        // Many timers can ring before one record, and the map would be as large for those that follow.
+        // Many timers can fire before one record, and a cleared map would retain that capacity.
         self.agenda.changed = HashMap::new();
     }
 
@@ -291,7 +292,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Timers<K, V> {
         let (whole, now) = (&mut self.whole, self.clock.now());
         let mut tell_key = |key: &[u8], value: Option<&[u8]>, time| tell(logged(whole, key), value, time);
         self.slots.changes(self.form.told(&mut self.value, &mut tell_key));
-        // A record can move the clock and leave nothing else.
+        // A record can advance the clock without changing any value.
         if now > self.logged {
             self.form.write(&(), &mut self.value);
             tell(&[], Some(&self.value), now);
@@ -373,7 +374,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Readable for Timers<K, V>
 
 impl<K, V> fmt::Debug for Timers<K, V> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Timers").field("kept", &self.slots).field("clock", &self.clock).finish_non_exhaustive()
+        f.debug_struct("Timers").field("state", &self.slots).field("clock", &self.clock).finish_non_exhaustive()
     }
 }
 
@@ -384,7 +385,7 @@ mod tests {
 
     type Counts = Timers<Utf8, i64>;
 
-    /// Calls a function that counts its calls, and sets the timer to what `wake` says.
+    /// Calls a function that counts its calls, and sets the timer to the result of `wake`.
     fn call(timers: &mut Counts, key: &str, time: i64, wake: impl FnOnce() -> Option<i64>) {
         let mut turn = timers.turn::<()>(key, time);
         *turn.value.get_or_insert_default() += 1;
@@ -392,8 +393,8 @@ mod tests {
         timers.put(key, turn);
     }
 
-    /// Lets a record come whose call asks for a time. Says which timers ring before it; each is set to what `again` makes of its
-    /// time.
+    /// Processes a record whose call sets a timer. Returns the timers that fire before it; `again` computes the next
+    /// time of each.
     fn handle(
         timers: &mut Counts,
         (key, time, wake): (&str, i64, Option<i64>),
@@ -419,7 +420,7 @@ mod tests {
         expected.iter().map(|(key, time)| ((*key).to_owned(), *time)).collect()
     }
 
-    /// What a new store makes of all that this one has told its changelog.
+    /// A new store that is restored from the changelog of this one.
     fn restarted(timers: &mut Counts) -> Counts {
         let mut new = Counts::new(1);
         timers.changes(&mut |key, value, time| new.restore(key, value, time).expect("it is of the same form"));
@@ -472,7 +473,7 @@ mod tests {
     fn a_time_that_has_passed_comes_with_the_next_record() {
         let mut timers = Counts::new(1);
         assert_eq!(record(&mut timers, "a", 50, Some(5)), []);
-        // It is late itself, and what rings asks for the same time again.
+        // The record is late, and the firing timer is set to the same time again.
         assert_eq!(handle(&mut timers, ("b", 20, None), Some), rung(&[("a", 5)]));
         timers.keep();
         assert_eq!(record(&mut timers, "b", 20, None), rung(&[("a", 5)]));
@@ -497,7 +498,7 @@ mod tests {
         record(&mut timers, "a", 1, None);
         let mut timers = restarted(&mut timers);
         assert_eq!((timers.len(), timers.turn::<()>("a", 1).value), (2, Some(1)));
-        // A record that leaves nothing moves the clock all the same.
+        // A record that stores nothing still advances the clock.
         timers.pass(50);
         timers.forget("a");
         timers.keep();

@@ -1,19 +1,19 @@
-//! The rows of a table as they were: one value for each key and time.
+//! A versioned table: one value for each key and time.
 //!
-//! A record that looks up a row gets the one that was valid at its own time, even if it comes late. Rows are kept for as long as
-//! somebody can ask for them by the clock of the table; the latest row of a key stays.
+//! A lookup returns the row that was valid at the record's event time, even if the record is late. Old versions are
+//! retained for the table's history, measured in its own stream time. The latest row of a key never expires.
 //!
-//! Stages that keep the prices of a day, and take the one at the time of the order:
+//! Stages that retain the prices of one day, and use the price at the time of each order:
 //!
 //! ```
 //! use topology_runtime::format::{Long, Nullable, Utf8};
-//! use topology_runtime::stream::Versions;
+//! use topology_runtime::stream::VersionedTable;
 //! use topology_runtime::{HandlerError, Output, Topic};
 //!
 //! const PRICED: Topic<Utf8, Long> = Topic::new("priced");
 //!
 //! struct State {
-//!     prices: Versions<Utf8, i64>,
+//!     prices: VersionedTable<Utf8, i64>,
 //! }
 //!
 //! fn price(key: &str, event: &Option<i64>, state: &mut State, output: &mut Output) -> Result<(), HandlerError> {
@@ -25,7 +25,7 @@
 //!     let Some(price) = state.prices.get(key, output.time()) else { return Ok(()) };
 //!     output.send(&PRICED, key, &(event * price))
 //! }
-//! # let _ = (price, order, Versions::<Utf8, i64>::new(1, 86_400_000));
+//! # let _ = (price, order, VersionedTable::<Utf8, i64>::new(1, 86_400_000));
 //! ```
 
 use std::fmt;
@@ -42,25 +42,25 @@ use crate::streams::state::time_indexed::TimeIndexedStore;
 /// Values by key and by when they became valid.
 pub struct VersionedTable<K, V> {
     history: i64,
-    /// A row that is gone is a version too.
+    /// A deletion is a version too.
     series: TimeIndexedStore<i64, Option<V>>,
     key: Vec<u8>,
     keys: PhantomData<fn() -> K>,
 }
 
 impl<K: Key, V: Encode + Decode + Clone + Send + Sync> VersionedTable<K, V> {
-    /// An empty table. `form` differs between values that mean different things; `history` is for how long a row can still be
-    /// asked for when another has taken its place, in milliseconds.
+    /// An empty table. `form` is the fingerprint of the values' definition. `history` is how long a replaced row can
+    /// still be looked up, in milliseconds.
     pub fn new(form: u32, history: i64) -> Self {
         Self { history, series: TimeIndexedStore::new(form, |from, _| from), key: Vec::new(), keys: PhantomData }
     }
 
-    /// The row that is valid at a time; none if that is so long ago that only the latest row is known.
+    /// The row that was valid at a time. Before the retained history, only the latest row can be returned.
     pub fn get(&mut self, key: &K::Borrowed, time: i64) -> Option<&V> {
         self.row_at(key, time).map(|(row, _)| row)
     }
 
-    /// The row that is valid at a time, and since when it is.
+    /// The row that was valid at a time, and the start of its validity.
     pub fn row_at(&mut self, key: &K::Borrowed, time: i64) -> Option<(&V, i64)> {
         let horizon = self.horizon();
         let key = written::<K>(&mut self.key, key);
@@ -71,13 +71,13 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> VersionedTable<K, V> {
         row.as_ref().map(|row| (row, since))
     }
 
-    /// The latest row of a key, and since when it is valid.
+    /// The latest row of a key, and the start of its validity.
     pub fn row(&mut self, key: &K::Borrowed) -> Option<(&V, i64)> {
         self.row_at(key, i64::MAX)
     }
 
-    /// Puts the row that is valid from a time on, or says that there is none from then on. The times decide which row is the
-    /// latest; for another one there is no change to tell.
+    /// Sets or deletes the row that is valid from `time` on. Returns a change only if this is the latest version by
+    /// event time.
     pub fn change(&mut self, key: &K::Borrowed, time: i64, row: Option<V>) -> Option<Change<V>> {
         if time < self.horizon() {
             return None;
@@ -94,7 +94,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> VersionedTable<K, V> {
         is_latest.then_some(Change { old, new: row, time })
     }
 
-    /// The earliest time that can be asked for.
+    /// The earliest time in the retained history.
     fn horizon(&self) -> i64 {
         self.series.now().saturating_sub(self.history)
     }
@@ -149,7 +149,10 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Readable for VersionedTab
 
 impl<K, V> fmt::Debug for VersionedTable<K, V> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Versions").field("history", &self.history).field("rows", &self.series).finish_non_exhaustive()
+        f.debug_struct("VersionedTable")
+            .field("history", &self.history)
+            .field("rows", &self.series)
+            .finish_non_exhaustive()
     }
 }
 
@@ -191,7 +194,7 @@ mod tests {
         rows.change("a", 200, None);
         rows.change("b", 220, Some(2));
         rows.keep();
-        // One that says that the row is gone does not.
+        // A tombstone expires.
         assert_eq!((rows.len(), rows.row("a")), (2, None));
         assert_eq!(rows.row("b"), Some((&2, 220)));
     }

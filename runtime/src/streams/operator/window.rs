@@ -1,8 +1,8 @@
-//! Which stretches of time a record belongs to.
+//! Assigns records to time windows.
 
 use topology_codec::TimestampMillis;
 
-/// A stretch of time over which records are put together: from `start` until before `end`.
+/// A time window: from `start` (inclusive) to `end` (exclusive).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Window {
     /// Its first millisecond.
@@ -17,27 +17,27 @@ impl Window {
     }
 }
 
-/// Windows of one size that begin at regular times: tumbling ones where they begin when the last one ends, hopping ones where
-/// they overlap.
+/// Fixed-size windows that start at regular intervals: tumbling if the interval equals the size, hopping if they
+/// overlap.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TimeWindows {
-    /// How long a window is, in milliseconds.
+    /// The size of a window, in milliseconds.
     pub size: i64,
-    /// How long after a window the next one begins.
+    /// The interval between window starts, in milliseconds.
     pub every: i64,
-    /// For how long after its end a window takes late records.
+    /// How long after its end a window still accepts late records, in milliseconds.
     pub grace: i64,
 }
 
 impl TimeWindows {
-    /// The starts of the windows that a time is in, the earliest first. None begins before 1970.
+    /// The starts of the windows that contain a time, the earliest first. None starts before 1970.
     pub(crate) fn starts(self, time: i64) -> impl Iterator<Item = i64> + use<> {
         let first = (time - self.size + self.every).max(0) / self.every * self.every;
         let step = usize::try_from(self.every).unwrap_or(usize::MAX);
         (first..=time).step_by(step)
     }
 
-    /// Whether a window that begins at `start` takes no more records when the time has come to `now`.
+    /// Whether the window that starts at `start` is closed at stream time `now`.
     pub(crate) fn is_closed(self, start: i64, now: i64) -> bool {
         start.saturating_add(self.size).saturating_add(self.grace) <= now
     }

@@ -1,7 +1,7 @@
-//! One value for each key and window.
+//! Tumbling and hopping windows: one value for each key and window.
 //!
-//! A window is open until its grace has passed by the clock of the records: the latest time that this store has seen. Then it
-//! takes no more records, its values are final, and they are forgotten.
+//! A window is open until its grace period has passed in the stream time of this store. Then it accepts no more
+//! records, its values are final, and they are removed.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -16,22 +16,22 @@ use crate::streams::state::key::Key;
 use crate::streams::state::key_value::KeyValueStore;
 use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, StateFingerprint, Store};
 
-/// Where no window begins: the changelog says there what time it is, if nothing else does.
+/// A sentinel window start, under which the changelog stores the stream time if no other record carries it.
 const NOWHERE: i64 = i64::MIN;
 
 /// Values by key and window.
 pub struct Windows<K, V> {
     pace: TimeWindows,
     open: BTreeMap<i64, KeyValueStore<V>>,
-    /// Those that have closed and not been told to the changelog, each with when that was.
+    /// The closed windows whose tombstones are not in the changelog yet, each with the time at which it closed.
     closed: Vec<Closed<V>>,
-    /// How many of these the record in work has not closed, and the next value of the others to give.
+    /// The cursor of `next_final`: an index into `closed`. `next` is the slot in that window.
     told: usize,
     next: usize,
     clock: Clock,
-    /// What time it is by the changelog.
+    /// The latest time that was written to the changelog.
     logged: i64,
-    /// The windows that the record in work has changed.
+    /// The windows that the record in flight has changed.
     touched: Vec<i64>,
     form: StateFingerprint,
     key: Vec<u8>,
@@ -45,7 +45,7 @@ struct Closed<V> {
     time: i64,
 }
 
-/// What a window has come to for a key.
+/// The final result of a window for a key.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Final<K, V> {
     /// The key.
@@ -54,12 +54,12 @@ pub struct Final<K, V> {
     pub window: Window,
     /// Its value.
     pub value: V,
-    /// The latest time of what the value is made of.
+    /// The latest event time that contributed to the value.
     pub time: i64,
 }
 
 impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
-    /// An empty store. `form` differs between values that mean different things.
+    /// An empty store. `form` is the fingerprint of the values' definition.
     pub fn new(form: u32, pace: TimeWindows) -> Self {
         Self {
             pace,
@@ -77,7 +77,8 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
         }
     }
 
-    /// The windows that take a record of this time, the earliest first; none if it comes too late. The clock goes on to it.
+    /// The open windows of a record with this event time, the earliest first; none if the record is late. Advances the
+    /// stream time.
     pub fn of(&mut self, time: i64) -> impl Iterator<Item = Window> + use<K, V> {
         let (pace, now) = (self.pace, self.clock.pass(time));
         self.close();
@@ -86,7 +87,8 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
             .map(move |start| Window::new(start, pace.size))
     }
 
-    /// Changes the value of a key in a window, which begins as the default one. Says the time of the latest change as well.
+    /// Updates the value of a key in a window, starting from the default. Returns it with the time of its latest
+    /// change.
     pub fn update(&mut self, key: &K::Borrowed, window: Window, time: i64, change: impl FnOnce(&mut V)) -> (&V, i64) {
         let start = window.start.0;
         if self.touched.last() != Some(&start) {
@@ -96,13 +98,13 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
         slots.update(written::<K>(&mut self.key, key), time, V::default, change)
     }
 
-    /// The clock goes on without a record.
+    /// Advances the stream time without a record.
     pub fn pass(&mut self, time: i64) {
         self.clock.pass(time);
         self.close();
     }
 
-    /// The next final value of the windows that the record in work has closed.
+    /// The next final value of the windows that the record in flight has closed.
     pub fn next_final(&mut self) -> Option<Final<K::Value, V>> {
         while let Some(closed) = self.closed.get(self.told) {
             if self.next == closed.slots.places() {
@@ -141,7 +143,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
     }
 
     fn undo(&mut self) {
-        // What this record has closed is open again.
+        // Reopen the windows that this record has closed.
         let (mut still, before) = (std::mem::take(&mut self.closed), self.clock.before());
         still.retain_mut(|closed| {
             let is_old = closed.time <= before;
@@ -173,7 +175,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
             closed.slots.logged().for_each(|key| tell(in_window(whole, key, closed.start), None, closed.time));
         }
         self.told = 0;
-        // A record between two windows moves the clock, and leaves nothing else.
+        // A record between two windows advances the clock without changing any value.
         if self.clock.now() > logged {
             tell(in_window(whole, &[], NOWHERE), None, self.clock.now());
         }
@@ -261,7 +263,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Readable for Wi
     }
 }
 
-/// The key of the changelog: the key, and where the window begins.
+/// The changelog key: the key, followed by the start of the window.
 fn in_window<'b>(buffer: &'b mut Vec<u8>, key: &[u8], start: i64) -> &'b [u8] {
     buffer.clear();
     buffer.extend_from_slice(key);

@@ -1,4 +1,5 @@
-//! Where an instance is for the others of its processor: what it notes beside the positions that it commits.
+//! The address at which other instances of a processor reach this one. It is stored in the metadata of committed
+//! offsets.
 
 use std::fmt;
 use std::net::{SocketAddr, ToSocketAddrs as _, UdpSocket};
@@ -7,16 +8,16 @@ use std::str::FromStr;
 use crate::client::config;
 use crate::service::settings::{Settings, StateAccess};
 
-/// The machine that an instance runs on, and its HTTP port.
+/// The host name of an instance, and the address of its HTTP port.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct InstanceAddress {
     pub(crate) host: String,
-    /// None if nobody may ask it what it keeps.
+    /// `None` if interactive queries are disabled.
     pub(crate) address: Option<String>,
 }
 
 impl InstanceAddress {
-    /// That of this process, whose HTTP port is bound to `bound`.
+    /// The address of this process, whose HTTP port is bound to `bound`.
     pub(crate) fn of(settings: &Settings, bound: SocketAddr) -> Self {
         let sharing = settings.http_state();
         let address = || match sharing {
@@ -26,15 +27,15 @@ impl InstanceAddress {
         Self { host: config::host_name(), address: sharing.is_open(bound).then(address) }
     }
 
-    /// Where somebody on the machine `host` reaches it; or, as a phrase, why nobody there does.
+    /// The address to use from the machine `host`. The error is a phrase that explains why the instance is unreachable.
     pub(crate) fn from(&self, host: &str) -> Result<&str, String> {
         let address = self.address.as_deref().ok_or_else(|| {
-            format!("it is at an instance on `{}` that tells nobody what it keeps (TOPOLOGY_HTTP_STATE)", self.host)
+            format!("the owning instance on `{}` does not allow state queries (TOPOLOGY_HTTP_STATE)", self.host)
         })?;
         let is_local = address.parse().is_ok_and(|address: SocketAddr| address.ip().is_loopback());
         if is_local && self.host != host {
             return Err(format!(
-                "it is at an instance that answers only on its machine, `{}` (TOPOLOGY_HTTP_LISTEN)",
+                "the owning instance on `{}` listens only on a loopback address (TOPOLOGY_HTTP_LISTEN)",
                 self.host
             ));
         }
@@ -42,7 +43,7 @@ impl InstanceAddress {
     }
 }
 
-/// A port of all addresses is told with the one by which this machine reaches the brokers.
+/// Replaces a wildcard address with the local address through which this machine reaches the brokers.
 fn reachable(settings: &Settings, bound: SocketAddr) -> SocketAddr {
     if !bound.ip().is_unspecified() {
         return bound;
@@ -51,7 +52,7 @@ fn reachable(settings: &Settings, bound: SocketAddr) -> SocketAddr {
         let server = settings.bootstrap_servers().split(',').next()?.trim();
         let server = server.split_once("://").map_or(server, |(_, server)| server);
         let server = server.to_socket_addrs().ok()?.next()?;
-        // A datagram socket is connected by choosing its own address; nothing is sent.
+        // Connecting a UDP socket only selects its local address; nothing is sent.
         let any = if server.is_ipv4() { "0.0.0.0:0" } else { "[::]:0" };
         let socket = UdpSocket::bind(any).ok()?;
         socket.connect(server).ok()?;
@@ -84,7 +85,7 @@ mod tests {
         let asked = |note: &str| note.parse::<InstanceAddress>().map(|place| place.from("here").map(str::to_owned));
         assert_eq!(asked("here 127.0.0.1:80"), Ok(Ok("127.0.0.1:80".to_owned())));
         assert_eq!(asked("there 10.0.0.2:80"), Ok(Ok("10.0.0.2:80".to_owned())));
-        // Who listens there on this machine is another.
+        // On this machine, that loopback address belongs to another process.
         assert!(asked("there 127.0.0.1:80").unwrap().unwrap_err().contains("`there`"));
         assert!(asked("here -").unwrap().unwrap_err().contains("TOPOLOGY_HTTP_STATE"));
         assert_eq!(asked(""), Err(()));

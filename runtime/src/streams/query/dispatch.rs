@@ -1,7 +1,7 @@
-//! Queries on their way to the tasks that own state.
+//! Dispatches queries to the tasks that own the state.
 //!
-//! Each task that has its state leaves a line here by which it is asked. Which instance has the partitions that are not here is
-//! told by the positions of the group: whoever commits one notes where it is.
+//! Each task registers a channel here once its state is restored. The owners of remote partitions are found in the
+//! group's offset metadata, where each instance stores its address.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -18,19 +18,19 @@ use super::{Query, QueryFilter, QueryableStage, Row};
 use crate::engine::group::handle::GroupHandle;
 use crate::streams::sub_topology::State;
 
-/// How long a task may take to come to a query: it may be at a record.
+/// How long a query waits for a task, which may be busy with a record.
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// For how long it is taken for true how many partitions a topic has. Services read new ones within seconds, too.
+/// How long the partition count of a topic is cached. Services also pick up new partitions within seconds.
 const REMEMBERED: Duration = Duration::from_secs(5);
 
-/// What a part keeps, whatever the partition.
+/// The state stores of a sub-topology, independent of the partition.
 #[derive(Clone, Debug)]
 pub(crate) struct StoreCatalog {
     pub(crate) stages: Vec<QueryableStage>,
     /// The Protobuf messages among their keys and values.
     pub(crate) described: Vec<Described>,
-    /// The topics that are read together.
+    /// Its co-partitioned input topics.
     pub(crate) topics: Vec<&'static str>,
 }
 
@@ -43,15 +43,15 @@ impl StoreCatalog {
     }
 }
 
-/// What can be asked in this instance.
+/// The queryable tasks of this instance.
 #[derive(Default)]
 pub(crate) struct Queries {
     begun: OnceLock<(Vec<StoreCatalog>, InstanceAddress)>,
     /// Set when the processor is about to join its group.
     pub(crate) group: Arc<OnceLock<GroupHandle>>,
-    /// How many partitions topics have had a moment ago.
+    /// Cached partition counts, and when they were fetched.
     counts: Mutex<BTreeMap<&'static str, (i32, Instant)>>,
-    /// By part and partition.
+    /// The channel of each task, by sub-topology and partition.
     lines: Mutex<BTreeMap<(usize, i32), UnboundedSender<PendingQuery>>>,
 }
 
@@ -63,11 +63,11 @@ pub(crate) struct PendingQuery {
     partition: i32,
 }
 
-/// What one partition has.
+/// The answer of one partition.
 #[derive(Debug)]
 pub(crate) struct PartitionAnswer {
     pub(crate) partition: i32,
-    /// Or what an expression of the flow said when it panicked.
+    /// The error is the panic message of an expression in the flow.
     pub(crate) found: Result<(Vec<QueryableStage>, Vec<Row>), String>,
 }
 
@@ -77,23 +77,23 @@ impl PendingQuery {
     }
 
     pub(crate) fn answer(self, found: Result<(Vec<QueryableStage>, Vec<Row>), String>) {
-        // Whoever has asked may have gone.
+        // The requester may have timed out.
         self.answers.send(PartitionAnswer { partition: self.partition, found }).ok();
     }
 }
 
 impl Queries {
-    /// Says what the parts of the processor keep, and where it is for its other instances.
+    /// Registers the stores of each sub-topology, and the address of this instance.
     pub(crate) fn begin(&self, parts: Vec<StoreCatalog>, place: InstanceAddress) {
         self.begun.set((parts, place)).ok();
     }
 
-    /// What the parts keep, and where this instance is; none before the processor has begun.
+    /// The stores of each sub-topology, and the address of this instance; `None` until the processor has started.
     pub(crate) fn begun(&self) -> Option<(&[StoreCatalog], &InstanceAddress)> {
         self.begun.get().map(|(parts, place)| (parts.as_slice(), place))
     }
 
-    /// How many partitions a topic has. Blocks if that is not known.
+    /// The partition count of a topic. Blocks unless it is cached.
     pub(crate) fn partitions(&self, members: &GroupHandle, topic: &'static str) -> Result<i32, KafkaError> {
         let known = self.counts.lock().unwrap_or_else(PoisonError::into_inner).get(topic).copied();
         if let Some((count, _)) = known.filter(|(_, since)| since.elapsed() < REMEMBERED) {
@@ -104,22 +104,21 @@ impl Queries {
         Ok(count)
     }
 
-    /// From now on the task of a partition answers.
+    /// Registers the task of a partition, and returns the channel of its queries.
     pub(crate) fn open(&self, part: usize, partition: i32) -> UnboundedReceiver<PendingQuery> {
         let (line, asked) = unbounded_channel();
         self.lines.lock().unwrap_or_else(PoisonError::into_inner).insert((part, partition), line);
         asked
     }
 
-    /// The partitions whose tasks are here and answer.
+    /// The local partitions whose tasks accept queries.
     pub(crate) fn open_partitions(&self, part: usize) -> Vec<i32> {
         let lines = self.lines.lock().unwrap_or_else(PoisonError::into_inner);
         let of_part = lines.iter().filter(|((of, _), line)| *of == part && !line.is_closed());
         of_part.map(|((_, partition), _)| *partition).collect()
     }
 
-    /// Asks the tasks of partitions that are here. Blocks. Some may be missing in the answers: those that have gone, or are at
-    /// a record for too long.
+    /// Queries the tasks of local partitions. Blocks. The result omits tasks that have ended or that time out.
     pub(crate) fn ask(&self, part: usize, partitions: &[i32], wanted: Option<&QueryFilter>) -> Vec<PartitionAnswer> {
         let (answers, answered) = channel();
         let lines = self.lines.lock().unwrap_or_else(PoisonError::into_inner);

@@ -1,4 +1,5 @@
-//! Keys and values of state as people see them, and commands as people write them: as JSON, in the form of `topology topic tail`.
+//! Converts the keys and values of state stores to JSON, and commands from JSON, in the format of
+//! `topology topic tail`.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
@@ -8,32 +9,32 @@ use topology_codec::{Contract, SchemaFormat};
 use crate::schema::resolution::JsonCodec;
 use crate::streams::state::key::Key;
 
-/// How people see bytes that [`Key::write`] has made.
+/// How the bytes from [`Key::write`] are displayed.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// There is nothing.
+    /// No value.
     Nothing,
     /// Base64.
     Bytes,
-    /// A text.
+    /// A string.
     Text,
-    /// A number of 32 bits.
+    /// A 32-bit integer.
     Int,
-    /// A number of 64 bits.
+    /// A 64-bit integer.
     Long,
-    /// What the schema says that the first byte names.
+    /// A record of the schema whose index is the first byte.
     Event,
 }
 
-/// What keys or values of a stage are.
+/// The type of the keys or values of a stage.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Shape {
     kind: Kind,
     contracts: &'static [Contract],
 }
 
-/// A Protobuf message by its name, with the files that define it and all that it uses, as `protoc` describes them.
+/// The name of a Protobuf message, and the `FileDescriptorSet` that defines it and its dependencies.
 pub(crate) type Described = (&'static str, &'static [u8]);
 
 impl Shape {
@@ -41,46 +42,43 @@ impl Shape {
         Self { kind: K::KIND, contracts: K::CONTRACTS }
     }
 
-    /// The schemas that they can be of.
+    /// The possible schemas.
     pub(crate) fn contracts(self) -> &'static [Contract] {
         self.contracts
     }
 
-    /// Whether records of these keys are where their bytes here lead: what has a schema travels with the id of its writer's.
+    /// Whether the partition of a key can be computed from its stored bytes. A key with a schema is partitioned
+    /// together with its writer's schema id, which is not stored.
     pub(crate) fn has_place(self) -> bool {
         self.kind != Kind::Event
     }
 
-    /// The bytes of a key that somebody writes; or, as a phrase, what keys are. Those with a schema are
-    /// [found](Printer::is) among the others.
+    /// Parses a key or command that has no schema. The error is the expected format, to follow "must be". Keys with a
+    /// schema are [matched](JsonPrinter::is) against the stored keys instead.
     pub(crate) fn parse(self, text: &str) -> Result<Vec<u8>, &'static str> {
         match self.kind {
             Kind::Nothing if text.is_empty() => Ok(Vec::new()),
-            Kind::Nothing => Err("its records have no keys"),
+            Kind::Nothing => Err("empty"),
             Kind::Text => Ok(text.as_bytes().to_vec()),
-            Kind::Event => Err("its keys have a schema"),
-            Kind::Bytes => BASE64.decode(text).map_err(|_| "its keys are bytes, written in base64"),
-            Kind::Int => {
-                text.parse().map(|key: i32| key.to_be_bytes().to_vec()).map_err(|_| "its keys are numbers of 32 bits")
-            }
-            Kind::Long => {
-                text.parse().map(|key: i64| key.to_be_bytes().to_vec()).map_err(|_| "its keys are numbers of 64 bits")
-            }
+            Kind::Event => Err("JSON that matches its schema"),
+            Kind::Bytes => BASE64.decode(text).map_err(|_| "bytes in base64"),
+            Kind::Int => text.parse().map(|key: i32| key.to_be_bytes().to_vec()).map_err(|_| "a 32-bit integer"),
+            Kind::Long => text.parse().map(|key: i64| key.to_be_bytes().to_vec()).map_err(|_| "a 64-bit integer"),
         }
     }
 
-    /// The bytes of the beginning of a key; or, as a phrase, what keys are that have none.
+    /// Parses a key prefix. The error explains why these keys have no prefixes.
     pub(crate) fn prefix(self, text: &str) -> Result<Vec<u8>, &'static str> {
         match self.kind {
             Kind::Text => Ok(text.as_bytes().to_vec()),
             Kind::Nothing => Err("its records have no keys"),
-            Kind::Bytes => Err("its keys are bytes"),
-            Kind::Int | Kind::Long => Err("its keys are numbers"),
-            Kind::Event => Err("its keys have a schema"),
+            Kind::Bytes => Err("`prefix` needs string keys, but its keys are bytes"),
+            Kind::Int | Kind::Long => Err("`prefix` needs string keys, but its keys are integers"),
+            Kind::Event => Err("`prefix` needs string keys, but its keys have a schema"),
         }
     }
 
-    /// What shows many of them.
+    /// Creates a reusable JSON converter for this type.
     pub(crate) fn printer(self, described: &[Described]) -> JsonPrinter {
         let reader = |contract: &Contract| match contract.format {
             SchemaFormat::Avro => JsonCodec::of(contract.definition).map_or(JsonReader::None, JsonReader::Avro),
@@ -91,7 +89,7 @@ impl Shape {
     }
 }
 
-/// Shows bytes of one shape as JSON, and reads them from it.
+/// Converts the bytes of one type to and from JSON.
 #[derive(Debug)]
 pub(crate) struct JsonPrinter {
     kind: Kind,
@@ -99,14 +97,14 @@ pub(crate) struct JsonPrinter {
     readers: Vec<JsonReader>,
 }
 
-/// What knows the records of a schema.
+/// The JSON converter of one schema.
 #[derive(Debug)]
 enum JsonReader {
     Avro(JsonCodec),
     Json,
     #[cfg(feature = "protobuf")]
     Protobuf(prost_reflect::MessageDescriptor),
-    /// Nothing does, and they stay bytes.
+    /// No converter is available; records are displayed as base64.
     None,
 }
 
@@ -127,12 +125,12 @@ impl JsonPrinter {
         value.to_string()
     }
 
-    /// The bytes of the schema with this number that somebody has written; or what is wrong with it, and where.
+    /// Encodes JSON with the schema at index `contract`. The error describes the mismatch and its path.
     pub(crate) fn bytes(&self, contract: usize, written: &Value) -> Result<Vec<u8>, String> {
         self.readers.get(contract).unwrap_or(&JsonReader::None).bytes(written)
     }
 
-    /// Whether people would write these bytes so, in whatever order the members stand.
+    /// Whether the JSON form of these bytes equals `wanted`, ignoring the order of fields.
     pub(crate) fn is(&self, bytes: &[u8], wanted: &Value) -> bool {
         serde_json::from_str(&self.json(bytes)).is_ok_and(|value: Value| value == *wanted)
     }
@@ -182,12 +180,14 @@ impl JsonReader {
                 let message = message.map_err(|error| misfit(&track.path(), written, &error))?;
                 Ok(prost_reflect::prost::Message::encode_to_vec(&message))
             }
-            Self::None => Err("the service does not know the fields of its commands: generate it anew".to_owned()),
+            Self::None => {
+                Err("the service has no descriptor for its commands; run `topology generate` and rebuild it".to_owned())
+            }
         }
     }
 }
 
-/// What is wrong with a message, with its place, and what stands there if that is short.
+/// Describes a mismatch with its path, and with the offending value if that is a scalar.
 #[cfg(feature = "protobuf")]
 fn misfit(path: &serde_path_to_error::Path, written: &Value, error: &serde_json::Error) -> String {
     use serde_path_to_error::Segment;
@@ -200,7 +200,7 @@ fn misfit(path: &serde_path_to_error::Path, written: &Value, error: &serde_json:
     let place = if path.iter().next().is_some() { format!("`{path}`: ") } else { String::new() };
     match found {
         Some(Value::Object(_) | Value::Array(_)) | None => format!("{place}{error}"),
-        Some(found) => format!("{place}`{found}` does not fit: {error}"),
+        Some(found) => format!("{place}`{found}` does not match the schema: {error}"),
     }
 }
 
@@ -225,7 +225,7 @@ mod tests {
         let printer = shape.printer(&[("Sale", files.leak())]);
         assert_eq!(printer.json(&[0, 1 << 3, 7]), r#"{"sold_pieces":7,"sold_by":""}"#);
         assert!(printer.is(&[0, 1 << 3, 7], &serde_json::json!({ "sold_by": "", "sold_pieces": 7 })));
-        // What nobody has described stays bytes.
+        // A message without a descriptor is displayed as base64.
         assert_eq!(shape.printer(&[]).json(&[0, 1 << 3, 7]), "\"CAc=\"");
     }
 }

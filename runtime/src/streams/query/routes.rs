@@ -1,11 +1,11 @@
-//! `/state`: what a processor keeps, asked of all its instances through any of them.
+//! `GET /state`: queries the state of all instances of a processor through any one of them.
 //!
-//! The instance that is asked first asks its own tasks, and hands the question on to those that have the other partitions, with
-//! the parameter `here`: they answer for themselves alone.
+//! The instance that receives a request queries its own tasks, and forwards the request to the owners of the other
+//! partitions. It adds the parameter `here`, so that they answer only for their own partitions.
 //!
-//! * [`parameters`]: the question as it is written.
-//! * [`results`]: answers on their way together.
-//! * [`peers`]: the other instances.
+//! * [`parameters`]: parses the query string.
+//! * [`results`]: merges the results.
+//! * [`peers`]: queries the other instances.
 
 pub(crate) mod parameters;
 mod peers;
@@ -30,16 +30,16 @@ use crate::service::settings::{StateAccess, near};
 use parameters::Parameters;
 use results::{QueryResults, shown, sized};
 
-/// The parameter with which an instance is asked for what it has itself.
+/// The parameter that restricts a request to the partitions of the receiving instance.
 pub(crate) const HERE: &str = "here";
 
-/// What helps against what passes.
-pub(crate) const SOON: &str = "ask again in a moment";
+/// The help text of transient errors.
+pub(crate) const SOON: &str = "retry in a moment";
 
-/// Whoever answers for a processor.
+/// Serves the interactive queries of a processor.
 pub(crate) struct QueryServer {
     pub(crate) service: &'static str,
-    /// Who may ask.
+    /// Which clients may query the state.
     pub(crate) sharing: StateAccess,
     /// Where the port is bound.
     pub(crate) bound: SocketAddr,
@@ -47,7 +47,7 @@ pub(crate) struct QueryServer {
     pub(crate) readiness: Arc<Readiness>,
 }
 
-/// Why there is no answer, and what to do.
+/// An error response: the cause, and what to do about it.
 #[derive(Debug)]
 pub(crate) struct HttpError {
     pub(crate) status: StatusCode,
@@ -60,7 +60,7 @@ impl HttpError {
         Self { status, error: error.into(), help: help.into() }
     }
 
-    /// The question makes no sense.
+    /// 400 Bad Request.
     pub(crate) fn wrong(error: impl Into<String>, help: impl Into<String>) -> Self {
         Self::new(StatusCode::BAD_REQUEST, error, help)
     }
@@ -69,19 +69,19 @@ impl HttpError {
         json!({ "error": self.error, "help": self.help }).to_string()
     }
 
-    /// There will be an answer, but not now.
+    /// 503 Service Unavailable: a transient error.
     pub(crate) fn not_now(error: impl Into<String>) -> Self {
         Self::new(StatusCode::SERVICE_UNAVAILABLE, error, SOON)
     }
 }
 
-/// What is asked of one part of the flow.
+/// A query of one sub-topology.
 struct StateRequest<'a> {
     part: usize,
     kept: &'a StoreCatalog,
-    /// The stage, with what its rows are; none if all stages are asked how much they keep.
+    /// The filter and row types of one stage; `None` to get the sizes of all stages.
     wanted: Option<(QueryFilter, Rows)>,
-    /// The path that asks another instance the same.
+    /// The path of the same request to another instance.
     path: String,
 }
 
@@ -103,10 +103,10 @@ async fn rows(
     answered(move || front.check(&headers).and_then(|()| front.rows(&stage, &uri))).await
 }
 
-/// Tasks and other instances are waited for, which this thread must not.
+/// Runs `answer` on a blocking thread, because it waits for tasks and other instances.
 async fn answered(answer: impl FnOnce() -> Result<String, HttpError> + Send + 'static) -> Response {
     let answer = tokio::task::spawn_blocking(answer).await.unwrap_or_else(|error| {
-        Err(HttpError::new(StatusCode::INTERNAL_SERVER_ERROR, error.to_string(), "the log says more"))
+        Err(HttpError::new(StatusCode::INTERNAL_SERVER_ERROR, error.to_string(), "see the log of the service"))
     });
     let (status, body) = match answer {
         Ok(body) => (StatusCode::OK, body),
@@ -116,7 +116,7 @@ async fn answered(answer: impl FnOnce() -> Result<String, HttpError> + Send + 's
 }
 
 impl QueryServer {
-    /// How much each stage keeps in each partition. Another instance asks for one part, by a stage of it.
+    /// The size of each stage in each partition. Another instance selects one sub-topology by naming one of its stages.
     fn stages(&self, uri: &Uri) -> Result<String, HttpError> {
         let parameters = Parameters::of(uri, &[HERE])?;
         if let Some(stage) = parameters.get(HERE) {
@@ -134,13 +134,13 @@ impl QueryServer {
         Ok(format!(r#"{{"service":{},"stages":[{}]}}"#, json!(self.service), items.join(",")))
     }
 
-    /// What a stage has for a key, or for the first ones.
+    /// The rows of a stage for one key, or for its first keys.
     fn rows(&self, stage: &str, uri: &Uri) -> Result<String, HttpError> {
         let parameters = Parameters::of(uri, &["key", "prefix", "limit", "since", "until", HERE])?;
         let (part, kept, stage) = self.stage(stage)?;
         let shapes = stage.rows.ok_or_else(|| {
-            let error = format!("stage `{}` only holds records that are on their way", stage.name);
-            HttpError::wrong(error, "it says how many; the stages behind it have what becomes of them")
+            let error = format!("stage `{}` only buffers records, and has no rows to query", stage.name);
+            HttpError::wrong(error, "`/state` shows the size of its buffer; query a downstream stage for the results")
         })?;
         let wanted = parameters.wanted(stage.name, shapes, kept)?;
         let keys = wanted.keys.clone();
@@ -154,7 +154,7 @@ impl QueryServer {
         let (found, limit) = match keys {
             Keys::One(key) => (self.find(&question, partition_of(&key, count), &all)?, usize::MAX),
             Keys::Like(..) => (self.everywhere(&question, &all)?, usize::MAX),
-            // One more was asked for, to know whether there is one.
+            // The limit includes one extra key, which shows whether there are more.
             Keys::First { limit, .. } => (self.everywhere(&question, &all)?, limit - 1),
         };
         let partitions = json!(found.partitions);
@@ -165,68 +165,70 @@ impl QueryServer {
         ))
     }
 
-    /// What another instance is told.
+    /// The response to another instance.
     fn told(&self, question: &StateRequest<'_>) -> Result<String, HttpError> {
         let found = self.here(question, &self.queries.open_partitions(question.part))?;
         Ok(found.told(self.service, &self.readiness.report().reasons))
     }
 
-    /// Whether whoever asks may know.
+    /// Checks that the client may access the state.
     pub(crate) fn check(&self, headers: &HeaderMap) -> Result<(), HttpError> {
-        let help = "TOPOLOGY_HTTP_STATE=on tells it to everybody who reaches the port";
+        let help = "set TOPOLOGY_HTTP_STATE=on to allow every client that can reach the port";
         if !self.sharing.is_open(self.bound) {
-            let error = "what the service keeps is not told: its port is open to other machines, or `/state` is off";
+            let error = "state queries are disabled: the port is open to other machines, or `/state` is turned off";
             return Err(HttpError::new(StatusCode::FORBIDDEN, error, help));
         }
         let host = headers.get(header::HOST).and_then(|host| host.to_str().ok()).unwrap_or_default();
         if self.sharing == StateAccess::Local && !is_of_this_machine(host) {
-            let error = format!("what the service keeps is told on this machine only, which is not called `{host}`");
+            let error =
+                format!("state queries are allowed only from this machine, but the request is for host `{host}`");
             return Err(HttpError::new(StatusCode::FORBIDDEN, error, help));
         }
         Ok(())
     }
 
-    /// What the parts keep, and where this instance is.
+    /// The stores of each sub-topology, and the address of this instance.
     pub(crate) fn begun(&self) -> Result<(&[StoreCatalog], &InstanceAddress), HttpError> {
         self.queries.begun().ok_or_else(|| {
-            HttpError::not_now(format!("the service has not begun: {}", self.readiness.report().reasons.join("; ")))
+            HttpError::not_now(format!("the service is still starting: {}", self.readiness.report().reasons.join("; ")))
         })
     }
 
-    /// A stage that keeps something, and the part that it belongs to.
+    /// Finds a stateful stage and its sub-topology.
     fn stage(&self, name: &str) -> Result<(usize, &StoreCatalog, &QueryableStage), HttpError> {
         let parts = self.begun()?.0.iter().enumerate();
         let mut stages = parts.flat_map(|(part, kept)| kept.stages.iter().map(move |stage| (part, kept, stage)));
         let names: Vec<&str> = stages.clone().map(|(.., stage)| stage.name).collect();
         stages.find(|(.., stage)| stage.name == name).ok_or_else(|| {
             let help = match near::nearest(name, &names) {
-                Some(near) => format!("is `{near}` meant?"),
-                None if names.is_empty() => "it keeps nothing that can be asked for".to_owned(),
-                None => format!("these keep something: {}", names.join(", ")),
+                Some(near) => format!("did you mean `{near}`?"),
+                None if names.is_empty() => "the service has no queryable state".to_owned(),
+                None => format!("its stateful stages are: {}", names.join(", ")),
             };
-            HttpError::new(
-                StatusCode::NOT_FOUND,
-                format!("`{}` has no stage `{name}` that keeps something", self.service),
-                help,
-            )
+            HttpError::new(StatusCode::NOT_FOUND, format!("`{}` has no stateful stage `{name}`", self.service), help)
         })
     }
 
-    /// What there is for a key: in the partition where producers put it, or else wherever another one has.
+    /// Looks up a key in the partition of the default partitioner, then in all partitions, in case a producer used
+    /// another.
     fn find(&self, question: &StateRequest<'_>, expected: i32, all: &[i32]) -> Result<QueryResults, HttpError> {
         let found = self.everywhere(question, &[expected])?;
         if found.lines.is_empty() { self.everywhere(question, all) } else { Ok(found) }
     }
 
-    /// What the tasks of this instance have.
+    /// Queries the tasks of this instance.
     fn here(&self, question: &StateRequest<'_>, partitions: &[i32]) -> Result<QueryResults, HttpError> {
         let (_, place) = self.begun()?;
         let mut found = QueryResults::default();
         let wanted = question.wanted.as_ref().map(|(wanted, _)| wanted);
         for PartitionAnswer { partition, found: answer } in self.queries.ask(question.part, partitions, wanted) {
             let (stages, rows) = answer.map_err(|panic| {
-                let error = format!("what makes the value of the stage {panic}");
-                HttpError::new(StatusCode::INTERNAL_SERVER_ERROR, error, "it is an expression of the manifest")
+                let error = format!("the expression that computes the value of the stage {panic}");
+                HttpError::new(
+                    StatusCode::INTERNAL_SERVER_ERROR,
+                    error,
+                    "check the expressions of this stage in the manifest",
+                )
             })?;
             found.partitions.insert(partition);
             match &question.wanted {
@@ -241,7 +243,7 @@ impl QueryServer {
     }
 }
 
-/// A page in a browser can lead a name of its own here, and would read what is told to that.
+/// Guards against DNS rebinding: a web page could point its own host name at this machine, and read the responses.
 fn is_of_this_machine(host: &str) -> bool {
     let name = host.rsplit_once(':').filter(|(_, port)| !port.ends_with(']')).map_or(host, |(name, _)| name);
     name == "localhost" || name.trim_matches(['[', ']']).parse::<IpAddr>().is_ok()

@@ -1,4 +1,5 @@
-//! The topics that hold what stores have changed: written with every commit, read when a partition begins (`restore`).
+//! Changelog topics: the changes of state stores, written with every commit and read by `restore` when a partition is
+//! assigned.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -6,12 +7,12 @@ use std::sync::{Arc, Mutex, PoisonError};
 use super::restore::ClusterChangelogs;
 use crate::record::owned::OwnedRecord;
 
-/// Where changelogs are.
+/// Where changelogs are stored.
 #[derive(Clone)]
 pub(crate) enum Changelogs {
     /// On a cluster.
     Cluster(Arc<ClusterChangelogs>),
-    /// With whoever tests the service.
+    /// In memory, for tests.
     Memory(MemoryChangelogs),
 }
 
@@ -19,11 +20,11 @@ pub(crate) enum Changelogs {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct MemoryChangelogs {
     changes: Arc<Mutex<BTreeMap<ChangelogKey, ChangelogRecord>>>,
-    /// The time of the latest record, by part and partition.
+    /// The latest event time, by sub-topology and partition.
     latest: Arc<Mutex<BTreeMap<(usize, i32), i64>>>,
 }
 
-/// A topic, a partition and a key; the value and its time.
+/// A topic, a partition and a key.
 type ChangelogKey = (&'static str, i32, Vec<u8>);
 type ChangelogRecord = (Option<Vec<u8>>, i64);
 
@@ -32,7 +33,7 @@ impl MemoryChangelogs {
         self.changes.lock().unwrap_or_else(PoisonError::into_inner).insert((topic, partition, key), change);
     }
 
-    /// Sets the time of the latest record that a part has had in a partition, given what was set before. Says what it is then.
+    /// Updates the latest event time of a sub-topology's partition from its previous value. Returns the new value.
     pub(crate) fn latest(&self, part: usize, partition: i32, set: impl FnOnce(Option<i64>) -> i64) -> i64 {
         let mut all = self.latest.lock().unwrap_or_else(PoisonError::into_inner);
         let latest = set(all.get(&(part, partition)).copied());
@@ -40,7 +41,7 @@ impl MemoryChangelogs {
         latest
     }
 
-    /// Hands on what is kept for a partition.
+    /// Visits the changes of a partition.
     pub(crate) fn each<E>(
         &self,
         partition: i32,
@@ -53,7 +54,7 @@ impl MemoryChangelogs {
             .try_for_each(|((topic, _, key), (value, time))| see(topic, key, value.as_deref(), *time))
     }
 
-    /// Each as the record that tells it.
+    /// All changes as changelog records.
     pub(crate) fn all(&self) -> Vec<(&'static str, OwnedRecord)> {
         let kept = self.changes.lock().unwrap_or_else(PoisonError::into_inner);
         let record = |((topic, partition, key), (value, time)): (&ChangelogKey, &ChangelogRecord)| {
@@ -64,17 +65,17 @@ impl MemoryChangelogs {
     }
 }
 
-/// Changes on their way to the producer, in one buffer.
+/// Changes that wait for the producer, in one buffer.
 #[derive(Debug, Default)]
 pub(crate) struct ChangelogBuffer {
     bytes: Vec<u8>,
     changes: Vec<(usize, usize, Option<usize>, i64)>,
 }
 
-/// What one key of a store has now.
+/// The current value of one key of a store.
 #[derive(Debug)]
 pub(crate) struct Changed<'a> {
-    /// The number of the store.
+    /// The index of the store.
     pub(crate) store: usize,
     pub(crate) key: &'a [u8],
     pub(crate) value: Option<&'a [u8]>,

@@ -1,4 +1,4 @@
-//! Where changelogs are read: on a cluster, or in the model of one that tests run against.
+//! Reads changelogs from a cluster, or from the simulated cluster of the tests.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -15,18 +15,18 @@ use super::store::ChangeSink;
 use crate::librdkafka::{PartitionQueue, TopicId};
 use crate::streams::operator::global_table::follow::ended;
 
-/// How many changes are taken at once.
+/// How many changes are read in one batch.
 const TAKEN: usize = 1000;
 
-/// What somebody else has to answer first.
+/// A boxed future, which keeps the traits below dyn-compatible.
 pub(crate) type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
-/// Has changelogs.
+/// A cluster that holds changelogs.
 pub(crate) trait ChangelogSource: Send + Sync {
-    /// How far the changelogs of a partition reach.
+    /// The offset range of each changelog in a partition.
     fn extents(&self, topics: &[&'static str], partition: i32) -> BoxFuture<'_, Result<Vec<LogExtent>, KafkaError>>;
 
-    /// Begins to read some of them, each from an offset on.
+    /// Starts to read changelogs, each from the given offset.
     fn open(
         &self,
         from: Vec<(&'static str, i64)>,
@@ -34,28 +34,28 @@ pub(crate) trait ChangelogSource: Send + Sync {
     ) -> BoxFuture<'_, Result<Vec<Box<dyn ChangelogStream>>, KafkaError>>;
 }
 
-/// How far one partition of a changelog reaches.
+/// The offset range of one partition of a changelog.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct LogExtent {
     pub(crate) topic: &'static str,
-    /// What the cluster knows the topic by, if it has topic ids.
+    /// The topic id, if the cluster supports topic ids.
     pub(crate) id: Option<TopicId>,
     pub(crate) first: i64,
-    /// Behind the last record, those of open transactions included.
+    /// The high watermark, which includes open transactions.
     pub(crate) end: i64,
 }
 
-/// The changes of one partition of a changelog, as they come.
+/// The records of one partition of a changelog.
 pub(crate) trait ChangelogStream: Send + Sync {
-    /// Hands on the committed changes that are there: key, value and time of each. Says up to where it has come, if anything
-    /// was there.
+    /// Passes the available committed changes to `see`: key, value and timestamp. Returns the next offset, or `None` if
+    /// nothing was available.
     fn take(&mut self, see: ChangeSink<'_>) -> Option<i64>;
 
     /// Resolves when there may be more.
     fn filled(&self) -> BoxFuture<'_, ()>;
 }
 
-/// A cluster.
+/// The changelogs of a Kafka cluster.
 pub(crate) struct KafkaChangelogs {
     pub(crate) config: ClientConfig,
 }
@@ -63,7 +63,7 @@ pub(crate) struct KafkaChangelogs {
 impl ChangelogSource for KafkaChangelogs {
     fn extents(&self, topics: &[&'static str], partition: i32) -> BoxFuture<'_, Result<Vec<LogExtent>, KafkaError>> {
         let (mut config, topics) = (self.config.clone(), topics.to_vec());
-        // Only a client that sees open transactions is told where they end.
+        // With `read_committed`, the end offset would exclude open transactions.
         config.set("isolation.level", "read_uncommitted");
         Box::pin(ended(spawn_blocking(move || {
             let client = StandaloneConsumer::from_config_and_context(&config, QuietContext)?;
@@ -97,7 +97,7 @@ impl ChangelogSource for KafkaChangelogs {
     }
 }
 
-/// What a client has fetched of a changelog.
+/// The fetch queue of one partition of a changelog.
 struct FetchedChangelog {
     client: Arc<StandaloneConsumer>,
     topic: &'static str,
@@ -114,7 +114,7 @@ impl ChangelogStream for FetchedChangelog {
                     see(record.key().unwrap_or_default(), record.value(), record.timestamp().unwrap_or_default());
                     next = Some(record.offset() + 1);
                 }
-                // Where the partition ends, less the transactions that are open.
+                // The last stable offset: the end of the partition, excluding open transactions.
                 Some(RDKafkaErrorCode::PartitionEOF) => next = next.max(Some(record.offset())),
                 Some(code) => tracing::warn!(topic = self.topic, "{code}"),
             }

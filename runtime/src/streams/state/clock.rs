@@ -1,10 +1,10 @@
 //! The clock of a store: its watermark, or the latest time of its records if the flow declares no watermark for it.
 
-/// A time that only goes on, unless the record that moved it fails.
+/// A time that never decreases, unless the record that advanced it is rolled back.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Clock {
     now: i64,
-    /// What it was before the record in work.
+    /// The time before the record in flight.
     before: i64,
     /// Whether only a watermark moves it.
     follows_watermark: bool,
@@ -17,7 +17,7 @@ impl Default for Clock {
 }
 
 impl Clock {
-    /// Sees a record of this time. Returns the current time.
+    /// Observes the event time of a record. Returns the current time.
     pub(crate) fn pass(&mut self, time: i64) -> i64 {
         if !self.follows_watermark {
             self.now = self.now.max(time);
@@ -55,7 +55,7 @@ impl Clock {
         self.now = self.before;
     }
 
-    /// Goes on to the time of a change that was committed.
+    /// Advances to the time of a committed change.
     pub(crate) fn restore(&mut self, time: i64) {
         self.pass(time);
         self.keep();

@@ -1,10 +1,10 @@
-//! Values that a store does not have in memory, in files of their own.
+//! Stores values on disk, in append-only segment files.
 //!
-//! Files are only ever added to. An index in memory says where the last record of each key is, in 12 bytes for each. What is
-//! outdated is freed a file at a time: what still counts in it is written once more. The files belong to one process and are gone
-//! with it: changelogs and snapshots say what comes back.
+//! An in-memory index locates the latest record of each key, with 12 bytes per key. Compaction frees one file at a time
+//! by appending its live records again. The files belong to one process and disappear with it: state is restored from
+//! changelogs and snapshots.
 //!
-//! A call that fails changes nothing and is remembered: whoever commits asks for the [fault](Disk::take_fault) first.
+//! A failed call changes nothing, and its error is saved. Check [`Disk::take_fault`] before every commit.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -19,35 +19,35 @@ use hashbrown::HashTable;
 use super::entry::{self, StateEntry, beside};
 use super::tag::{Tags, hash};
 
-/// How much is gathered before it is written.
+/// How many bytes are buffered before a write.
 const GATHERED: usize = 1 << 20;
-/// How much is read at first: most records are shorter.
+/// The size of the first read of a record. Most records are shorter.
 const READ: usize = 256;
 
-/// Records by their keys.
+/// A key-value store on disk.
 pub(crate) struct Disk {
     path: PathBuf,
     files: BTreeMap<u32, Segment>,
-    /// What is behind the last file, and not written yet.
+    /// The bytes that are appended to the last file, but not yet written.
     gathered: Vec<u8>,
     index: HashTable<DiskLocation>,
     tags: Tags,
     record: Vec<u8>,
     fault: Option<io::Error>,
-    /// How large a file gets.
+    /// The maximum size of a file in bytes.
     most: usize,
 }
 
 /// One file.
 struct Segment {
     file: File,
-    /// How long it is, with what is gathered for it.
+    /// Its length in bytes, including buffered ones.
     len: usize,
-    /// How much of that is outdated.
+    /// How many of those bytes belong to obsolete records.
     outdated: usize,
 }
 
-/// Where the last record of a key is.
+/// The location of the latest record of a key.
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct DiskLocation {
     tag: u32,
@@ -56,7 +56,7 @@ struct DiskLocation {
 }
 
 impl Disk {
-    /// Without records. Its files begin with `path`.
+    /// Creates an empty store whose file names start with `path`.
     pub(crate) fn new(path: PathBuf) -> Self {
         Self {
             path,
@@ -75,7 +75,7 @@ impl Disk {
         self.index.len()
     }
 
-    /// What has gone wrong since this was last called.
+    /// The first I/O error since the last call.
     pub(crate) fn take_fault(&mut self) -> Option<io::Error> {
         self.fault.take()
     }
@@ -86,7 +86,7 @@ impl Disk {
         StateEntry::of(&self.record)
     }
 
-    /// Puts a record in the place of the one that its key has.
+    /// Inserts or replaces the record of a key.
     pub(crate) fn put(&mut self, record: StateEntry<'_>) {
         let before = self.find(record.key);
         if let Some(spot) = self.append(record) {
@@ -94,7 +94,8 @@ impl Disk {
         }
     }
 
-    /// Puts what a changelog says. A copy follows that for weeks without a commit, so each full file is an occasion to settle.
+    /// Applies a changelog record. A standby replica does that for weeks without a commit, so each full file triggers
+    /// compaction.
     pub(crate) fn restore(&mut self, record: StateEntry<'_>) {
         let files = self.files.len();
         self.put(record);
@@ -109,7 +110,7 @@ impl Disk {
         self.replace(before, None);
     }
 
-    /// Shows the record of a key to whoever only looks.
+    /// Passes the record of a key to `see`, without needing mutable access.
     pub(crate) fn show(&self, key: &[u8], see: impl FnMut(StateEntry<'_>)) -> io::Result<()> {
         let mut record = Vec::new();
         if self.look(key, &mut record)?.is_some() {
@@ -118,12 +119,12 @@ impl Disk {
         Ok(())
     }
 
-    /// Hands on every record.
+    /// Visits every live record.
     pub(crate) fn each(&self, mut see: impl FnMut(StateEntry<'_>)) -> io::Result<()> {
         self.files.keys().try_for_each(|number| self.each_of(*number, |_, record| see(record)))
     }
 
-    /// Writes what is gathered, and frees a file if more than half of it is outdated.
+    /// Flushes the write buffer, and compacts one file if more than half of it is obsolete.
     pub(crate) fn settle(&mut self) {
         if let Err(error) = self.flush() {
             return self.fail(error);
@@ -136,7 +137,7 @@ impl Disk {
         }
     }
 
-    /// Writes the records of a file that still count once more, and lets go of it.
+    /// Appends the live records of a file again, and deletes the file.
     fn free(&mut self, number: u32) {
         let mut kept = Vec::new();
         let read = self.each_of(number, |spot, record| {
@@ -157,7 +158,7 @@ impl Disk {
         }
     }
 
-    /// Hands on the records of a file that count.
+    /// Visits the live records of a file.
     fn each_of(&self, number: u32, mut see: impl FnMut(DiskLocation, StateEntry<'_>)) -> io::Result<()> {
         let Some(segment) = self.files.get(&number) else { return Ok(()) };
         let mut bytes = Vec::with_capacity(segment.len);
@@ -182,7 +183,7 @@ impl Disk {
         self.files.last_key_value().is_some_and(|(last, _)| *last == number)
     }
 
-    /// Where the record of a key is. It is in `record` then.
+    /// Locates the record of a key, and reads it into `self.record`.
     fn find(&mut self, key: &[u8]) -> Option<DiskLocation> {
         let mut record = std::mem::take(&mut self.record);
         let found = self.look(key, &mut record);
@@ -208,7 +209,7 @@ impl Disk {
         fault.map_or(Ok(found.copied()), Err)
     }
 
-    /// Reads the record at a place.
+    /// Reads the record at a location.
     fn read(&self, spot: DiskLocation, record: &mut Vec<u8>) -> io::Result<()> {
         let segment = self.files.get(&spot.file).ok_or(io::ErrorKind::NotFound)?;
         let (offset, gathered) = (spot.offset as usize, if self.is_last(spot.file) { self.gathered.len() } else { 0 });
@@ -228,7 +229,7 @@ impl Disk {
         if whole > read { file.read_exact(&mut record[read..]) } else { Ok(()) }
     }
 
-    /// Adds a record behind the last one.
+    /// Appends a record to the last file.
     fn append(&mut self, record: StateEntry<'_>) -> Option<DiskLocation> {
         if let Err(error) = self.make_room() {
             self.fail(error);
@@ -253,7 +254,7 @@ impl Disk {
         Some(DiskLocation { tag, file, offset })
     }
 
-    /// Begins a file if there is none or the last one is full.
+    /// Starts a new file if there is none or the last one is full.
     fn make_room(&mut self) -> io::Result<()> {
         let last = self.files.last_key_value();
         if last.is_some_and(|(_, segment)| segment.len < self.most) {
@@ -266,7 +267,7 @@ impl Disk {
         Ok(())
     }
 
-    /// Writes what is gathered for the last file. It stays where it is if that fails.
+    /// Writes the buffer to the last file. If that fails, the buffer is unchanged.
     fn flush(&mut self) -> io::Result<()> {
         let Some((_, segment)) = self.files.last_key_value() else { return Ok(()) };
         let mut file = &segment.file;
@@ -276,7 +277,7 @@ impl Disk {
         Ok(())
     }
 
-    /// The record of a key is at another place from now on, or nowhere.
+    /// Points the index entry of a key at a new location, or removes it.
     fn replace(&mut self, before: Option<DiskLocation>, now: Option<DiskLocation>) {
         if let Some(before) = before {
             if let Some(segment) = self.files.get_mut(&before.file) {
@@ -296,12 +297,12 @@ impl Disk {
     }
 }
 
-/// A file that only this process can find, and that is gone with it.
+/// Creates an unlinked file, which is private to this process and disappears with it.
 pub(crate) fn anonymous(path: &Path) -> io::Result<File> {
     if let Some(folder) = path.parent() {
         fs::create_dir_all(folder)?;
     }
-    // A process that was killed in between has left an empty one, and two must never have the same.
+    // A process that was killed before unlinking has left an empty file, and two processes must never share one.
     fs::remove_file(path).ok();
     let file = File::options().read(true).write(true).create_new(true).open(path)?;
     fs::remove_file(path).ok();

@@ -1,14 +1,14 @@
-//! A key with its value, as the files of state have them.
+//! The encoding of a key and its value in state files.
 
 use std::ffi::OsString;
 use std::io;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
-/// What stands before the bytes: two lengths and the time.
+/// The size of the header: two lengths and the timestamp.
 pub(crate) const HEAD: usize = 16;
 
-/// What a key has, and since when.
+/// A key, its value and its timestamp.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct StateEntry<'a> {
     pub(crate) key: &'a [u8],
@@ -17,7 +17,7 @@ pub(crate) struct StateEntry<'a> {
 }
 
 impl<'a> StateEntry<'a> {
-    /// The record that some bytes begin with.
+    /// Decodes the entry at the start of `bytes`.
     pub(crate) fn of(bytes: &'a [u8]) -> Option<Self> {
         let (head, rest) = bytes.split_first_chunk::<HEAD>()?;
         let (lengths, time) = head.split_first_chunk::<8>()?;
@@ -26,7 +26,7 @@ impl<'a> StateEntry<'a> {
         Some(Self { key, value: rest.get(..value)?, time: i64::from_le_bytes(*time.first_chunk()?) })
     }
 
-    /// How many bytes it has in a file.
+    /// Its encoded size in bytes.
     pub(crate) fn len(self) -> usize {
         HEAD + self.key.len() + self.value.len()
     }
@@ -41,7 +41,7 @@ impl<'a> StateEntry<'a> {
     }
 }
 
-/// How long the record is that some bytes begin with. They need not have more than its lengths.
+/// The size of the entry at the start of `bytes`. Only its two lengths need to be present.
 pub(crate) fn length(bytes: &[u8]) -> usize {
     bytes.first_chunk().map_or(0, |lengths| {
         let (key, value) = split(*lengths);
@@ -49,7 +49,7 @@ pub(crate) fn length(bytes: &[u8]) -> usize {
     })
 }
 
-/// The path of a file beside another. Names of topics have dots, so that nothing can take the place of what follows the last one.
+/// Appends an extension to a path. Topic names contain dots, so `Path::with_extension` would cut them.
 pub(crate) fn beside(path: &Path, what: &str) -> PathBuf {
     let mut name = OsString::from(path);
     name.push(".");

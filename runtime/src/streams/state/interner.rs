@@ -1,13 +1,13 @@
-//! Numbers for keys, so that what a key has several of need not repeat it.
+//! Interns keys, so that the entries of one key do not each repeat its bytes.
 
 use std::hash::BuildHasher as _;
 
 use hashbrown::{DefaultHashBuilder, HashTable};
 
-/// The number of a key for as long as something has it.
+/// The id of a key, valid while the key is referenced.
 pub(crate) type KeyId = u32;
 
-/// The keys that have numbers.
+/// The interned keys, with reference counts.
 #[derive(Default)]
 pub(crate) struct KeyInterner {
     names: Vec<InternedKey>,
@@ -32,14 +32,14 @@ impl KeyInterner {
         &self.names[number as usize].key
     }
 
-    /// The number of a key, which has one use more from now on.
+    /// Returns the id of a key, and increments its reference count.
     pub(crate) fn take(&mut self, key: &[u8]) -> KeyId {
         let number = self.find(key).unwrap_or_else(|| self.add(key));
         self.names[number as usize].uses += 1;
         number
     }
 
-    /// A use less. The last one gives the number back.
+    /// Decrements the reference count. The id is freed when it reaches zero.
     pub(crate) fn give_back(&mut self, number: KeyId) {
         let name = &mut self.names[number as usize];
         name.uses -= 1;

@@ -1,7 +1,7 @@
-//! Keys as state has them: the bytes of the value alone.
+//! The encoding of keys in state stores: the bytes of the value, without a schema id.
 //!
-//! A topic's keys can have a schema id before them, and two writers of equal keys can have different ids. In state a key is the
-//! same whoever wrote it.
+//! The keys in a topic can start with a schema id, and two producers of equal keys can use different ids. In a state
+//! store, equal keys have equal bytes.
 
 use std::borrow::Borrow as _;
 
@@ -10,9 +10,9 @@ use topology_codec::Event;
 use crate::schema::format::{Avro, Bytes, Format, Int, Json, Long, Nothing, OneOf, Protobuf, Utf8};
 use crate::streams::query::json::Kind;
 
-/// A format that keys of state can have.
+/// A format that can be the key of a state store.
 pub trait Key: Format {
-    /// How people see its bytes.
+    /// How its bytes are displayed.
     #[doc(hidden)]
     const KIND: Kind;
 
@@ -20,7 +20,7 @@ pub trait Key: Format {
     #[doc(hidden)]
     fn write(key: &Self::Borrowed, out: &mut Vec<u8>);
 
-    /// The key of these bytes; none if they are of another format.
+    /// Decodes a key; `None` if the bytes are in another format.
     #[doc(hidden)]
     fn read(bytes: &[u8]) -> Option<Self::Value>;
 }
@@ -83,7 +83,7 @@ impl Key for Long {
     }
 }
 
-/// What has a schema begins with the number of the one that it is of.
+/// A key with a schema starts with the index of that schema.
 macro_rules! keys_with_schemas {
     ($($marker:ident)*) => {$(
         impl<T: Event> Key for $marker<T> {
@@ -103,7 +103,7 @@ macro_rules! keys_with_schemas {
 keys_with_schemas!(Avro Protobuf Json OneOf);
 
 pub(crate) fn write_event<T: Event>(event: &T, out: &mut Vec<u8>) {
-    // A topic has far fewer schemas than that; one that had more would be read as another and refused.
+    // A topic has far fewer than 256 schemas. A larger index would be read as another schema, and fail to decode.
     out.push(u8::try_from(event.contract()).unwrap_or(u8::MAX));
     event.borrow().write(out);
 }

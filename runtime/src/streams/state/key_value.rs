@@ -1,7 +1,7 @@
-//! Values by key in memory, with what changed since the last record and since the last commit.
+//! An in-memory key-value store that tracks its changes since the last record and since the last commit.
 //!
-//! A record whose handling fails leaves no trace: [`KeyValueStore::undo`] takes back what it has changed. What changed is told to the
-//! changelog once for each key, however often it changed in between.
+//! A record that fails has no effect: [`KeyValueStore::undo`] rolls back its changes. Each changed key is written to
+//! the changelog once per commit, however often it changed.
 
 use std::fmt;
 
@@ -10,28 +10,28 @@ use hashbrown::HashTable;
 use super::small_key::SmallKey;
 use super::tag::{Tags, hash};
 
-/// Where a key and its value are.
+/// The index of the slot that holds a key and its value.
 type SlotIndex = u32;
 
-/// How many parts the index is filled in, one after the other.
+/// The number of regions in which a bulk load fills the index.
 const REGIONS: usize = 256;
 
 /// Values by the bytes of their keys.
 pub(crate) struct KeyValueStore<V> {
     slots: Vec<Slot<V>>,
     free: Vec<SlotIndex>,
-    /// Where the keys are, by their tags.
+    /// The hash index: the tag and the slot of each key.
     places: HashTable<(u32, SlotIndex)>,
     tags: Tags,
-    /// Those that changed since the changelog was told, each once.
+    /// The slots that changed since the last write to the changelog, without duplicates.
     changed: Vec<SlotIndex>,
     /// How many of them had changed before the record in flight.
     changed_before: usize,
-    /// What was there before the record in work, the last change last.
+    /// The undo log of the record in flight, oldest change first.
     before: Vec<(SlotIndex, Option<V>, i64)>,
     /// How many keys have a value.
     len: usize,
-    /// Where `cool` goes on.
+    /// The clock hand: the slot at which `cool` continues.
     next: usize,
 }
 
@@ -42,7 +42,7 @@ struct Slot<V> {
     is_changed: bool,
     /// Whether the changelog has a value for the key.
     is_logged: bool,
-    /// Whether somebody has looked for it since `cool` came by.
+    /// Whether it was accessed since `cool` last visited it.
     is_used: bool,
 }
 
@@ -72,12 +72,12 @@ impl<V: Clone> KeyValueStore<V> {
         slot.value.as_ref().map(|value| (value, slot.time))
     }
 
-    /// How many places there are, used or not.
+    /// The number of slots, including free ones.
     pub(crate) fn places(&self) -> usize {
         self.slots.len()
     }
 
-    /// The key and its value at a place, if it is used.
+    /// The key and value in a slot, unless it is empty.
     pub(crate) fn at(&self, place: usize) -> Option<(&[u8], &V, i64)> {
         let slot = self.slots.get(place)?;
         Some((&slot.key, slot.value.as_ref()?, slot.time))
@@ -93,7 +93,8 @@ impl<V: Clone> KeyValueStore<V> {
         self.slots.iter().filter(|slot| slot.is_logged).map(|slot| &*slot.key)
     }
 
-    /// Changes the value of a key, which begins with `first`. Its time becomes the later of the two.
+    /// Updates the value of a key; `first` creates a missing one. Its timestamp becomes the later of the old and the
+    /// new.
     pub(crate) fn update(
         &mut self,
         key: &[u8],
@@ -106,7 +107,7 @@ impl<V: Clone> KeyValueStore<V> {
         let slot = &mut self.slots[place as usize];
         let old = slot.value.clone();
         self.len += usize::from(old.is_none());
-        // When something was removed says nothing of what comes in its place.
+        // The time of a deletion does not carry over to a new value.
         let last = if old.is_some() { slot.time } else { i64::MIN };
         self.before.push((place, old, slot.time));
         slot.time = last.max(time);
@@ -115,7 +116,7 @@ impl<V: Clone> KeyValueStore<V> {
         (value, slot.time)
     }
 
-    /// Puts a value in the place of another, or removes it. Gives the one that was there.
+    /// Replaces or removes a value. Returns the previous value.
     pub(crate) fn replace(&mut self, key: &[u8], time: i64, value: Option<V>) -> Option<&V> {
         let place = match self.find(key) {
             Some(place) => place,
@@ -137,13 +138,13 @@ impl<V: Clone> KeyValueStore<V> {
         self.before.last()?.1.as_ref()
     }
 
-    /// The record in work has succeeded.
+    /// Commits the changes of the record in flight.
     pub(crate) fn keep(&mut self) {
         self.before.clear();
         self.changed_before = self.changed.len();
     }
 
-    /// Takes back what has changed since the last record succeeded.
+    /// Rolls back the changes of the record in flight.
     pub(crate) fn undo(&mut self) {
         while let Some((place, value, time)) = self.before.pop() {
             let slot = &mut self.slots[place as usize];
@@ -160,16 +161,15 @@ impl<V: Clone> KeyValueStore<V> {
         self.changed_before = self.changed.len();
     }
 
-    /// Hands on the values that the record in flight has set.
+    /// Emits the values that the record in flight has set.
     pub(crate) fn uncommitted(&self, mut tell: impl FnMut(&[u8], Option<&V>, i64)) {
         let values = self.before.iter().filter_map(|(place, ..)| self.at(*place as usize));
         values.for_each(|(key, value, time)| tell(key, Some(value), time));
     }
 
-    /// Hands on every key that has changed since this was last called, with what it has now. Keys without a value are
-    /// forgotten.
+    /// Emits the current value of every key that changed since the last call. Frees the slots of deleted keys.
     pub(crate) fn changes(&mut self, mut tell: impl FnMut(&[u8], Option<&V>, i64)) {
-        debug_assert!(self.before.is_empty(), "no record is in work");
+        debug_assert!(self.before.is_empty(), "a record is still in flight");
         self.changed_before = 0;
         for place in std::mem::take(&mut self.changed) {
             let slot = &mut self.slots[place as usize];
@@ -184,17 +184,17 @@ impl<V: Clone> KeyValueStore<V> {
         }
     }
 
-    /// Hands on every key that has a value.
+    /// Emits every key that has a value.
     pub(crate) fn tell_all(&self, mut tell: impl FnMut(&[u8], Option<&V>, i64)) {
         self.all().for_each(|(key, value, time)| tell(key, Some(value), time));
     }
 
-    /// Whether a key has a place, with a value or without.
+    /// Whether a key has a slot, with or without a value.
     pub(crate) fn has(&self, key: &[u8]) -> bool {
         self.find(key).is_some()
     }
 
-    /// The same of a key that is about to be used: it is not let go of next.
+    /// As [`has`](Self::has), and marks the key as recently used, so that it is not evicted next.
     pub(crate) fn knows(&mut self, key: &[u8]) -> bool {
         let place = self.find(key);
         if let Some(place) = place {
@@ -203,7 +203,7 @@ impl<V: Clone> KeyValueStore<V> {
         place.is_some()
     }
 
-    /// Lets go of values that nobody has looked for in a while, until only so many are left. The changelog has all of them.
+    /// Evicts values that were not used recently, until at most `most` remain. All must be in the changelog already.
     pub(crate) fn cool(&mut self, most: usize) {
         while self.len > most {
             self.next = (self.next + 1) % self.slots.len();
@@ -216,13 +216,13 @@ impl<V: Clone> KeyValueStore<V> {
         }
     }
 
-    /// Makes room for so many keys.
+    /// Reserves capacity for this many more keys.
     pub(crate) fn expect(&mut self, keys: usize) {
         self.slots.reserve(keys);
         self.places.reserve(keys, |(tag, _)| hash(*tag));
     }
 
-    /// Puts what the changelog says.
+    /// Applies a changelog record.
     pub(crate) fn restore(&mut self, key: &[u8], value: Option<V>, time: i64) {
         let Some(value) = value else {
             if let Some(place) = self.find(key) {
@@ -237,7 +237,7 @@ impl<V: Clone> KeyValueStore<V> {
         (slot.value, slot.time, slot.is_logged) = (Some(value), time, true);
     }
 
-    /// Adds a key that has no place, as the changelog says. It is found once [`Self::index`] was called.
+    /// Appends a restored key that has no slot yet. Lookups find it only after [`Self::index`].
     pub(crate) fn append(&mut self, key: &[u8], value: V, time: i64) {
         let slot =
             Slot { key: key.into(), value: Some(value), time, is_changed: false, is_logged: true, is_used: true };
@@ -245,15 +245,15 @@ impl<V: Clone> KeyValueStore<V> {
         self.len += 1;
     }
 
-    /// Lets all keys be found that were appended.
+    /// Adds all appended keys to the index.
     ///
-    /// Those that are near each other in the index enter it together: one after the other as they come, each would wait for
-    /// memory that no cache has.
+    /// Keys that are close together in the index are inserted together. In arrival order, each insert would be a cache
+    /// miss.
     pub(crate) fn index(&mut self) {
         let first = self.places.len() + self.free.len();
         let count = self.slots.len() - first;
         self.places.reserve(count, |(tag, _)| hash(*tag));
-        // It begins to look for a key where the lowest bits say.
+        // The hash table starts probing at the bucket that the lowest bits select.
         let shift = self.places.capacity().next_power_of_two().ilog2().saturating_sub(REGIONS.ilog2());
         let room = count / REGIONS + count / REGIONS / 8;
         let mut regions: Vec<_> = std::iter::repeat_with(|| Vec::with_capacity(room)).take(REGIONS).collect();
@@ -275,7 +275,7 @@ impl<V: Clone> KeyValueStore<V> {
         self.places.find(hash(tag), is_it).map(|(_, place)| *place)
     }
 
-    /// The place of a key, which is made if it has none.
+    /// The slot of a key, which is allocated if necessary.
     fn place(&mut self, key: &[u8]) -> SlotIndex {
         let tag = self.tags.of(key);
         if let Some(place) = self.find_tagged(tag, key) {
@@ -323,7 +323,7 @@ fn numbered(place: usize) -> SlotIndex {
 
 impl<V> fmt::Debug for KeyValueStore<V> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Slots").field("len", &self.len).finish_non_exhaustive()
+        f.debug_struct("KeyValueStore").field("len", &self.len).finish_non_exhaustive()
     }
 }
 
@@ -400,7 +400,7 @@ mod tests {
         assert_eq!((slots.len(), slots.slots.len()), (0, 1));
     }
 
-    /// Numbers that look random and are the same each time.
+    /// A deterministic pseudo-random number generator.
     fn dice(seed: u64) -> impl FnMut(u64) -> u64 {
         let mut state = seed;
         move |sides| {
@@ -414,9 +414,9 @@ mod tests {
         for seed in 0..40 {
             let (mut slots, mut map, mut dice) = (KeyValueStore::default(), BTreeMap::new(), dice(seed));
             let count = [0, 1, 7, 300, 5000][usize::try_from(dice(5)).unwrap()];
-            // What a file says of their number can be wrong.
+            // The key count in a snapshot can be wrong.
             slots.expect(usize::try_from(dice(2 * count + 1)).unwrap());
-            // Some keys are too long for a word.
+            // Some keys are too long to be stored inline.
             let key = |number: u64| format!("{number:0width$}", width = if number.is_multiple_of(3) { 30 } else { 1 });
             for number in 0..count {
                 let time = i64::try_from(dice(100)).unwrap();
@@ -428,7 +428,7 @@ mod tests {
                 let (key, time) = (key(dice(count + 20)).into_bytes(), i64::try_from(dice(100)).unwrap());
                 let found = slots.get(&key).map(|(value, time)| (*value, time));
                 assert_eq!((found, slots.len()), (map.get(&key).copied(), map.len()), "seed {seed}, step {step}");
-                // First comes what the changelog has had since, and then the records.
+                // First the changelog records that follow the snapshot, then new records.
                 match dice(3) + if step < 500 { 0 } else { 2 } {
                     0 => {
                         slots.restore(&key, None, time);

@@ -1,13 +1,13 @@
-//! What keys have at their places, in order.
+//! The entries of each key, ordered by a sort key.
 //!
-//! Most keys have few, and what comes and goes does so at the ends: both cost the same however many keys there are.
+//! Most keys have few entries, which are added and removed at the ends. Both cost the same however many keys there are.
 
 use std::collections::VecDeque;
 use std::ops::RangeInclusive;
 
 use super::interner::KeyId;
 
-/// Things by the number of a key and by place.
+/// Entries by key id and sort key.
 pub(crate) struct OrderedEntries<P, T> {
     keys: Vec<VecDeque<(P, T)>>,
 }
@@ -30,13 +30,13 @@ impl<P: Copy + Ord, T> OrderedEntries<P, T> {
         things.get_mut(at).map(|(_, thing)| thing)
     }
 
-    /// Every thing with its key and place.
+    /// Every entry with its key id and sort key.
     pub(crate) fn all(&self) -> impl Iterator<Item = (KeyId, P, &T)> {
         let keys = (0..).zip(&self.keys);
         keys.flat_map(|(key, things)| things.iter().map(move |(place, thing)| (key, *place, thing)))
     }
 
-    /// What a key has at these places, in order.
+    /// The entries of a key in a range of sort keys, in order.
     pub(crate) fn range(&self, key: KeyId, places: RangeInclusive<P>) -> impl DoubleEndedIterator<Item = (P, &T)> {
         let (first, last) = places.into_inner();
         self.keys.get(key as usize).into_iter().flat_map(move |things| {
@@ -46,7 +46,7 @@ impl<P: Copy + Ord, T> OrderedEntries<P, T> {
         })
     }
 
-    /// What is at a place, and whether it is new: then it is what `make` gives.
+    /// The entry at a sort key, and whether `make` has just created it.
     pub(crate) fn entry(&mut self, (key, place): (KeyId, P), make: impl FnOnce() -> T) -> (&mut T, bool) {
         let key = key as usize;
         if self.keys.len() <= key {
@@ -67,7 +67,7 @@ impl<P: Copy + Ord, T> OrderedEntries<P, T> {
             things.remove(at);
         }
         if things.is_empty() {
-            // The key may not come again, and this is not to cost memory for it.
+            // The key may never recur, so release its memory.
             *things = VecDeque::new();
         }
     }

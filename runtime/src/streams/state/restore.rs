@@ -1,8 +1,8 @@
-//! How state comes back when a partition does: from a copy of this instance or a file of this machine if there is one, and from the
-//! changelogs.
+//! Restores the state of an assigned partition: from a standby replica or a local snapshot if there is one, then from
+//! the changelogs.
 //!
-//! A changelog is read up to its end as it was when the partition came, transactions that are still open included: they are
-//! waited for. The offsets of the partition's sources are those of the last commit, and so is then the state.
+//! A changelog is read up to its end offset at the time of the assignment. That includes open transactions, which the
+//! restore waits for. The state then matches the committed offsets of the partition's inputs.
 
 use std::collections::{HashMap, HashSet};
 use std::io;
@@ -35,19 +35,19 @@ use crate::streams::checkpoint::{CheckpointGuard, LogIdentity, TaskCheckpoint};
 use crate::streams::sub_topology::State;
 use crate::streams::watermark::checkpoint::Checkpointed;
 
-/// How many partitions read their changelogs at a time: each has a client of its own.
+/// How many partitions are restored concurrently. Each has its own client.
 const AT_A_TIME: usize = 4;
-/// How many records of a file are taken at once.
+/// How many records of a snapshot are loaded in one batch.
 const TAKEN: usize = 1000;
-/// How long one question to the cluster may take.
+/// The timeout of one request to the cluster.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(10);
-/// How often it is told how far the reading is.
+/// How often progress is reported.
 const REPORTS: Duration = Duration::from_secs(1);
 
-/// Up to where a state contains its changelogs; nothing is said of one without an end.
+/// The offset up to which a state contains each changelog. A changelog whose position is unknown has no entry.
 pub(crate) type RestorePositions = Vec<(&'static str, ChangelogPosition)>;
 
-/// What a restore has found. It is empty if the lane was halted, or if the changelogs are in memory.
+/// The result of a restore. It is empty if the partition was halted, or if the changelogs are in memory.
 #[derive(Debug, Default)]
 pub(crate) struct Restored {
     pub(crate) marks: RestorePositions,
@@ -57,16 +57,16 @@ pub(crate) struct Restored {
 
 /// How the changelogs of a cluster are read.
 pub(crate) struct ClusterChangelogs {
-    /// None where the cluster is a model.
+    /// `None` for a simulated cluster.
     config: Option<ClientConfig>,
     origin: Box<dyn ChangelogSource>,
     pub(crate) snapshots: Option<Arc<Snapshots>>,
-    /// The end of a service that follows what other instances keep.
+    /// The shutdown signal of the service, if it maintains standby replicas.
     pub(crate) stands_by: Option<Shutdown>,
     pub(crate) guard: Option<Arc<CheckpointGuard>>,
     permits: Semaphore,
     readiness: Arc<Readiness>,
-    /// How many partitions wait for their state.
+    /// How many partitions are being restored or wait for it.
     waiting: AtomicUsize,
 }
 
@@ -76,7 +76,7 @@ impl ClusterChangelogs {
         Self { config: Some(config), ..Self::of(Box::new(origin), snapshots, readiness) }
     }
 
-    /// One whose changelogs are there.
+    /// Reads changelogs from `origin`.
     pub(crate) fn of(
         origin: Box<dyn ChangelogSource>,
         snapshots: Option<Arc<Snapshots>>,
@@ -86,7 +86,7 @@ impl ClusterChangelogs {
         Self { config, origin, snapshots, stands_by: None, guard: None, permits, readiness, waiting }
     }
 
-    /// Follows what other instances keep until the service ends.
+    /// Maintains standby replicas until the service shuts down.
     pub(crate) fn standing_by(self, ending: Shutdown) -> Self {
         Self { stands_by: Some(ending), ..self }
     }
@@ -101,30 +101,30 @@ impl ClusterChangelogs {
     }
 
     fn is_waited_for(&self) {
-        self.readiness.waits(Need::State, "reading what the flow keeps");
+        self.readiness.waits(Need::State, "restoring state from the changelogs");
     }
 }
 
-/// The settings of a consumer for one that reads what is there as fast as it can.
+/// Configures a consumer to read existing records as fast as possible.
 pub(crate) fn reading_whole(mut config: ClientConfig) -> ClientConfig {
     config
         .set("enable.auto.commit", "false")
         .set("enable.partition.eof", "true")
         .set("statistics.interval.ms", "0")
-        // The end of a partition is told by an answer without records, which should not take half a second.
+        // The end of a partition is signalled by an empty fetch response, which should not take the default 500 ms.
         .set("fetch.wait.max.ms", "10")
-        // Nobody handles anything meanwhile, so memory is for this.
+        // No records are processed meanwhile, so the memory is available for larger fetch queues.
         .set("queued.min.messages", "100000")
         .set("queued.max.messages.kbytes", "16384")
         .set("fetch.message.max.bytes", "1048576");
     config
 }
 
-/// A partition that waits for its state. The service is ready when there is none.
+/// Marks a partition whose state is not restored yet. The service is ready when there is none.
 pub(crate) struct RestoreInProgress(Arc<ClusterChangelogs>);
 
 impl RestoreInProgress {
-    /// To be called before anybody can take the partition for one that is in work.
+    /// Must be called before the partition can be reported as running.
     pub(crate) fn begin(changelogs: &Changelogs) -> Option<Self> {
         let Changelogs::Cluster(cluster) = changelogs else { return None };
         cluster.waiting.fetch_add(1, Ordering::AcqRel);
@@ -137,7 +137,7 @@ impl Drop for RestoreInProgress {
     fn drop(&mut self) {
         if self.0.waiting.fetch_sub(1, Ordering::AcqRel) == 1 {
             self.0.readiness.met(Need::State);
-            // Another may have begun in between.
+            // Another restore may have started in between.
             if self.0.waiting.load(Ordering::Acquire) > 0 {
                 self.0.is_waited_for();
             }
@@ -145,8 +145,8 @@ impl Drop for RestoreInProgress {
     }
 }
 
-/// Brings a new state to where the last commit left the partition of `lane`, unless the lane is halted before; a copy is a
-/// beginning. Says what is contained in it then.
+/// Restores an empty state to the last commit of a partition, unless the partition is halted first. Starts from the
+/// standby replica, if there is one. Returns the changelog positions that the state then contains.
 pub(crate) async fn restore<S: State>(
     changelogs: &Changelogs,
     copy: Option<Replica<Checkpointed<S>>>,
@@ -166,7 +166,7 @@ pub(crate) async fn restore<S: State>(
     let mut topics = Vec::new();
     state.each(&mut |topic, _| topics.push(topic));
     let _permit = tokio::select! {
-        // It is never closed.
+        // The semaphore is never closed.
         permit = cluster.permits.acquire() => permit.ok(),
         () = partition_state.halted() => return Ok(Restored::default()),
     };
@@ -184,7 +184,7 @@ pub(crate) async fn restore<S: State>(
                 Ok(restored) => return Ok(restored),
                 Err(error) => {
                     tracing::info!(
-                        "the changelogs are read whole, because what was there of them is of no use: {error}"
+                        "restoring from the start of the changelogs, because the local state is unusable: {error}"
                     );
                     (*state, snapshots, contained) = (Checkpointed::new(), None, RestorePositions::new());
                     settle(state, cluster, partition_state.partition())?;
@@ -192,7 +192,8 @@ pub(crate) async fn restore<S: State>(
                 }
             },
             Err(error) => {
-                let reason = format!("waiting for the state of partition {}: {error}", partition_state.partition());
+                let reason =
+                    format!("waiting to restore the state of partition {}: {error}", partition_state.partition());
                 if task_context.readiness.waits(Need::State, &reason) {
                     tracing::warn!("{reason}");
                 }
@@ -203,7 +204,7 @@ pub(crate) async fn restore<S: State>(
     Ok(Restored::default())
 }
 
-/// Gives stores that are on disk their places there.
+/// Assigns file paths to the stores that are on disk.
 pub(crate) fn settle<S: State>(state: &mut S, cluster: &ClusterChangelogs, partition: i32) -> Result<(), ServiceError> {
     let mut is_settled = true;
     state.each(&mut |changelog, store| {
@@ -228,7 +229,7 @@ pub(crate) fn of_store<S: State>(
     outcome.map_err(|_| ServiceError::Foreign { topic: changelog.to_owned() })
 }
 
-/// Passes the client's log on.
+/// A client context that only forwards librdkafka's log.
 pub(crate) struct QuietContext;
 
 impl ClientContext for QuietContext {
@@ -240,7 +241,7 @@ impl ClientContext for QuietContext {
         tracing::debug!(target: "kafka", "{reason}");
     }
 
-    /// The library would write them to the log.
+    /// The default implementation would log the statistics.
     fn stats(&self, _: Statistics) {}
 }
 
@@ -248,26 +249,26 @@ impl ConsumerContext for QuietContext {}
 
 pub(crate) type StandaloneConsumer = BaseConsumer<QuietContext>;
 
-/// The changelogs of one partition on their way into its state.
+/// A restore of the changelogs of one partition.
 struct Reading {
     logs: Vec<ChangelogRead>,
-    /// What is contained in the state when all are read.
+    /// The result once all changelogs are read.
     restored: Restored,
-    /// Whether the state has something before, and whether that is of other topics.
+    /// Whether the state starts from a standby replica. `is_outdated` is set if that replica does not match the topics.
     has_copy: bool,
     is_outdated: bool,
 }
 
 struct ChangelogRead {
     topic: &'static str,
-    /// What a file has of it.
+    /// The local snapshot of its store.
     snapshot: Option<Snapshot>,
-    /// What has come since, if anything has.
+    /// The records after the snapshot or replica, if there are any.
     changes: Option<Box<dyn ChangelogStream>>,
-    /// The offset up to which it is read, and where it is.
+    /// The offset at which the restore ends. `next` is the current position.
     end: i64,
     next: i64,
-    /// The keys whose last values are not what the store keeps. Others may follow.
+    /// The keys whose latest values are incompatible with the store. A later record may still replace them.
     foreign: HashSet<Vec<u8>>,
 }
 
@@ -304,7 +305,7 @@ impl Reading {
         Ok(Self { logs, restored, has_copy: !contained.is_empty(), is_outdated })
     }
 
-    /// The inner error is that of a file or a copy: the state is torn then.
+    /// The inner error means that a snapshot or standby replica is unusable, and that the state must be discarded.
     async fn finish<S: State>(
         mut self,
         state: &mut Checkpointed<S>,
@@ -312,7 +313,7 @@ impl Reading {
         task_context: &TaskContext,
     ) -> Result<io::Result<Restored>, ServiceError> {
         if self.is_outdated {
-            return Ok(Err(io::Error::other("their topics were made anew")));
+            return Ok(Err(io::Error::other("the changelog topics were recreated")));
         }
         let (began, mut found, mut read) = (Instant::now(), 0, 0);
         for log in &mut self.logs {
@@ -327,24 +328,25 @@ impl Reading {
         if partition_state.is_halted() {
             return Ok(Ok(Restored::default()));
         }
-        // A file or a copy would hide what a changelog has lost, until an instance without one gets the partition.
+        // A snapshot or replica would hide the loss of changelog records, until an instance without one gets the
+        // partition.
         if (found > 0 || self.has_copy) && !TaskCheckpoint::is_current(state, &self.restored.logs) {
-            return Ok(Err(io::Error::other("records of the changelogs were deleted since")));
+            return Ok(Err(io::Error::other("changelog records were deleted after it was saved")));
         }
         if found + read > 0 || self.has_copy {
             let (partition, took) = (partition_state.partition(), began.elapsed());
             let before = match found {
-                0 if self.has_copy => "a copy and ".to_owned(),
+                0 if self.has_copy => "a standby replica and ".to_owned(),
                 0 => String::new(),
-                found => format!("{found} keys from files and "),
+                found => format!("{found} keys from snapshots and "),
             };
-            tracing::info!(partition, "the state is back: {before}{read} changes in {took:?}");
+            tracing::info!(partition, "restored state from {before}{read} changelog records in {took:?}");
         }
         Ok(Ok(self.restored))
     }
 }
 
-/// Puts what a file has. Says how many records that were.
+/// Loads a snapshot into its store. Returns the number of records.
 async fn load<S: State>(
     mut snapshot: Snapshot,
     topic: &str,
@@ -362,7 +364,7 @@ async fn load<S: State>(
                 match snapshot.next() {
                     Ok(Some(entry)) => {
                         if store.load(entry.key, entry.value, entry.time).is_err() {
-                            outcome = Err(io::Error::other("another version of the flow has written it"));
+                            outcome = Err(io::Error::other("the snapshot was written by another version of the flow"));
                             break;
                         }
                     }
@@ -385,7 +387,7 @@ async fn load<S: State>(
 }
 
 impl ChangelogRead {
-    /// Puts what is there until the end. Says how many records that were.
+    /// Applies records up to the end offset. Returns their number.
     async fn read<S: State>(
         &mut self,
         state: &mut S,
@@ -399,10 +401,10 @@ impl ChangelogRead {
             if reported.elapsed() > REPORTS {
                 reported = Instant::now();
                 let Self { topic, next, end, .. } = self;
-                task_context.readiness.waits(Need::State, format!("reading `{topic}`: at {next} of {end}"));
+                task_context.readiness.waits(Need::State, format!("restoring `{topic}`: at offset {next} of {end}"));
             }
             if self.next > before {
-                // Other partitions have this thread as well.
+                // Other partitions share this thread.
                 yield_now().await;
             } else if let Some(changes) = &self.changes {
                 tokio::select! {
@@ -417,7 +419,7 @@ impl ChangelogRead {
         Err(ServiceError::Foreign { topic: self.topic.to_owned() })
     }
 
-    /// Puts what is there.
+    /// Applies the records that are available.
     fn take<S: State>(&mut self, state: &mut S) -> Result<u64, ServiceError> {
         let Self { topic, changes: Some(changes), next, foreign, .. } = self else { return Ok(0) };
         let mut records = 0;
@@ -437,7 +439,7 @@ impl ChangelogRead {
     }
 }
 
-/// What the cluster knows topics by. Older ones know nothing but their names.
+/// Fetches the ids of topics. Older clusters have no topic ids.
 pub(crate) fn ids(client: &StandaloneConsumer, topics: &[&str]) -> Result<HashMap<String, TopicId>, KafkaError> {
     let described = TopicIds::fetch(client.client(), topics, PATIENCE);
     if described.len() < topics.len() {

@@ -1,4 +1,4 @@
-//! A topic from its first record to its end, for whoever reads it once.
+//! Reads a topic once, from its first record to its end.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,20 +14,20 @@ use crate::librdkafka::{Batch, PartitionQueue};
 use crate::service::Service;
 use crate::streams::operator::global_table::follow::{count, ended};
 
-/// How many records are taken at once.
+/// How many records are read in one batch.
 const TAKEN: usize = 1000;
-/// How long nobody looks after a partition where nothing comes.
+/// How long to wait for records before the client is polled again.
 const IDLE: Duration = Duration::from_secs(1);
 
-/// Partitions that are read one after the other, while the next ones are fetched.
+/// Reads partitions one after the other, while the next ones are prefetched.
 pub(crate) struct TopicScanner {
     client: Arc<StandaloneConsumer>,
-    /// The last one first.
+    /// In reverse order.
     queues: Vec<PartitionQueue>,
 }
 
 impl TopicScanner {
-    /// Begins with the partitions that `of` chooses of so many.
+    /// Opens the partitions that `of` selects, given the partition count.
     pub(crate) async fn open(
         config: ClientConfig,
         topic: &'static str,
@@ -49,7 +49,7 @@ impl TopicScanner {
         ended(opened).await
     }
 
-    /// The next records; none at the end, and when the service ends.
+    /// The next batch; `None` at the end, or when the service shuts down.
     pub(crate) async fn next(&mut self, service: &Service) -> Option<Batch> {
         while !service.ending().is_set() {
             self.client.poll(Duration::ZERO);

@@ -1,11 +1,11 @@
-//! The bytes of a key. Most keys are short, and have no memory of their own then: one is found without a look elsewhere.
+//! The bytes of a key. Most keys are short and stored inline, which saves an allocation and a cache miss per lookup.
 
 use std::ops::Deref;
 
-/// How long a key can be without memory of its own: what makes a [`SmallKey`] 24 bytes.
+/// The maximum length of an inline key, chosen so that a [`SmallKey`] is 24 bytes.
 const SHORT: usize = 22;
 
-/// Some bytes that do not change.
+/// An immutable byte string.
 #[derive(Clone)]
 pub(crate) enum SmallKey {
     Short { length: u8, bytes: [u8; SHORT] },

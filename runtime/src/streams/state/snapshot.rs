@@ -1,7 +1,8 @@
-//! What stores had when an instance gave a partition up, in files of this machine.
+//! Local snapshots of state stores, written when an instance releases a partition.
 //!
-//! Whoever gets the partition next with the same folder reads that, and of the changelogs only what has come since. A file is a
-//! shortcut and no truth: one that is torn, old or of another topic is passed over, and the changelog tells everything.
+//! The next owner with the same state directory loads the snapshot, and reads only the later changelog records. A
+//! snapshot is only a cache: one that is damaged, too old or of another topic is ignored, and the changelog is read in
+//! full.
 
 use std::fs;
 use std::fs::{File, TryLockError};
@@ -20,52 +21,53 @@ use super::store::Store;
 use crate::librdkafka::TopicId;
 use crate::streams::sub_topology::State;
 
-/// What every file begins with: a word, and the number of the format.
+/// The start of every file: a magic string and the format version.
 const WORD: [u8; 12] = *b"topology\0\0\0\x01";
-/// A key that was removed since a file was written is missing in the changelog sooner or later, by default after a day.
+/// The maximum age of a snapshot. Compaction eventually removes the tombstones of keys that were deleted after it was
+/// written, by default after a day.
 pub(crate) const LASTS: Duration = Duration::from_hours(20);
-/// How much is written and read at once.
+/// The buffer size for reads and writes, in bytes.
 const BLOCK: usize = 1 << 18;
 
-/// The files of a folder.
+/// The snapshots in a state directory.
 #[derive(Debug)]
 pub(crate) struct Snapshots {
     folder: PathBuf,
     writing: Mutex<Vec<JoinHandle<()>>>,
 }
 
-/// Up to where a partition of a changelog is contained in a store.
+/// The offset up to which a store contains a partition of its changelog.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct ChangelogPosition {
-    /// A topic that was deleted and made anew is another one.
+    /// A recreated topic has another id.
     pub(crate) topic: TopicId,
     pub(crate) next: i64,
 }
 
 impl Snapshots {
-    /// Those of a folder, which is made when there is something to write.
+    /// Uses the directory `folder`, which is created on the first write.
     pub(crate) fn of(folder: PathBuf) -> Self {
         Self { folder, writing: Mutex::default() }
     }
 
-    /// Where the file of a store is.
+    /// The path of a store's snapshot.
     pub(crate) fn path(&self, changelog: &str, partition: i32) -> PathBuf {
         self.folder.join(format!("{changelog}-{partition}"))
     }
 
-    /// What a store had, if that is known and still of use.
+    /// Opens the snapshot of a store, if it exists and is usable.
     pub(crate) fn open(&self, changelog: &str, partition: i32, topic: TopicId) -> Option<Snapshot> {
         let path = self.path(changelog, partition);
         let snapshot = Snapshot::open(&path, topic);
         if let Err(error) = &snapshot
             && error.kind() != io::ErrorKind::NotFound
         {
-            tracing::info!("`{}` is of no use: {error}", path.display());
+            tracing::info!("ignoring snapshot `{}`: {error}", path.display());
         }
         snapshot.ok()
     }
 
-    /// Begins to write what the stores of a partition have; `marks` says of each changelog what is contained.
+    /// Starts to write snapshots of a partition's stores in the background. `marks` has the position of each changelog.
     pub(crate) fn write<S: State>(
         self: &Arc<Self>,
         mut state: S,
@@ -79,32 +81,36 @@ impl Snapshots {
                 let Some((_, mark)) = marks.iter().find(|(topic, _)| *topic == changelog) else { return };
                 let path = snapshots.path(changelog, partition);
                 if let Err(error) = write(&path, *mark, store) {
-                    tracing::warn!("`{}` cannot be written, so state will be read from Kafka: {error}", path.display());
+                    tracing::warn!(
+                        "cannot write snapshot `{}`, so state will be restored from Kafka: {error}",
+                        path.display()
+                    );
                 }
             });
-            tracing::debug!(partition, "the state was written to files in {:?}", began.elapsed());
+            tracing::debug!(partition, "wrote state snapshots in {:?}", began.elapsed());
         });
         let mut writing = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
         writing.retain(|written| !written.is_finished());
         writing.push(written);
     }
 
-    /// Waits until everything is written, at most so long.
+    /// Waits up to `limit` for all writes to finish.
     pub(crate) async fn finish(&self, limit: Duration) {
         let writing = std::mem::take(&mut *self.writing.lock().unwrap_or_else(PoisonError::into_inner));
         let all = async {
             for written in writing {
-                // It panics only for a fault of this crate, and what is missing is in the changelog.
+                // It panics only on a bug in this crate, and the changelog still has the state.
                 written.await.ok();
             }
         };
         if timeout(limit, all).await.is_err() {
-            tracing::warn!("state was not written to files within {limit:?}; it will be read from Kafka");
+            tracing::warn!("state snapshots were not written within {limit:?}; state will be restored from Kafka");
         }
     }
 }
 
-/// Writes a file beside the old one, and then in its place. Who finds another instance at that leaves it to it.
+/// Writes a temporary file, and renames it over the old snapshot. Does nothing if another instance is writing the same
+/// one.
 fn write(path: &Path, mark: ChangelogPosition, store: &mut dyn Store) -> io::Result<()> {
     if let Some(folder) = path.parent() {
         fs::create_dir_all(folder)?;
@@ -124,7 +130,7 @@ fn write(path: &Path, mark: ChangelogPosition, store: &mut dyn Store) -> io::Res
 }
 
 fn fill(file: File, mark: ChangelogPosition, store: &mut dyn Store) -> io::Result<()> {
-    // A process that was killed at this has left something.
+    // A process that was killed while writing has left data here.
     file.set_len(0)?;
     let mut out = BufWriter::with_capacity(BLOCK, Summed::new(file));
     out.write_all(&WORD)?;
@@ -139,25 +145,25 @@ fn fill(file: File, mark: ChangelogPosition, store: &mut dyn Store) -> io::Resul
         }
     });
     outcome?;
-    // What could not be read is missing.
+    // After a read error the snapshot would be incomplete.
     if let Some(fault) = store.take_fault() {
         return Err(fault);
     }
     let Summed { mut inner, sum } = out.into_inner()?;
     inner.write_all(&sum.finish().to_le_bytes())?;
-    // A file that is there after a loss of power has to be whole.
+    // A file that survives a power failure must be complete.
     inner.sync_all()
 }
 
-/// A file that is being read.
+/// A snapshot that is being read.
 pub(crate) struct Snapshot {
     file: Summed<io::Take<File>>,
-    /// What was read of it, and how much of that is done with.
+    /// The read buffer. Its first `done` bytes are consumed.
     block: Vec<u8>,
     done: usize,
-    /// The offset of the changelog from which on more has to be read.
+    /// The changelog offset at which the restore continues.
     pub(crate) next: i64,
-    /// How many keys there are, roughly.
+    /// The approximate number of keys.
     pub(crate) keys: usize,
 }
 
@@ -168,7 +174,7 @@ impl Snapshot {
         let file = Summed::new(file.take(body));
         let mut snapshot = Self { file, block: Vec::new(), done: 0, next: 0, keys: 0 };
         if *snapshot.take(WORD.len())? != WORD {
-            return Err(io::Error::other("another version has written it"));
+            return Err(io::Error::other("it was written in another format version"));
         }
         let mut numbers = [0; 5];
         for number in &mut numbers {
@@ -176,20 +182,20 @@ impl Snapshot {
         }
         let [first, second, next, written, keys] = numbers;
         if (first, second) != topic {
-            return Err(io::Error::other("its topic was deleted since, or is on another cluster"));
+            return Err(io::Error::other("its changelog topic was recreated, or is on another cluster"));
         }
         let age = millis(SystemTime::now()).saturating_sub(written);
         if u128::from(age.unsigned_abs()) > LASTS.as_millis() {
             return Err(io::Error::other(format!("it is older than {} hours", LASTS.as_secs() / 3600)));
         }
-        // A number that is wrong must not cost more than the file has.
+        // A corrupt count must not allocate more than the file could hold.
         let most = usize::try_from(body).unwrap_or(usize::MAX) / HEAD;
         snapshot.next = next;
         snapshot.keys = usize::try_from(keys).unwrap_or_default().min(most);
         Ok(snapshot)
     }
 
-    /// The next key with its value; none behind the last one.
+    /// The next entry; `None` after the last one.
     pub(crate) fn next(&mut self) -> io::Result<Option<StateEntry<'_>>> {
         if self.left() == 0 && !self.read(1)? {
             return self.end().map(|()| None);
@@ -198,7 +204,7 @@ impl Snapshot {
         StateEntry::of(self.take(length)?).map(Some).ok_or_else(torn)
     }
 
-    /// How much was read and is not done with.
+    /// The number of buffered bytes that are not consumed yet.
     fn left(&self) -> usize {
         self.block.len() - self.done
     }
@@ -217,8 +223,8 @@ impl Snapshot {
         Ok(&self.block[self.done..self.done + length])
     }
 
-    /// Reads on until so many bytes are left, and a block more. Says whether there are as many: what a torn file says of a length is
-    /// not believed before.
+    /// Reads at least a block, and until `length` bytes are buffered. Returns whether the file had that many. A length
+    /// from a damaged file is never used to allocate in advance.
     fn read(&mut self, length: usize) -> io::Result<bool> {
         self.block.drain(..std::mem::take(&mut self.done));
         let missing = length.saturating_sub(self.block.len()).max(BLOCK);
@@ -226,7 +232,7 @@ impl Snapshot {
         Ok(self.left() >= length)
     }
 
-    /// Everything was read: what it adds up to stands behind it.
+    /// Verifies the checksum that follows the last entry.
     fn end(&mut self) -> io::Result<()> {
         let Summed { inner, sum } = &mut self.file;
         let mut written = [0; 8];
@@ -244,7 +250,8 @@ fn millis(time: SystemTime) -> i64 {
     i64::try_from(since.as_millis()).unwrap_or(i64::MAX)
 }
 
-/// Adds up what passes through it. Another version of Rust may come to another sum; its files are passed over then.
+/// Computes a checksum of the bytes that pass through it. Another Rust version may hash differently; its snapshots are
+/// then ignored.
 struct Summed<T> {
     inner: T,
     sum: DefaultHasher,

@@ -1,7 +1,7 @@
-//! Copies of what other instances keep, so that a partition that comes from one of them is ready at once.
+//! Standby replicas of the state of other instances, so that a failover needs almost no restore.
 //!
-//! An instance that stands by follows the changelogs of all partitions that it does not work for itself. A copy is a beginning, as a
-//! file is: whoever gets the partition reads what the changelogs have had since.
+//! An instance with `standby` follows the changelogs of all partitions that are not assigned to it. Like a snapshot, a
+//! replica is a starting point: on assignment, the task reads the remaining changelog records.
 
 use std::collections::HashMap;
 use std::mem::replace;
@@ -22,43 +22,43 @@ use crate::service::{ServiceError, Shutdown};
 use crate::streams::operator::global_table::follow::count;
 use crate::streams::sub_topology::State;
 
-/// How many records are taken at once.
+/// How many records are read in one batch.
 const TAKEN: usize = 1000;
-/// How long nobody looks for changes where none come.
+/// The pause between polls while no changes arrive.
 const TICK: Duration = Duration::from_millis(100);
-/// How often it is asked how many partitions there are.
+/// How often the partition count is refreshed.
 const WIDENED: Duration = Duration::from_secs(30);
 
-/// The partitions of a part.
+/// The standby replicas of a sub-topology.
 pub(crate) struct StandbyReplicas<S> {
     cluster: Arc<ClusterChangelogs>,
     ending: Shutdown,
     places: Mutex<ReplicaSlots<S>>,
 }
 
-/// Who works for which partition.
+/// Whether each partition is active here or a standby.
 struct ReplicaSlots<S> {
     of: HashMap<i32, ReplicaSlot<S>>,
-    /// How often that has changed.
+    /// Incremented whenever that changes.
     turns: u64,
-    /// When the cluster has last answered.
+    /// When the cluster last responded.
     heard: Instant,
 }
 
 enum ReplicaSlot<S> {
-    /// This instance, since the turn with this number.
+    /// Active in this instance, since this generation.
     Here(u64),
-    /// Another, if any.
+    /// Assigned to another instance, or to none.
     Elsewhere(Replica<S>),
 }
 
-/// What a partition keeps, and up to where its changelogs are contained in that.
+/// The state of a partition, and the changelog positions that it contains.
 pub(crate) struct Replica<S> {
     pub(crate) state: S,
     pub(crate) marks: RestorePositions,
 }
 
-/// Says that this instance works for a partition, for as long as it is there.
+/// Marks a partition as active in this instance until it is dropped.
 pub(crate) struct ActivePartition<S> {
     copies: Arc<StandbyReplicas<S>>,
     partition: i32,
@@ -70,7 +70,7 @@ impl<S> StandbyReplicas<S> {
         self.places.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The copy of a partition that this instance works for from now on.
+    /// Marks a partition as active, and takes its replica.
     pub(crate) fn take(self: &Arc<Self>, partition: i32) -> (ActivePartition<S>, Option<Replica<S>>) {
         let mut places = self.places();
         places.turns += 1;
@@ -84,12 +84,14 @@ impl<S> StandbyReplicas<S> {
 }
 
 impl<S> ActivePartition<S> {
-    /// Goes on with what this instance has had, now that another works for the partition. Gives it back when the service ends.
+    /// Turns the state of a revoked partition into a standby replica. Returns it instead if the service is shutting
+    /// down.
     pub(crate) fn leave(self, copy: Replica<S>) -> Option<Replica<S>> {
         if self.copies.ending.is_set() {
             return Some(copy);
         }
-        // State whose way back was cut short does not say what it contains. It would pass for empty, and get a file on top of it.
+        // After an interrupted restore the positions are unknown. The state would look empty, and a snapshot would be
+        // loaded on top of it.
         if !copy.marks.is_empty() {
             self.copies.places().of.insert(self.partition, ReplicaSlot::Elsewhere(copy));
         }
@@ -108,15 +110,15 @@ impl<S> Drop for ActivePartition<S> {
 }
 
 impl<S: State> StandbyReplicas<S> {
-    /// Follows what other instances keep until the service ends.
+    /// Starts the thread that maintains the replicas until the service shuts down.
     pub(crate) fn begin(cluster: &Arc<ClusterChangelogs>, ending: &Shutdown) -> Arc<Self> {
         let places = Mutex::new(ReplicaSlots { of: HashMap::new(), turns: 0, heard: Instant::now() });
         let copies = Arc::new(Self { cluster: Arc::clone(cluster), ending: ending.clone(), places });
         let Some(config) = cluster.config().cloned() else { return copies };
         let follower = Arc::clone(&copies);
-        // The client has moments in which it lets nobody go on, and no partition in work should wait for that.
+        // The client sometimes blocks, which must not delay active partitions.
         if let Err(error) = thread::Builder::new().name("copies".to_owned()).spawn(move || follower.follow(&config)) {
-            tracing::warn!("what other instances keep is read only when it is needed: {error}");
+            tracing::warn!("cannot start standby replicas, so state will be restored on assignment: {error}");
         }
         copies
     }
@@ -131,11 +133,13 @@ impl<S: State> StandbyReplicas<S> {
                     Ok(()) => backoff = Backoff::startup(),
                     Err(error) => {
                         self.places().forget();
-                        return tracing::warn!("what other instances keep is read only when it is needed: {error}");
+                        return tracing::warn!(
+                            "stopped standby replicas, so state will be restored on assignment: {error}"
+                        );
                     }
                 },
                 Err(error) => {
-                    tracing::debug!("what other instances keep is not followed yet: {error}");
+                    tracing::debug!("cannot follow the changelogs for standby replicas yet: {error}");
                     thread::sleep(backoff.pause());
                 }
             }
@@ -144,29 +148,29 @@ impl<S: State> StandbyReplicas<S> {
 }
 
 impl<S> ReplicaSlots<S> {
-    /// To be called when the cluster has answered.
+    /// Records that the cluster has responded.
     fn hear(&mut self) {
         if replace(&mut self.heard, Instant::now()).elapsed() > LASTS {
-            // Keys that were removed meanwhile may be gone from the changelogs without a trace.
+            // The tombstones of keys that were deleted meanwhile may have been compacted away.
             self.forget();
         }
     }
 
-    /// Lets go of all copies.
+    /// Drops all replicas.
     fn forget(&mut self) {
         self.of.retain(|_, place| matches!(place, ReplicaSlot::Here(_)));
         self.turns += 1;
     }
 }
 
-/// Reads the changelogs of the partitions that are elsewhere. When others are, another begins: nothing that this one has fetched for
-/// an earlier copy can come into a later one.
+/// Reads the changelogs of the standby partitions. A new follower starts whenever they change, so that records fetched
+/// for an earlier replica never reach a later one.
 struct StandbyFollower {
     client: Arc<StandaloneConsumer>,
     logs: Vec<FollowedLog>,
-    /// How many partitions there are.
+    /// The partition count.
     count: i32,
-    /// The last change of places that it knows.
+    /// The generation of the slots that it was created for.
     turn: u64,
 }
 
@@ -193,7 +197,7 @@ impl StandbyFollower {
         for partition in 0..count {
             let elsewhere = || {
                 let mut state = S::new();
-                // Without a folder for it, the service ends as soon as it has a partition itself.
+                // Without a state directory, the service fails as soon as it is assigned a partition.
                 settle(&mut state, &copies.cluster, partition).ok();
                 ReplicaSlot::Elsewhere(Replica { state, marks: RestorePositions::new() })
             };
@@ -211,7 +215,7 @@ impl StandbyFollower {
         Ok(Self { client, logs, count, turn })
     }
 
-    /// Returns when there are other partitions to follow.
+    /// Returns when the set of standby partitions changes.
     fn run<S: State>(self, copies: &StandbyReplicas<S>) -> Result<(), ServiceError> {
         let mut asked = Instant::now();
         while !copies.ending.is_set() && copies.places().turns == self.turn {
@@ -279,7 +283,7 @@ mod tests {
     use super::*;
     use crate::service::readiness::Readiness;
 
-    /// What an instance has of a partition that comes back, after it has left it with these marks.
+    /// The replica of a partition that is assigned again, after it was revoked with these positions.
     fn left_with(marks: RestorePositions) -> Option<&'static str> {
         let cluster = Arc::new(ClusterChangelogs::new(ClientConfig::new(), None, Arc::new(Readiness::new())));
         let places = Mutex::new(ReplicaSlots { of: HashMap::new(), turns: 0, heard: Instant::now() });

@@ -1,4 +1,4 @@
-//! What all stores have in common: they follow the fate of the record in work, and have a changelog.
+//! The interface of all state stores: they commit or roll back the record in flight, and have a changelog.
 
 use std::fmt;
 use std::io;
@@ -9,74 +9,74 @@ use topology_codec::{Cursor, Decode, Encode};
 use super::key::Key;
 use crate::streams::operator::window::Window;
 
-/// Something that a flow keeps from record to record.
+/// A state store: data that a stage retains between records.
 ///
-/// Its changes are committed together with the records that they follow from. Implemented by the stores of this module only.
+/// Its changes are committed together with the records that caused them. Only the stores of this crate implement it.
 pub trait Store: Send + Sync + fmt::Debug {
-    /// The record in work has succeeded.
+    /// Commits the changes of the record in flight.
     #[doc(hidden)]
     fn keep(&mut self);
 
-    /// Takes back what the record in work has changed.
+    /// Rolls back the changes of the record in flight.
     #[doc(hidden)]
     fn undo(&mut self);
 
-    /// Hands on the bytes of every key that has changed since this was last called, those of its value if it has one, and
-    /// its time.
+    /// Emits every key that changed since the last call, with its value (or a tombstone) and its timestamp.
     #[doc(hidden)]
     fn changes(&mut self, tell: ChangeSink<'_>);
 
-    /// Hands on the values that the record in flight has set, as [`changes`](Self::changes) would. It changes nothing.
+    /// Emits the values that the record in flight has set, as [`changes`](Self::changes) would, without changing the
+    /// store.
     #[doc(hidden)]
     fn uncommitted(&mut self, _tell: ChangeSink<'_>) {}
 
-    /// Hands on the bytes of every key that has a value, as [`changes`](Self::changes) does, and of one without if that is needed to
-    /// say what time it is. No record is in work.
+    /// Emits every key that has a value, as [`changes`](Self::changes) does, and a tombstone if one is needed to carry
+    /// the stream time. No record may be in flight.
     #[doc(hidden)]
     fn all(&mut self, tell: ChangeSink<'_>);
 
-    /// Puts what the changelog says.
+    /// Applies a changelog record.
     #[doc(hidden)]
     fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState>;
 
-    /// Makes room for so many keys, of which a file tells the next ones.
+    /// Reserves capacity for this many keys, before a snapshot is loaded.
     #[doc(hidden)]
     fn expect(&mut self, _keys: usize) {}
 
-    /// Puts what a file says, where no bytes are no value. It names each key once, and nothing was there before.
+    /// Loads a snapshot entry; an empty value is a tombstone. The store starts empty, and each key occurs once.
     #[doc(hidden)]
     fn load(&mut self, key: &[u8], value: &[u8], time: i64) -> Result<(), IncompatibleState> {
         self.restore(key, (!value.is_empty()).then_some(value), time)
     }
 
-    /// The file has nothing more: what it said can be found from here on.
+    /// Finishes loading a snapshot. Lookups find its keys from now on.
     #[doc(hidden)]
     fn loaded(&mut self) {}
 
-    /// Has its values on disk where it can, and at most so many of them in memory. Called before it is settled there.
+    /// Spills values to disk if the store supports that, caching at most this many in memory. Called before `settle`.
     #[doc(hidden)]
     fn move_out(&mut self, _most: usize) {}
 
-    /// Gives a store that has its values on disk the beginning of its files' names, before it has any. Says whether it has what it
-    /// needs.
+    /// Gives a store on disk the path prefix of its files, before it holds values. Returns false if it needs a path and
+    /// gets none.
     #[doc(hidden)]
     fn settle(&mut self, _path: &mut dyn FnMut() -> Option<PathBuf>) -> bool {
         true
     }
 
-    /// What has gone wrong with its files since this was last called. What has changed since must not be committed.
+    /// The first I/O error since the last call. If there is one, the changes since then must not be committed.
     #[doc(hidden)]
     fn take_fault(&mut self) -> Option<io::Error> {
         None
     }
 
-    /// Whether what it keeps depends on how late it is by the time of the records.
+    /// Whether its content depends on stream time.
     #[doc(hidden)]
     fn has_clock(&self) -> bool {
         true
     }
 
-    /// What time it is there, if something can be due in it.
+    /// Its stream time, if it has entries that can become due.
     #[doc(hidden)]
     fn now(&self) -> Option<i64> {
         None
@@ -102,7 +102,7 @@ pub trait Store: Send + Sync + fmt::Debug {
         self.due()
     }
 
-    /// The time of the timer whose call is in work.
+    /// The time of the timer that is firing.
     #[doc(hidden)]
     fn rings(&self) -> Option<i64> {
         None
@@ -119,31 +119,31 @@ pub trait Store: Send + Sync + fmt::Debug {
     }
 }
 
-/// A store that can be asked for what it has for a key. Implemented by the stores of this module only.
+/// A store that supports interactive queries. Only the stores of this crate implement it.
 pub trait Readable: Store {
     /// The format of its keys.
     type Key: Key;
-    /// What it keeps for a key.
+    /// The type of its stored values.
     type Kept;
-    /// What tells the values of a key apart.
+    /// What distinguishes the values of one key: a window, or nothing.
     type Span: Span;
 
-    /// Shows the bytes of each key, once for each value that it has.
+    /// Visits the bytes of each key, once for each of its values.
     #[doc(hidden)]
     fn keys(&self, see: &mut dyn FnMut(&[u8], Self::Span));
 
-    /// Shows what a key has, in order, each with its time. What was removed and is still remembered is none.
+    /// Visits the values of a key in order, each with its timestamp. A stored tombstone is `None`.
     #[doc(hidden)]
     fn values(&self, key: &[u8], see: See<'_, Self::Span, Self::Kept>);
 }
 
-/// Takes what a key has for a span, if that is something, and its time.
+/// Receives a span, its value (or `None` for a tombstone) and its timestamp.
 #[doc(hidden)]
 pub type See<'a, Span, Kept> = &'a mut dyn FnMut(Span, Option<&Kept>, i64);
 
-/// The stretch of time that a kept value is for, if it is for one.
+/// The time range that a stored value covers, if any.
 pub trait Span: Copy {
-    /// Whether it is.
+    /// Whether this type is a window.
     #[doc(hidden)]
     const HAS_WINDOW: bool;
 
@@ -168,18 +168,18 @@ impl Span for Window {
     }
 }
 
-/// What a changelog holds is not what the store keeps: another version of the flow wrote it.
+/// A changelog record does not match the store, because another version of the flow wrote it.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct IncompatibleState;
 
-/// Takes the bytes of a key, those of its value if it has one, and its time.
+/// Receives the bytes of a key, those of its value (or `None` for a tombstone) and its timestamp.
 #[doc(hidden)]
 pub type ChangeSink<'a> = &'a mut dyn FnMut(&[u8], Option<&[u8]>, i64);
 
-/// A value on its way to and from a changelog: behind the fingerprint of what the store keeps.
+/// The fingerprint of a store's definition, which prefixes every value in its changelog.
 ///
-/// A flow that was changed so that its state means something else finds that out here, before it counts on.
+/// It lets a changed flow detect incompatible state before processing any record.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct StateFingerprint(pub(crate) u32);
 
@@ -188,7 +188,7 @@ pub(crate) struct StateFingerprint(pub(crate) u32);
 const RETRACTING: u32 = 1 << 31;
 
 impl StateFingerprint {
-    /// Tells the changes of values as bytes.
+    /// Adapts a sink of bytes to receive typed values.
     pub(crate) fn told<'a, V: Encode>(
         self,
         buffer: &'a mut Vec<u8>,

@@ -1,11 +1,11 @@
-//! A part of a key's hash, which indexes keep beside the place of the key: so they grow without a look at the keys, and look at
-//! few that are not the one they are asked for.
+//! Tags: 32 bits of a key's hash, which indexes store next to the key's location. An index can then grow without
+//! reading keys, and a lookup rarely compares the wrong key.
 
 use std::hash::BuildHasher as _;
 
 use hashbrown::DefaultHashBuilder;
 
-/// Gives keys their tags.
+/// Computes the tags of keys.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Tags(DefaultHashBuilder);
 
@@ -15,7 +15,7 @@ impl Tags {
     }
 }
 
-/// What an index needs of a hash: its lowest and its highest bits.
+/// Expands a tag to a hash. The hash table uses only the lowest and the highest bits.
 pub(crate) fn hash(tag: u32) -> u64 {
     u64::from(tag) << 32 | u64::from(tag)
 }

@@ -1,8 +1,9 @@
-//! Several values for each key in memory: sessions, versions, what waits for a join.
+//! An in-memory store with several values per key: sessions, versions, or the records buffered for a join.
 //!
-//! A value has a place among those of its key, and a time at which it is due: what is over is found without a look at what is
-//! not. It has a clock, which is the latest time of the records that it has seen. Like [`Slots`](super::key_value::KeyValueStore), it follows the fate of the record in work, and tells the changelog of a change
-//! once for each commit.
+//! Each value has a sort key (its "place") within its key, and a time at which it is due, so expired values are found
+//! without scanning the others. The store has a clock, which is its stream time. Like
+//! [`KeyValueStore`](super::key_value::KeyValueStore), it commits or rolls back the record in flight, and writes each
+//! change to the changelog once per commit.
 
 mod uncommitted;
 
@@ -19,19 +20,19 @@ use super::store::{ChangeSink, IncompatibleState, StateFingerprint};
 
 pub(crate) use super::interner::KeyId;
 
-/// Where a value stands among those of its key.
+/// Orders the values of one key.
 pub trait SortKey: Copy + Ord + Send + Sync {
-    /// One that has no value while its key has no other.
+    /// A sentinel that holds no value while its key has no other.
     const NOWHERE: Self;
 
-    /// Appends it to a key of the changelog.
+    /// Appends it to a changelog key.
     fn write(self, key: &mut Vec<u8>);
 
-    /// Takes it off again.
+    /// Splits it off the end of a changelog key.
     fn split(key: &[u8]) -> Option<(&[u8], Self)>;
 }
 
-/// Of a key that has one value.
+/// For keys with a single value.
 impl SortKey for () {
     const NOWHERE: Self = ();
 
@@ -55,7 +56,7 @@ impl SortKey for i64 {
     }
 }
 
-/// A time, and a number among those of the same time.
+/// A time, and a sequence number among the values with that time.
 impl SortKey for (i64, u32) {
     const NOWHERE: Self = (i64::MIN, 0);
 
@@ -71,27 +72,28 @@ impl SortKey for (i64, u32) {
     }
 }
 
-/// Values by key and place.
+/// Values by key and sort key.
 pub(crate) struct TimeIndexedStore<P, V> {
     names: KeyInterner,
     entries: OrderedEntries<P, Entry<V>>,
-    /// When a value at this place with this time is due. It must not come to be due earlier while it stays.
+    /// Computes when a value is due from its sort key and timestamp. That time must never decrease while the value is
+    /// stored.
     due: fn(P, i64) -> i64,
-    /// Every value is here with a time at which it is due or not yet. What has gone can still be here.
+    /// The time index. Every value has an entry at or before its due time. Entries of removed values may remain.
     order: BTreeSet<(i64, KeyId, P)>,
-    /// Those that changed since the changelog was told, each once.
+    /// The entries that changed since the last write to the changelog, without duplicates.
     changed: Vec<(KeyId, P)>,
     /// How many of them had changed before the record in flight.
     changed_before: usize,
-    /// What was there before the record in work, the last change last.
+    /// The undo log of the record in flight, oldest change first.
     before: Vec<Before<P, V>>,
     /// How many values there are.
     len: usize,
     clock: Clock,
-    /// What time it is by the changelog.
+    /// The latest time that was written to the changelog.
     logged: i64,
     form: StateFingerprint,
-    /// The bytes of a key and a value on their way to the changelog.
+    /// Reusable buffers for the key and value of a changelog record.
     key: Vec<u8>,
     value: Vec<u8>,
 }
@@ -100,7 +102,7 @@ struct Entry<V> {
     value: Option<V>,
     time: i64,
     is_changed: bool,
-    /// Whether the changelog has a value for the place.
+    /// Whether the changelog has a value for this entry.
     is_logged: bool,
 }
 
@@ -111,7 +113,7 @@ struct Before<P, V> {
 }
 
 impl<V> Entry<V> {
-    /// The changelog is to be told of it.
+    /// Marks the entry for the next write to the changelog.
     fn note<P>(&mut self, place: (KeyId, P), changed: &mut Vec<(KeyId, P)>) {
         if !std::mem::replace(&mut self.is_changed, true) {
             changed.push(place);
@@ -119,7 +121,7 @@ impl<V> Entry<V> {
     }
 }
 
-/// What is at a place of a key, which is made if there is nothing.
+/// The entry of a key at a sort key, which is created if necessary.
 fn entry<'e, P: SortKey, V>(
     entries: &'e mut OrderedEntries<P, Entry<V>>,
     names: &mut KeyInterner,
@@ -135,7 +137,7 @@ fn entry<'e, P: SortKey, V>(
     (place, entry)
 }
 
-/// A value on its way to the changelog, whose records have the time of the clock: behind how much older the value is.
+/// A changelog value, prefixed with its age. The timestamp of the changelog record itself is the stream time.
 struct Dated<'a, V>(i64, &'a V);
 
 impl<V: Encode> Encode for Dated<'_, V> {
@@ -178,7 +180,7 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         self.len
     }
 
-    /// Sees a record of this time. Says what time it is now.
+    /// Observes the event time of a record. Returns the stream time.
     pub(crate) fn pass(&mut self, time: i64) -> i64 {
         self.clock.pass(time)
     }
@@ -199,7 +201,7 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         first.filter(|_| self.len > 0).map(|(due, ..)| *due)
     }
 
-    /// The same for the values that `is_wanted` holds for.
+    /// As [`first_due`](Self::first_due), for the values that match `is_wanted`.
     pub(crate) fn first_due_of(&self, is_wanted: fn(&V) -> bool) -> Option<i64> {
         const MAX_SEARCH: usize = 1000;
         let value = |number: KeyId, place: P| self.entries.get((number, place))?.value.as_ref();
@@ -209,12 +211,12 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         first.map(|(_, (due, ..))| *due)
     }
 
-    /// The latest time of the records that were seen.
+    /// The stream time.
     pub(crate) fn now(&self) -> i64 {
         self.clock.now()
     }
 
-    /// What [`now`](Self::now) was before the record in work.
+    /// The value of [`now`](Self::now) before the record in flight.
     pub(crate) fn before(&self) -> i64 {
         self.clock.before()
     }
@@ -224,7 +226,7 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         entry.value.as_ref().map(|value| (value, entry.time))
     }
 
-    /// The values of a key at these places in order, each with its time.
+    /// The values of a key in a range of sort keys, in order, each with its timestamp.
     pub(crate) fn range(&self, key: &[u8], places: RangeInclusive<P>) -> impl DoubleEndedIterator<Item = (P, &V, i64)> {
         let range = self.names.find(key).map(|number| {
             let entries = self.entries.range(number, places);
@@ -233,13 +235,13 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         range.into_iter().flatten()
     }
 
-    /// Every value with its key, place and time.
+    /// Every value with its key, sort key and timestamp.
     pub(crate) fn all(&self) -> impl Iterator<Item = (&[u8], P, &V, i64)> {
         let entries = self.entries.all();
         entries.filter_map(|(key, place, entry)| Some((self.names.key(key), place, entry.value.as_ref()?, entry.time)))
     }
 
-    /// Changes a value, which begins with `first`. Its time becomes the later of the two.
+    /// Updates a value; `first` creates a missing one. Its timestamp becomes the later of the old and the new.
     pub(crate) fn update(
         &mut self,
         key: &[u8],
@@ -262,7 +264,7 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         (value, entry.time)
     }
 
-    /// Puts a value in the place of another, or removes it.
+    /// Replaces or removes a value.
     pub(crate) fn replace(&mut self, key: &[u8], place: P, time: i64, value: Option<V>) {
         if value.is_none() && self.get(key, place).is_none() {
             return;
@@ -279,7 +281,7 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         entry.time = time;
     }
 
-    /// Takes the next value that is due before `horizon` away.
+    /// Removes and returns the next value that is due before `horizon`.
     pub(crate) fn next_due(&mut self, horizon: i64) -> Option<Due<'_, P, V>> {
         while let Some((due, number, place)) = self.order.first().copied().filter(|(due, ..)| *due < horizon) {
             self.order.pop_first();
@@ -287,7 +289,7 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
                 continue;
             };
             let (time, later) = (entry.time, (self.due)(place, entry.time));
-            // Others may be due before that.
+            // The value is now due later, so others may come first.
             if later > due {
                 self.order.insert((later, number, place));
                 continue;
@@ -296,27 +298,32 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
             self.before.push(Before { place: (number, place), value: entry.value.take(), time });
             entry.time = self.clock.now();
             self.len -= 1;
-            let value = self.before.last().and_then(|before| before.value.as_ref()).expect("it was there before");
+            let value = self
+                .before
+                .last()
+                .and_then(|before| before.value.as_ref())
+                .expect("the value was just pushed to the undo log");
             return Some(Due { number, key: self.names.key(number), place, value, time });
         }
         None
     }
 
-    /// The record in work has succeeded.
+    /// Commits the changes of the record in flight.
     pub(crate) fn keep(&mut self) {
         self.before.clear();
         self.changed_before = self.changed.len();
         self.clock.keep();
     }
 
-    /// Takes back what has changed since the last record succeeded.
+    /// Rolls back the changes of the record in flight.
     pub(crate) fn undo(&mut self) {
         while let Some(Before { place, value, time }) = self.before.pop() {
             self.put(place, time, value);
         }
         // The changelog has these values already, and may no longer accept them. An empty entry stays listed until it is freed.
         for place in self.changed.split_off(self.changed_before) {
-            let entry = self.entries.get_mut(place).expect("what changed is here until the changelog is told");
+            let entry =
+                self.entries.get_mut(place).expect("a changed entry stays until it is written to the changelog");
             entry.is_changed = entry.value.is_none();
             self.changed.extend(entry.is_changed.then_some(place));
         }
@@ -324,14 +331,16 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         self.clock.undo();
     }
 
-    /// Hands on every place that has changed since this was last called, with what it has now.
+    /// Emits the current value of every entry that changed since the last call.
     pub(crate) fn changes(&mut self, tell: ChangeSink<'_>) {
-        debug_assert!(self.before.is_empty(), "no record is in work");
+        debug_assert!(self.before.is_empty(), "a record is still in flight");
         self.changed_before = 0;
         for place in std::mem::take(&mut self.changed) {
-            let entry = self.entries.get_mut(place).expect("what changed is here until now");
+            let entry =
+                self.entries.get_mut(place).expect("a changed entry stays until it is written to the changelog");
             entry.is_changed = false;
-            // What came and went since then is told as gone if nothing else says what time it is.
+            // An entry that was added and removed since then gets a tombstone only if no other record carries the
+            // stream time.
             if entry.value.is_some() || entry.is_logged || self.clock.now() > self.logged {
                 self.key.clear();
                 self.key.extend_from_slice(self.names.key(place.0));
@@ -352,7 +361,7 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         }
     }
 
-    /// Hands on every place that has a value, and what time it is if there is none.
+    /// Emits every entry that has a value, or a tombstone with the stream time if there is none.
     pub(crate) fn tell_all(&mut self, tell: ChangeSink<'_>) {
         if self.len == 0 && self.clock.now() > i64::MIN {
             self.key.clear();
@@ -370,7 +379,7 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         }
     }
 
-    /// Puts what the changelog says.
+    /// Applies a changelog record.
     pub(crate) fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
         let (key, place) = P::split(key).ok_or(IncompatibleState)?;
         self.restore_clock(time);
@@ -388,14 +397,14 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         Ok(())
     }
 
-    /// Goes on to the time of a change that was committed elsewhere.
+    /// Advances the clock to the time of a change that was committed elsewhere.
     pub(crate) fn restore_clock(&mut self, time: i64) {
         self.clock.restore(time);
         self.logged = self.logged.max(time);
     }
 
     fn put(&mut self, place: (KeyId, P), time: i64, value: Option<V>) {
-        let entry = self.entries.get_mut(place).expect("only what is here is changed");
+        let entry = self.entries.get_mut(place).expect("only existing entries are changed");
         self.len += usize::from(value.is_some());
         self.len -= usize::from(entry.value.is_some());
         if value.is_some() {
@@ -406,7 +415,8 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
 }
 
 impl<V: Encode + Decode + Clone> TimeIndexedStore<i64, V> {
-    /// Tells what time it is, if the last changes did not: a record can move the clock and leave nothing else.
+    /// Emits the stream time if the last changes did not carry it: a record can advance the clock without changing any
+    /// value.
     pub(crate) fn tell_clock(&mut self, tell: ChangeSink<'_>) {
         let now = self.clock.now();
         if now > self.logged {
@@ -415,7 +425,8 @@ impl<V: Encode + Decode + Clone> TimeIndexedStore<i64, V> {
         }
     }
 
-    /// The values that are due from a time and number on and before `horizon`, of those whose place says when that is.
+    /// The values that are due from a time and key id on, and before `horizon`. For stores whose sort key determines
+    /// the due time.
     pub(crate) fn due(&self, (time, number): (i64, KeyId), horizon: i64) -> impl Iterator<Item = Due<'_, i64, V>> {
         let range = self.order.range((time, number, i64::MIN)..(horizon.max(time), 0, i64::MIN));
         range.filter_map(|(_, number, place)| {
@@ -426,17 +437,17 @@ impl<V: Encode + Decode + Clone> TimeIndexedStore<i64, V> {
     }
 }
 
-/// Values whose place says from when on they are valid.
+/// For versioned values, whose sort key is the time from which they are valid.
 impl<V: Encode + Decode + Clone> TimeIndexedStore<i64, V> {
-    /// The value at this place is no longer valid from `due` on.
+    /// Schedules the version at `place` to expire at `due`.
     pub(crate) fn remind(&mut self, key: &[u8], place: i64, due: i64) {
         if let Some(number) = self.names.find(key) {
             self.order.insert((due, number, place));
         }
     }
 
-    /// Lets go of the next value that was no longer valid at `horizon`, or is the latest and not needed. Says whether there was
-    /// one.
+    /// Removes the next version that was superseded by `horizon`, or that is the latest and not needed. Returns whether
+    /// there was one.
     pub(crate) fn forget_past(&mut self, horizon: i64, is_needed: fn(&V) -> bool) -> bool {
         while let Some((_, number, place)) = self.order.first().copied().filter(|(due, ..)| *due <= horizon) {
             self.order.pop_first();
@@ -451,7 +462,7 @@ impl<V: Encode + Decode + Clone> TimeIndexedStore<i64, V> {
                 None if is_needed => {}
                 _ => {
                     let now = self.clock.now();
-                    let entry = self.entries.get_mut((number, place)).expect("it was found");
+                    let entry = self.entries.get_mut((number, place)).expect("the entry was found above");
                     entry.note((number, place), &mut self.changed);
                     self.before.push(Before { place: (number, place), value: entry.value.take(), time: entry.time });
                     entry.time = now;
@@ -466,7 +477,7 @@ impl<V: Encode + Decode + Clone> TimeIndexedStore<i64, V> {
 
 impl<P, V> fmt::Debug for TimeIndexedStore<P, V> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Series").field("len", &self.len).finish_non_exhaustive()
+        f.debug_struct("TimeIndexedStore").field("len", &self.len).finish_non_exhaustive()
     }
 }
 
@@ -482,7 +493,7 @@ mod tests {
         series.range(key.as_bytes(), i64::MIN..=i64::MAX).map(|(place, value, time)| (place, *value, time)).collect()
     }
 
-    /// How many changes there are to tell.
+    /// The number of pending changelog records.
     fn told(series: &mut TimeIndexedStore<i64, i64>) -> usize {
         let mut told = 0;
         series.changes(&mut |_, _, _| told += 1);
@@ -508,7 +519,7 @@ mod tests {
         for place in [1, 2, 3] {
             series.update(b"a", place, place, || 0, |value| *value += 1);
         }
-        // The first is due later than it was when it came.
+        // The update postpones the due time of the first value.
         series.update(b"a", 1, 7, || 0, |value| *value += 1);
         series.keep();
         assert_eq!(due(&mut series, 3), [2]);

@@ -1,11 +1,11 @@
-//! Events that are kept as they are, whatever their format.
+//! Stores events unchanged, in any format.
 
 use topology_codec::{Cursor, Decode, DecodeError, Encode, Event};
 
 use super::key::{read_event, write_event};
 
-/// A Protobuf message, a JSON document, or a record of one of several schemas, as state keeps it. Avro records need no such
-/// thing.
+/// Wraps a Protobuf message, a JSON document, or a record of one of several schemas for a state store. Avro records
+/// need no wrapper.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Whole<T>(pub T);
 

@@ -123,7 +123,7 @@ impl<S: State> Lifecycle for StreamTask<S> {
         task_state.stores.state.each(&mut |topic, store| {
             topics.push(topic);
             sizes.tell(topic, partition, store.len());
-            // A store has no time before its first watermark, and Kafka takes no negative timestamp.
+            // A store has no time before its first watermark, and Kafka rejects negative timestamps.
             store.changes(&mut |key, value, time| changes.push(topics.len() - 1, key, value, time.max(0)));
             fault = fault.take().or_else(|| store.take_fault());
         });

@@ -1,8 +1,8 @@
 //! Forwards a command that a producer has written to another partition than that of its key.
 //!
-//! An aggregate lives in the partition that murmur2 gives its key, and librdkafka's default partitioner is another one. Decided
-//! where it arrives, such a command would create a second aggregate with the same id. An aggregate that exists in a partition
-//! stays there.
+//! An aggregate lives in the murmur2 partition of its key, but librdkafka's default partitioner uses another hash. If
+//! such a command were decided where it arrives, it would create a second aggregate with the same id. An aggregate that
+//! already exists in a partition stays there.
 
 use std::future::pending;
 use std::sync::Arc;
@@ -16,13 +16,13 @@ use crate::librdkafka::partitions::partition_of;
 use crate::record::error::SendError;
 use crate::streams::checkpoint::CheckpointGuard;
 
-/// Where the commands of one task belong.
+/// Finds the correct partition for the commands of one task.
 #[derive(Debug)]
 pub(super) struct CommandRouter {
     topic: &'static str,
     guard: Arc<CheckpointGuard>,
     producer: Producer,
-    /// The number of partitions, once it was asked for.
+    /// The cached partition count.
     partitions: Option<i32>,
 }
 
@@ -37,10 +37,10 @@ impl CommandRouter {
         if self.partitions.is_some_and(|count| partition_of(key, count) == raw.partition) {
             return None;
         }
-        // The topic may have more partitions by now.
+        // Partitions may have been added since.
         let (guard, topic) = (Arc::clone(&self.guard), self.topic);
         let Ok(Some(count)) = spawn_blocking(move || guard.partition_count(topic)).await else {
-            // The service is ending, and cancels this task. The command must not be decided meanwhile.
+            // The service is shutting down, and will cancel this task. The command must not be decided meanwhile.
             return pending().await;
         };
         self.partitions = Some(count);

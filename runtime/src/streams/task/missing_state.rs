@@ -1,6 +1,6 @@
-//! Aggregates that have a history, and of which nothing is kept: somebody has deleted their changelog, or given them another group.
+//! Detects aggregates that have events but no state, because their changelog was deleted or their group was changed.
 //!
-//! Each would begin anew, and write events with versions that it has had. So a partition does not begin with that.
+//! Each aggregate would start again from version 0, and write events with duplicate versions. The task fails instead.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -20,10 +20,11 @@ use crate::streams::operator::global_table::follow::ended;
 use crate::streams::state::restore::{ClusterChangelogs, PATIENCE, QuietContext, StandaloneConsumer};
 use crate::streams::sub_topology::State;
 
-/// How many events are taken at once.
+/// How many events are read in one batch.
 const TAKEN: usize = 100;
 
-/// Refuses a state that has come back empty, if aggregates have written `events` in its partition. Whoever may not read these goes on.
+/// Fails if the restored state is empty although aggregates have written to this partition of `events`. The check is
+/// skipped if the service may not read that topic.
 pub(super) async fn check<S: State>(
     cluster: &ClusterChangelogs,
     events: &'static str,
@@ -39,12 +40,14 @@ pub(super) async fn check<S: State>(
     match ended(spawn_blocking(move || has_history(&config, events, partition))).await {
         Ok(true) if !partition_state.is_halted() => return Err(ServiceError::Forgotten { events, partition }),
         Ok(_) => {}
-        Err(error) => tracing::debug!(topic = events, partition, "whether there is a history is not known: {error}"),
+        Err(error) => {
+            tracing::debug!(topic = events, partition, "cannot check whether the partition has events: {error}")
+        }
     }
     Ok(())
 }
 
-/// Whether an event with a version is committed there. Those of others have none. Blocks.
+/// Whether the partition has a committed event with a version. Events of other producers have none. Blocks.
 fn has_history(config: &ClientConfig, events: &str, partition: i32) -> KafkaResult<bool> {
     let client = Arc::new(StandaloneConsumer::from_config_and_context(config, QuietContext)?);
     let (first, end) = client.fetch_watermarks(events, partition, PATIENCE)?;
@@ -58,7 +61,7 @@ fn has_history(config: &ClientConfig, events: &str, partition: i32) -> KafkaResu
     while began.elapsed() < PATIENCE {
         let batch = queue.take(TAKEN);
         for event in (0..batch.len()).filter_map(|index| batch.get(index)) {
-            // That is the end of the partition, or a right that is missing.
+            // The end of the partition, or a missing ACL.
             if event.error().is_some() {
                 return Ok(false);
             }

@@ -19,7 +19,7 @@ impl<S: State> Requests for StreamTask<S> {
         };
         task_state.asked = queries.recv().await;
         if task_state.asked.is_none() {
-            // Another task answers for the partition by now.
+            // Another task has taken over the partition.
             task_state.queries = None;
             pending().await
         }
@@ -29,7 +29,7 @@ impl<S: State> Requests for StreamTask<S> {
         let Some(queries) = &mut task_state.queries else { return };
         while let Some(asked) = task_state.asked.take().or_else(|| queries.try_recv().ok()) {
             let mut query = Query::new(asked.wanted());
-            // What a stage passes on is made by expressions of the flow.
+            // The results of a stage are computed by expressions of the flow, which can panic.
             let shown = catch_unwind(AssertUnwindSafe(|| task_state.stores.state.show(&mut query)));
             asked.answer(shown.map(|()| query.into_answer()).map_err(|payload| panics::message(&*payload)));
         }

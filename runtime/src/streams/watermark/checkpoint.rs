@@ -108,7 +108,7 @@ impl Decode for Progress {
     }
 }
 
-/// The state of a task with its checkpoints, as changelogs, state files and standby replicas see it.
+/// The state of a task with its checkpoints, as changelogs, snapshots and standby replicas see it.
 #[derive(Debug)]
 pub(crate) struct Checkpointed<S> {
     pub(crate) state: S,

@@ -11,7 +11,7 @@ use crate::engine::queue::{RecordQueue, Records};
 use crate::engine::{Failure, RawRecord, header};
 use crate::record::time::{self, MaxClockSkew};
 
-/// How many records are taken from the client at once.
+/// How many records are read from the client in one batch.
 const BATCH_SIZE: usize = 256;
 
 #[derive(Debug)]
@@ -90,7 +90,8 @@ impl Direct {
         }
     }
 
-    /// Transaction markers and deleted records have offsets too, so only the end tells that all offsets are processed.
+    /// Transaction markers and deleted records have offsets too, so only the end of the partition proves that all are
+    /// processed.
     fn reach_end(&mut self, end: Option<i64>, plan: &InputPlan) {
         (self.is_at_end, self.end) = (true, end);
         let end = end.filter(|end| plan.is_reported && self.position != Some(*end));

@@ -18,7 +18,7 @@ use super::plan::{Declared, Writer};
 /// different partitions arrive some time apart.
 const QUIET: i64 = 300;
 
-/// The end offset of each partition, by topic; none where its leader has not answered.
+/// The end offset of each partition, by topic; `None` if its leader has not responded.
 pub(crate) type Offsets = HashMap<&'static str, Vec<Option<i64>>>;
 
 /// What the tasks of an instance share about event time.
@@ -68,7 +68,7 @@ impl Ends {
         self.snapshots.subscribe()
     }
 
-    /// Asks for the next snapshot soon.
+    /// Requests the next snapshot early.
     pub(super) fn want(&self) {
         if !self.is_wanted.swap(true, Ordering::Relaxed) {
             self.poller.get().into_iter().for_each(Thread::unpark);

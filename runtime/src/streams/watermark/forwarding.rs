@@ -24,10 +24,10 @@ pub(crate) struct Forwarding<P> {
     resources: StreamResources,
 }
 
-/// What its task has.
+/// The state of its task.
 pub(crate) struct ForwardingState {
     output: Output,
-    /// None for a record that is replayed from the dead letters, outside the order of its partition.
+    /// `None` for a record that is replayed from the DLQ, outside the order of its partition.
     tracker: Option<Tracker>,
 }
 

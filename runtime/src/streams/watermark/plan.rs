@@ -63,7 +63,7 @@ impl Writer {
         hasher.finish() as u32
     }
 
-    /// The topic that stands for it in reports.
+    /// The topic that represents it in reports.
     pub(super) fn topic(&self) -> &'static str {
         self.inputs.first().copied().unwrap_or_default()
     }

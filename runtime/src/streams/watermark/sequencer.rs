@@ -165,7 +165,7 @@ impl Sequencer {
         if !direct.is_at_end || self.snapshot.is_none() {
             return direct.is_at_end;
         }
-        // The client reports an end once, and says nothing while it fetches the next record or cannot fetch at all.
+        // The client reports an end once, and is silent while it fetches the next record or cannot fetch at all.
         let Input { end, settled, .. } = self.inputs[input];
         let is_read = end.is_some() && direct.end.is_none_or(|reached| Some(reached) >= end);
         // A lookup needs the rows that were written before its record. Two streams race each other, as partitions do.

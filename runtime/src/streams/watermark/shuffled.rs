@@ -19,7 +19,7 @@ use crate::engine::queue::RecordQueue;
 use crate::engine::queue::merged::{Bound, Item, Kind, Payload};
 use crate::engine::watermark::{self, Framing, TaskId};
 
-/// How many records are taken from the client at once.
+/// How many records are read from the client in one batch.
 const BATCH_SIZE: usize = 256;
 /// How many batches are read before the task may do something else.
 const MAX_READS: usize = 64;
@@ -61,7 +61,7 @@ struct Cursor {
     furthest: Option<i64>,
     /// Where the partition last reported its end.
     end: Option<i64>,
-    /// The last offset that was given out for committing.
+    /// The last offset that was returned for committing.
     committed: i64,
     /// The record that has to come next after a seek, and how often that was tried.
     seeking: Option<(i64, u32)>,
@@ -71,7 +71,7 @@ struct Cursor {
     has_gaps: bool,
 }
 
-/// The state of all channels. Arrays have one entry that counts idle channels, and one that leaves them out.
+/// The state of all channels. Arrays have one entry that includes idle channels, and one that excludes them.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Summary {
     pub(super) head: Option<Head>,

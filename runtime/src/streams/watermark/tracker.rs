@@ -1,4 +1,4 @@
-//! Advances the watermarks of one task, fires what they make due, and tells downstream tasks.
+//! Advances the watermarks of one task, fires what becomes due, and reports progress to downstream tasks.
 //!
 //! A watermark advances from one due time to the next, never past the due time of an upstream stage. So delayed records are emitted
 //! in the same order, however far a single step of the input jumps.
@@ -42,7 +42,7 @@ pub(crate) struct Tracker {
     idle_floors: Vec<i64>,
     /// The input and the event time of the item in flight.
     current: Option<(usize, i64)>,
-    /// That of the last checkpoint.
+    /// The sequence number of the last checkpoint.
     sequence: i64,
     pub(super) horizon: MaxClockSkew,
     /// The stage that fired last.
@@ -63,7 +63,7 @@ struct StageState {
 #[derive(Clone, Debug)]
 struct OutputState {
     target: i64,
-    /// The progress that downstream tasks are told, with the item in flight and without.
+    /// The progress that is reported downstream, with the item in flight and without.
     next: Stamp,
     stamp: Stamp,
     sent: Option<markers::Sent>,
@@ -296,7 +296,7 @@ impl Tracker {
         });
     }
 
-    /// An item is done with, whether it succeeded or was skipped.
+    /// Marks an item as consumed, whether it succeeded or was skipped.
     #[inline]
     pub(crate) fn consume(&mut self, raw: &RawRecord<'_>) {
         let Some(item) = raw.sequence.map(|sequence| sequence.item()) else { return };

@@ -20,20 +20,20 @@ impl OutOfRange {
     }
 }
 
-/// A number that can be added up.
+/// A numeric type that can be summed.
 pub trait Number: Copy + Default {
-    /// Itself and another. Whole numbers saturate.
+    /// Adds another number. Integers saturate.
     #[must_use]
     fn plus(self, other: Self) -> Self;
 
-    /// Itself without another. Whole numbers saturate.
+    /// Subtracts another number. Integers saturate.
     #[must_use]
     fn minus(self, other: Self) -> Self;
 
     /// The nearest floating-point number.
     fn as_f64(self) -> f64;
 
-    /// This many, or the largest value.
+    /// Converts a count, saturating at the largest value.
     fn of_count(count: i64) -> Self;
 
     /// The nearest value, if this is a floating-point type.
@@ -59,7 +59,7 @@ pub trait Number: Copy + Default {
     }
 }
 
-/// The arithmetic of a type that is an integer inside.
+/// The arithmetic of a type that is represented by an integer.
 macro_rules! exact {
     ($integer:expr, $number:expr) => {
         fn plus(self, other: Self) -> Self {
@@ -122,7 +122,7 @@ macro_rules! floating {
     };
 }
 
-#[expect(clippy::cast_precision_loss, reason = "an average is as exact as a floating-point number is")]
+#[expect(clippy::cast_precision_loss, reason = "averages have floating-point precision")]
 impl Number for i64 {
     exact!(Self::from, Self::from);
 
@@ -167,7 +167,7 @@ impl Number for f64 {
     }
 }
 
-#[expect(clippy::cast_possible_truncation, reason = "a `float` has the digits that it has")]
+#[expect(clippy::cast_possible_truncation, reason = "a `float` result is rounded to its precision")]
 impl Number for f32 {
     floating!();
 
@@ -184,7 +184,7 @@ impl Number for f32 {
     }
 }
 
-#[expect(clippy::cast_precision_loss, reason = "an average is as exact as a floating-point number is")]
+#[expect(clippy::cast_precision_loss, reason = "averages have floating-point precision")]
 impl<const SCALE: u32> Number for Decimal<SCALE> {
     exact!(Self::unscaled, Self::from_unscaled);
 

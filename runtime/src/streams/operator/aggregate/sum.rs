@@ -1,7 +1,8 @@
 //! The accumulator of `sum`, which stays exact while the sum is beyond the range of its type.
 //!
-//! A sum is stored as the number alone, as in every release. Only a sum that is out of range, counts its non-null values or
-//! retracts floating-point numbers uses the extended encoding. That begins with bytes that encode no integer or decimal, so an earlier release refuses it.
+//! A sum is stored as the number alone, as in every release. Only a sum that is out of range, counts its non-null
+//! values or retracts floating-point numbers uses the extended encoding. That starts with bytes that encode no integer
+//! or decimal, so an earlier release rejects it.
 
 use topology_codec::{Cursor, Decode, DecodeError, Encode};
 
@@ -12,10 +13,10 @@ use crate::record::nullable::Nullable;
 /// The start of the extended encoding: a varint that is too long (as a floating-point number, a NaN that no operation produces),
 /// and the version.
 const EXTENDED: [u8; 11] = *b"\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01";
-/// The same in version 2, which adds the exact sum.
+/// The start of version 2, which adds the exact sum.
 const EXACT: [u8; 11] = *b"\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\x02";
 
-/// `sum(...)`: all values added up.
+/// `sum(...)`: the sum of all values.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Sum<T> {
     /// The sum, wrapped into the range of its type.
@@ -49,7 +50,8 @@ impl<T: Number> Sum<T> {
         self.count(-1);
     }
 
-    /// Makes the values that are added from now on retractable without a trace. Integers and decimals always are.
+    /// Makes the values that are added from now on retractable without rounding errors. Integers and decimals always
+    /// are.
     pub fn make_retractable(&mut self) {
         if self.exact.is_none() && self.carry == 0 && T::of_float(0.0).is_some() {
             self.exact.insert(Box::default()).add(self.wrapped.as_f64(), 1);

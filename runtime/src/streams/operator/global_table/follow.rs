@@ -1,4 +1,4 @@
-//! Reads global tables from a cluster: to their ends before the service begins, and on from there for as long as it runs.
+//! Reads global tables from a cluster: to their ends before processing starts, and continuously after that.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -21,16 +21,16 @@ use crate::service::readiness::{Need, Readiness};
 use crate::service::{Service, Shutdown};
 use crate::streams::state::restore::{QuietContext, StandaloneConsumer};
 
-/// How many records are taken at once.
+/// How many records are read in one batch.
 const TAKEN: usize = 1000;
-/// How long one question to the cluster may take.
+/// The timeout of one request to the cluster.
 const PATIENCE: Duration = Duration::from_secs(10);
-/// For how long a schema is asked for that the registry does not know: one that was just registered reaches the followers of a
-/// registry after its leader.
+/// How long the lookup of an unknown schema id is retried: a new schema reaches the followers of a registry after its
+/// leader.
 const NEWS: Duration = Duration::from_secs(5);
-/// How long nobody looks after a partition where nothing comes.
+/// How long to wait for records before the client is polled again.
 const IDLE: Duration = Duration::from_secs(1);
-/// How often a topic is asked for new partitions.
+/// How often the partition count is refreshed.
 const WIDENED: Duration = Duration::from_secs(30);
 
 /// Follows one table.
@@ -47,7 +47,7 @@ struct GlobalTableFollower {
 }
 
 impl Globals {
-    /// Returns when every table is read to its end, or when the service ends.
+    /// Returns when every table is read to its end, or when the service shuts down.
     pub(crate) async fn follow(self: &Arc<Self>, config: &ClientConfig, service: &Service) {
         let (reading, mut read) = mpsc::channel(1);
         for (number, table) in self.0.iter().enumerate() {
@@ -89,7 +89,7 @@ impl GlobalTableFollower {
         &self.globals.0[self.number]
     }
 
-    /// Follows the partitions from `first` on with a client of their own. Says how many there are.
+    /// Follows the partitions from `first` on with a new client. Returns it with the partition count.
     async fn begin(&self, first: i32) -> Result<(Arc<StandaloneConsumer>, i32), KafkaError> {
         let (config, topic) = (self.config.clone(), self.table().schemas.topic);
         let begun = tokio::task::spawn_blocking(move || {
@@ -111,7 +111,7 @@ impl GlobalTableFollower {
         Ok((client, count))
     }
 
-    /// Looks for new partitions until the service ends.
+    /// Watches for new partitions until the service shuts down.
     async fn widen(self, (client, mut partitions): (Arc<StandaloneConsumer>, i32)) {
         let topic = self.table().schemas.topic;
         while timeout(WIDENED, self.ending.wait()).await.is_err() {
@@ -149,18 +149,13 @@ impl GlobalTableFollower {
                 Err(Failure::UnknownSchema { schemas, id }) => {
                     let mut learning = std::pin::pin!(learn(&self.registry, &self.ending, &schemas, id));
                     if timeout(IDLE, &mut learning).await.is_err() {
-                        let _stall = self.readiness.stall(format!("waiting for the registry to tell schema id {id}"));
+                        let _stall = self.readiness.stall(format!("waiting for the registry to return schema id {id}"));
                         learning.await;
                     }
                 }
                 Err(failure) => {
                     let (topic, partition, offset) = (self.table().schemas.topic, raw.partition, raw.offset);
-                    tracing::error!(
-                        topic,
-                        partition,
-                        offset,
-                        "the global table goes on without this record: {failure}"
-                    );
+                    tracing::error!(topic, partition, offset, "skipped a record of a global table: {failure}");
                     return;
                 }
             }
@@ -171,7 +166,7 @@ impl GlobalTableFollower {
     }
 }
 
-/// Asks the registry what `id` is, until it answers or the service ends.
+/// Fetches the schema `id` from the registry, retrying until it responds or the service shuts down.
 pub(crate) async fn learn(registry: &Registry, ending: &Shutdown, schemas: &SideSchemas, id: u32) {
     let (began, mut backoff) = (Instant::now(), Backoff::startup());
     while !ending.is_set() {
@@ -180,13 +175,13 @@ pub(crate) async fn learn(registry: &Registry, ending: &Shutdown, schemas: &Side
             Err(RegistryError::NotFound { .. }) if began.elapsed() > NEWS => {
                 return schemas.learn(id, Reading::unregistered());
             }
-            Err(error) => tracing::warn!(id, "waiting for the registry to tell a schema: {error}"),
+            Err(error) => tracing::warn!(id, "waiting for the registry to return a schema: {error}"),
         }
         timeout(backoff.pause(), ending.wait()).await.ok();
     }
 }
 
-/// How many partitions a topic has.
+/// The partition count of a topic.
 pub(crate) fn count(client: &StandaloneConsumer, topic: &str) -> Result<i32, KafkaError> {
     let metadata = client.fetch_metadata(Some(topic), PATIENCE)?;
     match metadata.topics().first().map_or(0, |topic| topic.partitions().len()) {
@@ -195,7 +190,7 @@ pub(crate) fn count(client: &StandaloneConsumer, topic: &str) -> Result<i32, Kaf
     }
 }
 
-/// What was asked on a thread for blocking work.
+/// Awaits the result of a blocking Kafka call.
 pub(crate) async fn ended<T>(asked: JoinHandle<Result<T, KafkaError>>) -> Result<T, KafkaError> {
     asked.await.unwrap_or_else(|error| Err(KafkaError::ClientCreation(error.to_string())))
 }

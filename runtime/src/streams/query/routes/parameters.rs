@@ -1,4 +1,4 @@
-//! The question behind a path: what is wanted of a stage.
+//! Parses the query string of a request.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use crate::service::settings::duration;
 use crate::streams::query::dispatch::StoreCatalog;
 use crate::streams::query::{Keys, QueryFilter, Rows};
 
-/// How many keys are shown, unless somebody says it, and how many at most.
+/// The default number of keys in a response.
 const LIMIT: usize = 20;
 const MOST: usize = 10_000;
 
@@ -26,9 +26,16 @@ impl Parameters {
             let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
             let [name, value] = [name, value].map(decoded);
             if !known.contains(&name.as_str()) {
-                let error = format!("there is no parameter `{name}`");
+                let error = format!("unknown parameter `{name}`");
                 let known = known.iter().filter(|name| **name != HERE).copied().collect::<Vec<_>>().join(", ");
-                return Err(HttpError::wrong(error, if known.is_empty() { "it takes none".to_owned() } else { known }));
+                return Err(HttpError::wrong(
+                    error,
+                    if known.is_empty() {
+                        "this route takes no parameters".to_owned()
+                    } else {
+                        format!("the parameters are: {known}")
+                    },
+                ));
             }
             parameters.insert(name, value);
         }
@@ -39,7 +46,7 @@ impl Parameters {
         self.0.get(name).map(String::as_str)
     }
 
-    /// What is wanted of a stage. One key more than are shown: so it is known whether there are more.
+    /// The filter for a stage. Its limit includes one extra key, which shows whether there are more.
     pub(super) fn wanted(
         &self,
         stage: &'static str,
@@ -48,27 +55,33 @@ impl Parameters {
     ) -> Result<QueryFilter, HttpError> {
         let keys = match (self.get("key"), self.get("prefix"), self.get("limit")) {
             (Some(key), None, None) => {
-                let wrong = |why| HttpError::wrong(format!("`{key}` is no key of stage `{stage}`"), why);
+                let wrong = |expected| {
+                    let error = format!("cannot parse `{key}` as a key of stage `{stage}`");
+                    HttpError::wrong(error, format!("the key must be {expected}"))
+                };
                 if rows.key.has_place() {
                     Keys::One(rows.key.parse(key).map_err(wrong)?)
                 } else {
-                    let like = "its keys have a schema: write one as JSON, as it is among the first ones";
+                    let like = "JSON, because it has a schema; query without `key` to see examples";
                     let like = serde_json::from_str(key).map_err(|_| wrong(like))?;
                     Keys::Like(like, Arc::new(rows.key.printer(&kept.described)))
                 }
             }
             (Some(_), ..) => {
                 return Err(HttpError::wrong(
-                    "a single key has neither `prefix` nor `limit`",
-                    "leave out `key`, or the others",
+                    "`key` cannot be combined with `prefix` or `limit`",
+                    "remove either `key` or the other parameters",
                 ));
             }
             (None, prefix, limit) => {
-                let wrong = |why| HttpError::wrong(format!("no key of stage `{stage}` begins with a text"), why);
+                let wrong = |why| HttpError::wrong(format!("stage `{stage}` cannot be queried by prefix"), why);
                 let prefix = prefix.map(|prefix| rows.key.prefix(prefix)).transpose().map_err(wrong)?;
                 let limit = limit.map_or(Some(LIMIT), |limit| limit.parse().ok());
                 let limit = limit.filter(|limit| (1..=MOST).contains(limit)).ok_or_else(|| {
-                    HttpError::wrong("the limit is not understood", format!("`limit` is a number from 1 to {MOST}"))
+                    HttpError::wrong(
+                        "`limit` is out of range or not a number",
+                        format!("pass a number from 1 to {MOST}"),
+                    )
                 })?;
                 Keys::First { prefix: prefix.unwrap_or_default(), limit: limit + 1 }
             }
@@ -76,12 +89,12 @@ impl Parameters {
         let time = (self.moment("since")?, self.moment("until")?);
         if !rows.has_windows && time != (None, None) {
             let error = format!("stage `{stage}` has no windows");
-            return Err(HttpError::wrong(error, "`since` and `until` choose among windows"));
+            return Err(HttpError::wrong(error, "`since` and `until` apply only to windowed stages"));
         }
         Ok(QueryFilter { stage, keys, time: (time.0.unwrap_or(i64::MIN), time.1.unwrap_or(i64::MAX)) })
     }
 
-    /// A time, or how long ago it is.
+    /// Parses a timestamp, a date, or a duration before now.
     fn moment(&self, name: &str) -> Result<Option<i64>, HttpError> {
         let Some(text) = self.get(name) else { return Ok(None) };
         let ago = || {
@@ -90,13 +103,13 @@ impl Parameters {
         };
         let moment = ago().or_else(|| text.parse().ok()).or_else(|| format!("{text}T00:00:00Z").parse().ok());
         moment.map(|moment| Some(moment.0)).ok_or_else(|| {
-            let help = "write a time such as `2026-03-01T09:30:00Z`, or how long ago it is, such as `2h`";
-            HttpError::wrong(format!("`{name}` is no time: `{text}`"), help)
+            let help = "pass a timestamp such as `2026-03-01T09:30:00Z`, or a duration before now such as `2h`";
+            HttpError::wrong(format!("cannot parse `{name}` as a time: `{text}`"), help)
         })
     }
 }
 
-/// A text without the escapes of a URL.
+/// Decodes the percent-encoding of a URL.
 fn decoded(text: &str) -> String {
     let mut bytes = Vec::new();
     let mut rest = text.as_bytes();

@@ -1,7 +1,7 @@
-//! The other instances of a processor: who has which partition, and what it says.
+//! Finds and queries the other instances of a processor.
 //!
-//! Whoever commits a position notes beside it where it is, so that the group's positions tell which instance has a partition.
-//! That is a moment old: an instance that is asked says which partitions it has.
+//! Each instance stores its address in the metadata of the offsets that it commits, so the group's offsets identify the
+//! owner of each partition. That can be stale, so every response lists the partitions that the instance actually owns.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -17,38 +17,40 @@ use crate::streams::checkpoint::ChangelogIds;
 use crate::streams::query::address::InstanceAddress;
 use crate::streams::query::dispatch::StoreCatalog;
 
-/// How long an instance may take to answer. Its tasks have less.
+/// The timeout of a request to another instance. The timeout for its tasks is shorter.
 const PATIENCE: Duration = Duration::from_secs(8);
 
-/// Why a partition cannot be asked, where nobody says more.
-const NOBODY: &str = "no instance has it now, and the group gives it to one";
+/// Why a partition cannot be queried, if no other reason is known.
+const NOBODY: &str = "it has no owner while the group rebalances";
 
-/// The same where the task of the partition is here, and does not come to the question.
-const AT_WORK: &str = "its task is at a record";
+/// The reason if the task is local, but does not answer in time.
+const AT_WORK: &str = "its task is busy with a record";
 
-/// What helps where an instance may not be asked.
-const SETTINGS: &str = "docs/services.md says which settings let other machines ask";
+/// The help text if another instance does not accept queries from this one.
+const SETTINGS: &str = "on every instance, set TOPOLOGY_HTTP_LISTEN to an address that the others can reach, and set \
+     TOPOLOGY_HTTP_STATE=on";
 
 impl QueryServer {
-    /// How many partitions the topics of a part have.
+    /// The partition count of the inputs of a sub-topology.
     pub(super) fn partitions(&self, kept: &StoreCatalog) -> Result<i32, HttpError> {
         self.partitions_of(kept.topics.first().copied().unwrap_or_default())
     }
 
-    /// How many partitions a topic has.
+    /// The partition count of a topic.
     pub(crate) fn partitions_of(&self, topic: &'static str) -> Result<i32, HttpError> {
         let count = self.queries.partitions(self.members()?, topic);
-        count.map_err(|error| {
-            HttpError::not_now(format!("the cluster does not tell the partitions of `{topic}`: {error}"))
-        })
+        count.map_err(|error| HttpError::not_now(format!("cannot fetch the partition count of `{topic}`: {error}")))
     }
 
     fn members(&self) -> Result<&GroupHandle, HttpError> {
         let reasons = || self.readiness.report().reasons.join("; ");
-        self.queries.group.get().ok_or_else(|| HttpError::not_now(format!("the service has not begun: {}", reasons())))
+        self.queries
+            .group
+            .get()
+            .ok_or_else(|| HttpError::not_now(format!("the service is still starting: {}", reasons())))
     }
 
-    /// What any instance has in these partitions.
+    /// Queries these partitions, on whichever instances own them.
     pub(super) fn everywhere(
         &self,
         question: &StateRequest<'_>,
@@ -84,13 +86,14 @@ impl QueryServer {
                 let stages: Vec<&str> = question.kept.stages.iter().map(|stage| stage.name).collect();
                 let stage =
                     question.wanted.as_ref().map_or_else(|| stages.join("`, `"), |(wanted, _)| wanted.stage.to_owned());
-                let error = format!("partition {partition} of `{stage}` cannot be asked now: {why}");
+                let error = format!("cannot query partition {partition} of `{stage}`: {why}");
                 Err(HttpError::new(StatusCode::SERVICE_UNAVAILABLE, error, help))
             }
         }
     }
 
-    /// The notes beside what is committed of these partitions. Where nothing ever was, nothing is kept.
+    /// Groups these partitions by the address in their offset metadata. A partition without a committed offset has no
+    /// state.
     pub(crate) fn notes(
         &self,
         kept: &StoreCatalog,
@@ -98,9 +101,10 @@ impl QueryServer {
     ) -> Result<BTreeMap<String, BTreeSet<i32>>, HttpError> {
         let topics = kept.topics.iter();
         let asked: Vec<_> = topics.flat_map(|topic| partitions.iter().map(|partition| (*topic, *partition))).collect();
-        let notes = self.members()?.offset_metadata(&asked).map_err(|error| {
-            HttpError::not_now(format!("the cluster does not tell which instance has which partition: {error}"))
-        })?;
+        let notes = self
+            .members()?
+            .offset_metadata(&asked)
+            .map_err(|error| HttpError::not_now(format!("cannot look up the owners of the partitions: {error}")))?;
         let mut places: BTreeMap<String, BTreeSet<i32>> = BTreeMap::new();
         for ((_, partition), note) in asked.iter().zip(notes) {
             if let Some(note) = note {
@@ -110,8 +114,8 @@ impl QueryServer {
         Ok(places)
     }
 
-    /// What the instance of a note has of its own, and what it waits for; or, as a phrase, why that is not known, and what
-    /// helps.
+    /// Queries the instance named in offset metadata. Returns its results and the reasons why it is not ready. The
+    /// error is a reason and a help text.
     fn ask(
         &self,
         own: &InstanceAddress,
@@ -128,16 +132,16 @@ impl QueryServer {
     }
 
     fn ask_at(&self, address: &str, path: &str) -> Result<(QueryResults, Vec<String>), String> {
-        let gone = |error: ureq::Error| format!("the instance at {address}, which had it, does not answer ({error})");
+        let gone = |error: ureq::Error| format!("its last known owner at {address} does not respond ({error})");
         let config = Agent::config_builder().timeout_global(Some(PATIENCE)).http_status_as_error(false).proxy(None);
         let mut answer = Agent::from(config.build()).get(format!("http://{address}{path}")).call().map_err(gone)?;
         let text = answer.body_mut().with_config().limit(u64::MAX).read_to_string().map_err(gone)?;
         if answer.status().as_u16() == StatusCode::OK.as_u16() {
             return QueryResults::read(&text, self.service)
-                .ok_or_else(|| format!("another program answers at {address}"));
+                .ok_or_else(|| format!("another program is listening at {address}"));
         }
         let told: Value = serde_json::from_str(&text).unwrap_or_default();
         let why = told["error"].as_str().map(str::to_owned);
-        Err(why.unwrap_or_else(|| format!("{address} answers with status {}", answer.status())))
+        Err(why.unwrap_or_else(|| format!("{address} responded with status {}", answer.status())))
     }
 }

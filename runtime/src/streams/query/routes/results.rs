@@ -1,4 +1,4 @@
-//! Answers on their way together, from tasks of this process and from other instances.
+//! Merges query results from local tasks and from other instances.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -10,26 +10,25 @@ use crate::streams::query::address::InstanceAddress;
 use crate::streams::query::dispatch::StoreCatalog;
 use crate::streams::query::{QueryableStage, Row, Rows};
 
-/// What was found so far.
+/// The results so far.
 #[derive(Debug, Default)]
 pub(super) struct QueryResults {
     pub(super) lines: Vec<ResultLine>,
-    /// Where it was looked.
+    /// The partitions that have answered.
     pub(super) partitions: BTreeSet<i32>,
 }
 
-/// Something that a partition has. It stays the text that it is: parsed and written again, its members would stand in another
-/// order.
+/// One result from a partition. It stays JSON text, because parsing and printing it would reorder its fields.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct ResultLine {
-    /// What it is sorted by: the bytes of a key, or the place of a stage, as digits.
+    /// The sort key, as digits: the bytes of a key, or the index of a stage.
     order: String,
     partition: i32,
     json: String,
 }
 
 impl QueryResults {
-    /// What another instance is told, with what is still waited for.
+    /// Serializes the results for another instance, with the reasons why this one is not ready.
     pub(super) fn told(&self, service: &str, waiting: &[String]) -> String {
         let mut told = json!({ "service": service, "partitions": self.partitions, "waiting": waiting }).to_string();
         for ResultLine { order, partition, json } in &self.lines {
@@ -39,7 +38,8 @@ impl QueryResults {
         told
     }
 
-    /// What another instance of the service has told, and what it waits for; none if it is another program.
+    /// Parses the response of another instance: its results, and why it is not ready. `None` if another program
+    /// responded.
     pub(super) fn read(told: &str, service: &str) -> Option<(Self, Vec<String>)> {
         let mut lines = told.trim_end().lines();
         let head: Value = serde_json::from_str(lines.next()?).ok().filter(|head: &Value| head["service"] == service)?;
@@ -54,7 +54,7 @@ impl QueryResults {
         Some((Self { lines: lines.filter_map(line).collect(), partitions }, waiting))
     }
 
-    /// Adds what another instance has in these partitions, unless they were found before.
+    /// Adds another instance's results for these partitions, unless they have already answered.
     pub(super) fn take(&mut self, told: Self, partitions: &BTreeSet<i32>) {
         let is_new = |partition: &i32| partitions.contains(partition) && !self.partitions.contains(partition);
         let new: BTreeSet<i32> = told.partitions.into_iter().filter(is_new).collect();
@@ -62,7 +62,7 @@ impl QueryResults {
         self.partitions.extend(new);
     }
 
-    /// Everything as the items of a list, in order; of rows, those of the first keys. Says whether there are more.
+    /// The sorted results as the items of a JSON array, up to `limit` keys, and whether there are more.
     pub(super) fn items(mut self, limit: usize) -> (String, bool) {
         // The rows of a key are in order already.
         self.lines.sort_by(|one, other| one.order.cmp(&other.order));
@@ -75,7 +75,7 @@ impl QueryResults {
     }
 }
 
-/// How much a partition has of a stage, which stands at a place in the flow.
+/// The size of a stage in a partition. `place` is the index of the stage in the flow.
 pub(super) fn sized(stage: &QueryableStage, place: usize, partition: i32, instance: &InstanceAddress) -> ResultLine {
     let (name, keys, instance) = (json!(stage.name), stage.keys, json!(instance.address));
     let (readable, windows) = (stage.rows.is_some(), stage.rows.is_some_and(|rows| rows.has_windows));
@@ -85,7 +85,7 @@ pub(super) fn sized(stage: &QueryableStage, place: usize, partition: i32, instan
     ResultLine { order: format!("{place:05}-{partition:010}"), partition, json }
 }
 
-/// Rows of a partition.
+/// Converts the rows of a partition to JSON.
 pub(super) fn shown(
     rows: &[Row],
     shapes: Rows,

@@ -1,4 +1,4 @@
-//! A tracker to and from its checkpoints.
+//! Saves a tracker to its checkpoints, and restores it from them.
 
 use super::Tracker;
 use super::markers::Sent;
