@@ -1,6 +1,6 @@
-//! Claims about flows with state, through the harness that people test theirs with.
+//! Tests of stateful flows, through the public test harness.
 //!
-//! The harness ends the task after every record and begins another, so each claim is also one about state that comes back.
+//! The harness starts a new task after every record, so each test also covers the restore of state.
 
 mod rules;
 mod simulation;
@@ -83,7 +83,7 @@ impl State for Kept {
     }
 }
 
-/// Sums up all sales of a key, and those of each minute once it is over. Refuses a sale of 13 after it was counted.
+/// Sums all sales of a key, and those of each minute once it closes. Fails for a sale of 13 after counting it.
 fn sale(key: &str, value: &i64, kept: &mut Kept, output: &mut Output) -> Result<(), HandlerError> {
     let time = output.time();
     let (revenue, at) = kept.totals.update(key, time, |revenue| {
@@ -105,7 +105,7 @@ fn harness() -> Harness {
     Harness::from(processor(SubTopology::new().input(SALES, sale)).sink(TOTALS).sink(MINUTES))
 }
 
-/// One that skips records that fail.
+/// A processor that skips failed records.
 fn processor<S: State>(part: SubTopology<S>) -> Processor {
     let on_error = crate::engine::policy::OnError {
         retries: 0,
@@ -120,7 +120,7 @@ fn written(harness: &mut Harness, topic: &Topic<Utf8, Long>) -> Vec<(String, i64
     records.map(|record| (record.key, record.value, record.timestamp.unwrap_or_default())).collect()
 }
 
-/// What a stage answers, each value with its key.
+/// The result of querying a stage: keys and values.
 fn asked(kept: &Kept, stage: &'static str, keys: Keys, time: (i64, i64)) -> Vec<(String, String)> {
     let mut query = Query::new(Some(QueryFilter { stage, keys, time }));
     kept.show(&mut query);
@@ -149,16 +149,16 @@ fn an_answer_has_what_a_stage_passes_on() {
     let first = |prefix: &str, limit| Keys::First { prefix: prefix.into(), limit };
     assert_eq!(asked(&kept, "totals", first("", 2), ever), pairs(&[("asia", "7"), ("eu", "30")]));
     assert_eq!(asked(&kept, "totals", first("u", 2), ever), pairs(&[("us", "1")]));
-    // The first minute is over, and what it came to is gone.
+    // The first minute has closed, and its value was removed.
     let until_120 = pairs(&[("eu", "\"eu has sold 20 until 120\"")]);
     assert_eq!(asked(&kept, "minutes", Keys::One(b"eu".to_vec()), ever), until_120);
     assert_eq!(asked(&kept, "minutes", first("", 5), (i64::MIN, 60)), []);
 }
 
-/// A window, what is kept for it, and its time.
+/// A window, its value and its timestamp.
 type Shown<V> = (Option<(i64, i64)>, Option<V>, i64);
 
-/// What a store shows of a key: where its windows begin and end, if it has any, and the values with their times.
+/// The queryable entries of a key: the bounds of each window, if any, with the value and its timestamp.
 fn shown<S: Readable<Kept: Clone>>(store: &S, key: &str) -> Vec<Shown<S::Kept>> {
     let mut values = Vec::new();
     store.values(key.as_bytes(), &mut |span, kept, time| {
@@ -192,11 +192,11 @@ fn a_store_shows_what_is_open_and_rows_with_their_past() {
         sliding.keep();
     }
     assert_eq!(shown(&sessions, "a"), [(Some((60, 61)), Some(1), 60)]);
-    // That from 50 is over, and still kept for those to come.
+    // The window from 50 is closed, but retained to seed later ones.
     assert_eq!((shown(&sliding, "a"), shown(&sliding, "b")), (vec![], vec![(Some((52, 63)), Some(1), 62)]));
 }
 
-/// Adds up all sales of a key, and writes nothing.
+/// Sums all sales of a key, and writes nothing.
 fn count(key: &str, value: &i64, kept: &mut Kept, output: &mut Output) -> Result<(), HandlerError> {
     output.count(0);
     kept.totals.update(key, output.time(), |revenue| revenue.total.add(*value));
@@ -269,7 +269,7 @@ fn a_window_tells_its_value_once_when_its_grace_is_over() {
     for (time, value) in [(5, 1), (59, 2), (69, 4), (12, 8), (70, 16), (12, 32), (200, 64)] {
         harness.send_at(time, &SALES, "eu", &value);
     }
-    // What came at 12 after 70 was too late.
+    // The record at 12 arrived after 70, so it was late.
     assert_eq!(written(&mut harness, &MINUTES), [("eu@0".to_owned(), 11, 59), ("eu@60".to_owned(), 20, 70)]);
 }
 
@@ -280,7 +280,7 @@ fn a_record_that_fails_changes_nothing() {
     assert_eq!(harness.send_at(500, &SALES, "eu", &13), Outcome::Skipped);
     harness.send_at(6, &SALES, "eu", &2);
     assert_eq!(written(&mut harness, &TOTALS).last(), Some(&("eu".to_owned(), 3, 6)));
-    // Its time has closed nothing either.
+    // Its event time has not closed any window either.
     assert_eq!(written(&mut harness, &MINUTES), []);
     harness.send_at(70, &SALES, "eu", &4);
     assert_eq!(written(&mut harness, &MINUTES), [("eu@0".to_owned(), 3, 6)]);
@@ -298,7 +298,7 @@ impl State for Offers {
     }
 }
 
-/// An offer that ends at a time, for which nobody is prepared.
+/// An offer whose timer fails when it fires.
 fn offer(key: &str, end: &i64, Offers(offers): &mut Offers, output: &mut Output) -> Result<(), HandlerError> {
     offers.pass(output.time());
     if offers.next_due()?.is_some() {
@@ -340,7 +340,7 @@ type Shelf = (String, i64);
 
 const SHELVES: Topic<Utf8, Nullable<Utf8>> = Topic::new("shelves");
 
-/// `tea 5` on a shelf: keeps the table.
+/// Stores a row such as `tea 5` in the table of shelves.
 fn shelf(
     key: &str,
     row: &Option<String>,
@@ -352,7 +352,7 @@ fn shelf(
     Ok(stock.shelves.change(key, output.time(), row))
 }
 
-/// Adds up the pieces of each article as well.
+/// Also sums the pieces of each article.
 fn pieces(key: &str, row: &Option<String>, stock: &mut Stock, output: &mut Output) -> Result<(), HandlerError> {
     shelf(key, row, stock, output)?.by(|(article, _)| article.clone()).try_for_each(|(article, change)| {
         let updated = stock.pieces.update_by(&article, output.time(), &change, |sum| {
@@ -381,7 +381,7 @@ fn an_aggregate_takes_back_no_row_that_came_before_it() {
     assert_eq!(written(&mut after, &TOTALS), [("rice".to_owned(), 5, 0), ("rice".to_owned(), 3, 0)]);
 }
 
-/// A notebook that people write so many letters into, or with a number below zero empty with as many words.
+/// An aggregate that appends this many characters; a negative number clears it with an event of that size.
 struct Notebook;
 
 impl Decider for Notebook {
@@ -427,7 +427,7 @@ fn a_command_is_refused_that_leads_to_more_than_kafka_takes() {
         assert_eq!(harness.send(&SALES, "ada", &letters), Outcome::Done);
     }
     let [state, event] = harness.rejections().try_into().expect("two are refused");
-    assert!(state.contains("it would have 1200") && event.contains("`pages` did not accept"), "{state}\n{event}");
+    assert!(state.contains("would grow to 1200") && event.contains("`pages` did not accept"), "{state}\n{event}");
     let pages = harness.written(&PAGES);
     let pages = pages.iter().map(|page| (page.headers.get_str("topology-version"), page.value.len()));
     assert_eq!(pages.collect::<Vec<_>>(), [(Some("1"), 600_000), (Some("2"), 5)]);

@@ -1,4 +1,4 @@
-//! Claims about aggregates: what is kept of them is what their history says, wherever it was written down and read again.
+//! Tests that the state of an aggregate equals a replay of its events, wherever it was saved and restored.
 
 use std::collections::BTreeMap;
 
@@ -20,10 +20,10 @@ use crate::testing::{Harness, Outcome, message};
 const COMMANDS: Topic<Utf8, Long> = Topic::new("commands");
 const EVENTS: Topic<Utf8, Long> = Topic::new("events");
 
-/// An amount that no account takes.
+/// An amount that makes an account panic.
 const UNLUCKY: i64 = 1313;
 
-/// Takes amounts in steps of 40 at most. What it is depends on the order of all its events.
+/// Accepts amounts in steps of at most 40. Its state depends on the order of all its events.
 struct Account;
 
 impl Decider for Account {
@@ -85,7 +85,7 @@ fn event(id: &str, amount: i64, headers: Vec<(Vec<u8>, Option<Vec<u8>>)>) -> Own
     OwnedRecord { key: Some(id.into()), value: Some(amount.to_be_bytes().into()), headers, ..OwnedRecord::default() }
 }
 
-/// The event of `ada` that makes a version happens again.
+/// Replays the event of `ada` with this version.
 fn happens(replay: &mut dyn EventReplay, version: u64, amount: i64) -> Result<(), String> {
     let event = event("ada", amount, vec![(VERSION.into(), Some(version.to_string().into()))]);
     replay.happen(&RawRecord::given(&event)).map_err(|failure| failure.to_string())
@@ -98,7 +98,7 @@ fn kept(replay: &mut dyn EventReplay) -> BTreeMap<Vec<u8>, Vec<u8>> {
     kept
 }
 
-/// Numbers below a bound that look random, and are the same for a seed.
+/// A deterministic generator of pseudo-random numbers below a bound.
 fn dice(seed: u64) -> impl FnMut(u32) -> u32 {
     let mut state = seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1;
     move |sides| {
@@ -109,7 +109,7 @@ fn dice(seed: u64) -> impl FnMut(u32) -> u32 {
     }
 }
 
-/// What follows from commands by the rules alone. An id that has led to events leads to no others.
+/// The reference: the events according to the decider alone. A command id that has produced events produces no more.
 fn by_the_rules(commands: &[Message<String, i64>]) -> Vec<(String, i64)> {
     let (mut states, mut ids, mut events) = (BTreeMap::<&str, i64>::new(), Vec::new(), Vec::new());
     for Message { key, value, headers, .. } in commands {
@@ -136,7 +136,7 @@ fn what_is_kept_with_snapshots_anywhere_is_what_all_events_make_from_the_beginni
             Message { headers: id.into_iter().collect(), ..command }
         });
         let commands: Vec<Message<String, i64>> = commands.collect();
-        // Between two sends, all that is left of the accounts is in their changelog.
+        // Between two sends, the accounts exist only in their changelog.
         let mut harness = Harness::from(processor());
         for together in commands.chunk_by(|_, _| below(8) > 0) {
             assert_eq!(harness.send_messages(&COMMANDS, together), Outcome::Done, "seed {seed}");
@@ -160,9 +160,9 @@ fn a_history_that_is_broken_says_where_and_leaves_what_came_before() {
     assert_eq!(happens(&mut *replay, 1, 5), Ok(()));
     let before = kept(&mut *replay);
     let mut refusal = |version, amount| happens(&mut *replay, version, amount).expect_err("it cannot happen");
-    assert_eq!(refusal(3, 7), "it is event 3 of its aggregate, and event 2 is missing");
-    assert_eq!(refusal(9, 7), "it is event 9 of its aggregate, and events 2 to 8 are missing");
-    assert_eq!(refusal(1, 7), "it is event 1 of its aggregate, which has had that already");
+    assert_eq!(refusal(3, 7), "found event 3 of this aggregate, but event 2 is missing");
+    assert_eq!(refusal(9, 7), "found event 9 of this aggregate, but events 2 to 8 are missing");
+    assert_eq!(refusal(1, 7), "event 1 of this aggregate is a duplicate: that version was already applied");
     assert!(refusal(2, UNLUCKY).contains("nobody takes that"));
     assert_eq!(kept(&mut *replay), before);
 }
@@ -185,7 +185,7 @@ fn an_aggregate_with_two_million_events_is_as_small_as_any() {
 #[test]
 fn a_busy_aggregate_deduplicates_for_the_whole_window_and_across_restarts() {
     const START: i64 = 1_700_000_000_000;
-    // The rules refuse some amounts in some states, but never both 1 and 2.
+    // The decider rejects some amounts in some states, but never both 1 and 2.
     let command = |key: &str, id: &str, amount: i64, after: i64| {
         let headers = [(COMMAND.to_owned(), Some(id.into()))].into_iter().collect();
         Message { headers, timestamp: Some(START + after), ..message(&COMMANDS, key.to_owned(), amount) }

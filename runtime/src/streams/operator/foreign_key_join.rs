@@ -264,7 +264,7 @@ impl<F: Key, K: Key> Store for ForeignKeyIndex<F, K> {
 
 impl<F, K> fmt::Debug for ForeignKeyIndex<F, K> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_tuple("References").field(&self.slots).finish()
+        f.debug_tuple("ForeignKeyIndex").field(&self.slots).finish()
     }
 }
 

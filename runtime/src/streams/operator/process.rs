@@ -88,7 +88,7 @@ impl<T> ProcessContext<T> {
 /// The return type of a `process` function: `()`, or a [`Result`] whose error fails the record.
 #[diagnostic::on_unimplemented(
     message = "a `process` function must return `()` or `Result<(), HandlerError>`, not `{Self}`",
-    note = "use `context.send(...)` to emit a value"
+    note = "use `stage.send(...)` to emit a value"
 )]
 pub trait Ending {
     /// Converts it to a result.

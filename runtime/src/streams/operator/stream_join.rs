@@ -298,7 +298,7 @@ where
 
 impl<K, L, R> fmt::Debug for StreamJoin<K, L, R> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut fields = f.debug_struct("Pairs");
+        let mut fields = f.debug_struct("StreamJoin");
         fields.field("left", &self.left).field("right", &self.right).finish_non_exhaustive()
     }
 }

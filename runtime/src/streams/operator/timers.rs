@@ -212,7 +212,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
     pub fn forget(&mut self, key: &K::Borrowed) {
         let mut turn = self.turn::<()>(key, i64::MIN);
         turn.value = None;
-        turn.stage.sleep();
+        turn.stage.cancel_timer();
         self.put(key, turn);
     }
 }

@@ -18,7 +18,7 @@ use crate::testing::{Harness, Outcome};
 const SIZES: Topic<Utf8, Long> = Topic::new("sizes");
 const TEXTS: Topic<Utf8, Utf8> = Topic::new("texts");
 
-/// A text for each key and minute.
+/// A string for each key and minute.
 struct Minutes(Windows<Utf8, String>);
 
 impl State for Minutes {
@@ -40,7 +40,7 @@ fn grow(key: &str, size: &i64, minutes: &mut Minutes, output: &mut Output) -> Re
     Ok(())
 }
 
-/// Emits each text twice over, so a result can be too large although its state is not.
+/// Emits each string doubled, so a result can be too large although its state is not.
 fn close(_: i64, minutes: &mut Minutes, output: &mut Output) -> Result<bool, HandlerError> {
     while let Some(closed) = minutes.0.next_final() {
         output.send(&TEXTS, &closed.key, &closed.value.repeat(2))?;

@@ -1,45 +1,45 @@
 //! What stream processors commonly get wrong, and the tests that hold us to it.
 //!
-//! | # | rule | tests, below `stream` or in the test target `streams` |
+//! | # | rule | tests, below `streams` or in the test target `streams` |
 //! |---|---|---|
-//! | 1 | a tumbling window takes a record until its end and its grace have passed | `a_window_is_open_until_its_grace_has_passed` |
+//! | 1 | a tumbling window accepts records until its end and its grace have passed | `a_window_is_open_until_its_grace_has_passed` |
 //! | 2 | a sliding window includes its end | `sliding::a_sliding_window_takes_a_record_until_its_end_is_before_the_grace` |
-//! | 3 | time is what an operator has seen | `records_that_are_left_out_before_a_store_do_not_move_its_time` |
+//! | 3 | stream time is per operator | `records_that_are_left_out_before_a_store_do_not_move_its_time` |
 //! | 4 | each hopping window is late by itself | `a_late_record_counts_in_the_windows_that_are_open` |
 //! | 5 | no window begins before 1970 | `window::no_window_begins_before_1970`, `sliding::records_before_the_end_of_the_first_window_share_it` |
 //! | 6 | a session is open for its gap too | `sessions::a_late_record_counts_if_it_makes_an_open_session_longer` |
-//! | 7, 8 | merged sessions are taken back, merged in order, and then added to | `sessions::a_record_between_sessions_makes_them_one_the_earliest_first_and_is_added_last` |
-//! | 9, 10 | an outer join tells a record without another once, in order, when its grace is over | `pairs::what_nothing_came_for_is_told_once_when_its_grace_is_over_in_order_of_time` |
-//! | 11 | a join includes both ends of its window, which change places | `pairs::both_ends_of_the_window_are_in_it_and_change_places_for_the_other_side` |
-//! | 12 | records of the same key and time all count | `pairs::records_of_the_same_key_and_time_all_count` |
-//! | 13 | a result has the latest time of what it is made of | `pairs::a_pair_has_the_later_time`, `counts_on_after_every_restart` |
+//! | 7, 8 | merged sessions are retracted, merged in order, and then added to | `sessions::a_record_between_sessions_makes_them_one_the_earliest_first_and_is_added_last` |
+//! | 9, 10 | an outer join emits an unmatched record once, in order, when its grace period ends | `stream_join::what_nothing_came_for_is_told_once_when_its_grace_is_over_in_order_of_time` |
+//! | 11 | a join includes both ends of its window, which are mirrored for the other side | `stream_join::both_ends_of_the_window_are_in_it_and_change_places_for_the_other_side` |
+//! | 12 | records of the same key and time all count | `stream_join::records_of_the_same_key_and_time_all_count` |
+//! | 13 | a result has the latest time of its inputs | `stream_join::a_pair_has_the_later_time`, `counts_on_after_every_restart` |
 //! | 14 | a row does not join records that came before it | `streams::tables::a_record_meets_the_row_that_is_there_when_it_comes` |
-//! | 15 | records of topics that are read together come in the order of their times | `group::supply::merged::records_that_are_there_come_in_the_order_of_their_times` |
-//! | 16 | the last row to come counts; in a versioned table the latest | `the_last_row_to_come_is_the_row`, `versions::the_times_of_rows_decide_which_one_is_valid` |
+//! | 15 | records of co-partitioned topics are processed in event-time order | `engine::queue::merged::records_that_are_there_come_in_the_order_of_their_times` |
+//! | 16 | the last row to come counts; in a versioned table the latest | `the_last_row_to_come_is_the_row`, `versioned_table::the_times_of_rows_decide_which_one_is_valid` |
 //! | 17 | a null removes a row, and is an error where a value is needed | `live::tests`, the tests of `examples/warehouse` |
-//! | 18 | nothing is told of a row that never was | `change::a_join_says_nothing_where_nothing_was_and_is` |
-//! | 19 | a row that no longer passes a filter is gone | `change::a_row_that_no_longer_passes_is_gone_and_one_that_never_did_says_nothing` |
+//! | 18 | a row that never existed emits nothing | `change::a_join_says_nothing_where_nothing_was_and_is` |
+//! | 19 | a row that no longer passes a filter is deleted | `change::a_row_that_no_longer_passes_is_gone_and_one_that_never_did_says_nothing` |
 //! | 20 | a row leaves its old group before it comes to the new one | `change::a_row_that_changes_its_group_leaves_one_before_it_comes_to_the_other` |
-//! | 21 | a late answer to a foreign key says nothing | `references::an_answer_to_an_older_version_is_late` |
-//! | 22 | a final value is told once, after a restart too | `a_window_tells_its_value_once_when_its_grace_is_over` |
-//! | 23 | what is held back needs time to go on, by records or by `idle` | `held::nothing_is_told_while_time_stands_still`, `the_last_window_ends_without_a_record_only_with_idle` |
-//! | 24 | how much is committed at once changes no last value | `slots::tells_the_last_value_of_each_key_once`, and every comparison of `streams` |
-//! | 25 | a key finds its partition as Java's does | `native::places::a_key_has_the_partition_that_java_gives_it` |
-//! | 26 | what is committed ends behind what was read, whatever lies between the records | `simulation::what_passes_a_topic_of_the_flow_is_counted_once` |
-//! | 27 | time comes back with the state | `what_was_late_is_late_after_a_restart`, `time_comes_back_that_records_have_left_nothing_of` |
-//! | 28, 29 | state comes back up to the end of its changelog, with all that is committed and nothing else | `faults::state_comes_back_with_what_was_committed_and_nothing_that_was_left_open` |
+//! | 21 | a stale foreign-key response is dropped | `foreign_key_join::an_answer_to_an_older_version_is_late` |
+//! | 22 | a final value is emitted once, after a restart too | `a_window_tells_its_value_once_when_its_grace_is_over` |
+//! | 23 | suppressed updates need stream time to advance, by records or by `idle` | `suppress::nothing_is_told_while_time_stands_still`, `the_last_window_ends_without_a_record_only_with_idle` |
+//! | 24 | the size of a commit changes no final value | `key_value::tells_the_last_value_of_each_key_once`, and every comparison of `streams` |
+//! | 25 | a key finds its partition as Java's does | `librdkafka::partitions::a_key_has_the_partition_that_java_gives_it` |
+//! | 26 | the committed offset follows the last record read, despite gaps in the offsets | `simulation::what_passes_a_topic_of_the_flow_is_counted_once` |
+//! | 27 | stream time is restored with the state | `what_was_late_is_late_after_a_restart`, `time_comes_back_that_records_have_left_nothing_of` |
+//! | 28, 29 | state is restored up to the end of its changelog, with all that is committed and nothing else | `faults::state_comes_back_with_what_was_committed_and_nothing_that_was_left_open` |
 //! | 30 | a record that fails leaves no trace | `a_record_that_fails_changes_nothing`, `faults::a_transaction_that_is_aborted_leaves_nothing_in_the_state` |
-//! | 31, 33 | whoever has lost a partition commits nothing of it | `faults::an_instance_that_was_taken_for_dead_commits_nothing`, `services::a_copier_that_was_frozen_while_another_took_over_doubles_nothing` |
-//! | 32 | whoever gives a partition up commits all | `faults::an_instance_that_gives_up_one_partition_commits_what_all_have_led_to` |
-//! | 34 | a partition that comes back begins where it was committed | `services::a_copier_that_has_lost_its_partitions_goes_on_at_once`, `faults::a_partition_that_comes_back_to_its_copy_goes_on_from_the_last_commit` |
-//! | 35 | a timer rings once; one that is set again catches up in order | `timers::timers_ring_once_in_order_before_a_record_that_is_as_late`, `timers::a_timer_that_is_set_again_catches_up_among_the_others` |
-//! | 36 | what is over is gone from the changelog | `windows_that_are_over_are_gone_from_the_changelog` |
-//! | 37 | whoever is at a record for long stays in the group | `services::a_handler_that_hangs_is_named_until_it_comes_back` |
-//! | 38 | a duplicate is one after a restart too | `once::a_record_that_failed_has_not_come` |
-//! | 39 | a dead letter is committed with the position behind its record | `simulation::a_record_that_is_given_up_is_among_the_dead_letters_once` |
+//! | 31, 33 | an instance that has lost a partition commits nothing of it | `faults::an_instance_that_was_taken_for_dead_commits_nothing`, `services::a_copier_that_was_frozen_while_another_took_over_doubles_nothing` |
+//! | 32 | an instance commits everything before it releases a partition | `faults::an_instance_that_gives_up_one_partition_commits_what_all_have_led_to` |
+//! | 34 | a reassigned partition resumes at its committed offset | `services::a_copier_that_has_lost_its_partitions_goes_on_at_once`, `faults::a_partition_that_comes_back_to_its_copy_goes_on_from_the_last_commit` |
+//! | 35 | a timer fires once; one that is set again catches up in order | `timers::timers_ring_once_in_order_before_a_record_that_is_as_late`, `timers::a_timer_that_is_set_again_catches_up_among_the_others` |
+//! | 36 | closed windows are deleted from the changelog | `windows_that_are_over_are_gone_from_the_changelog` |
+//! | 37 | an instance with a slow record stays in the group | `services::a_handler_that_hangs_is_named_until_it_comes_back` |
+//! | 38 | a duplicate is detected after a restart too | `dedupe::a_record_that_failed_has_not_come` |
+//! | 39 | a dead letter is committed with the offset of its record | `simulation::a_record_that_is_given_up_is_among_the_dead_letters_once` |
 //! | 40 | the topics of a flow keep the times of records, whatever the cluster does by default | the rule `flow::append-time`, `provision::plan::risks::what_is_stricter_than_what_holds_is_a_risk` |
-//! | 41 | nothing is committed of which something was not written | `faults::nothing_is_committed_of_which_a_record_was_lost`, `services::a_record_above_the_limit_is_given_up_in_a_transaction` |
-//! | 42 | positions are committed again while nothing comes, and never move back by that | `faults::a_position_that_is_committed_again_does_not_move_back`, `services::an_instance_takes_back_nothing_in_partitions_that_it_has_given_up` |
+//! | 41 | a transaction with a lost record is never committed | `faults::nothing_is_committed_of_which_a_record_was_lost`, `services::a_record_above_the_limit_is_given_up_in_a_transaction` |
+//! | 42 | idle offsets are recommitted, which never moves them back | `faults::a_position_that_is_committed_again_does_not_move_back`, `services::an_instance_takes_back_nothing_in_partitions_that_it_has_given_up` |
 //!
 //! Bad input, beside what `lint` and `plan` find:
 //!
@@ -60,7 +60,7 @@ use crate::streams::operator::aggregate::Count;
 
 type Counts = Windows<Utf8, Count>;
 
-/// Where the windows begin that take a record of this time.
+/// The starts of the windows that accept a record with this event time.
 fn taken(windows: &mut Counts, time: i64) -> Vec<i64> {
     let taken: Vec<Window> = windows.of(time).collect();
     for window in &taken {
@@ -70,7 +70,7 @@ fn taken(windows: &mut Counts, time: i64) -> Vec<i64> {
     taken.into_iter().map(|window| window.start.0).collect()
 }
 
-/// Puts what a store has told its changelog into a new one.
+/// Restores a new store from the changelog of another.
 fn restart(store: &mut dyn Store, new: &mut dyn Store) {
     store.changes(&mut |key, value, time| new.restore(key, value, time).expect("it is of the same form"));
 }
@@ -164,7 +164,7 @@ fn time_comes_back_that_records_have_left_nothing_of() {
         back.keep();
     }
 
-    // and a value that was held back and told at once.
+    // and a suppressed value that was emitted at once.
     let hold = SuppressConfig { wait: 10, most: 100 };
     let (mut held, mut back) = (SuppressBuffer::<Utf8, i64>::new(1, hold), SuppressBuffer::<Utf8, i64>::new(1, hold));
     held.put("a", 0, Some(1));
@@ -193,7 +193,7 @@ fn a_hundred_thousand_windows_are_open_at_once_and_come_back() {
     assert_eq!(taken(&mut windows, 200_000).len(), 100_000);
     let mut back = Counts::new(1, pace);
     restart(&mut windows, &mut back);
-    // A third of them is over by then.
+    // A third of them have closed by then.
     assert_eq!(taken(&mut back, 233_333).len(), 100_000);
     let mut counts: Vec<i64> = Vec::new();
     back.values(b"a", &mut |_, kept, _| counts.extend(kept.map(Count::value::<i64>)));

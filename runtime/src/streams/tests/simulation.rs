@@ -1,15 +1,15 @@
-//! Exactly once, whatever fails: seeded runs of the real handlers, state and transactions against a model of the cluster.
+//! Exactly-once under faults: seeded runs of the real handlers, state and transactions against a simulated cluster.
 //!
-//! Instances are killed, expelled from their group and fenced, partitions move in the middle of a commit, requests, answers and
-//! records get lost, files of state are damaged, and changelogs compacted. Then everything calms down, and what is committed has to
-//! be what a sequential reading gives. Only one thread runs at a time, and all decisions come from the seed, so a run that fails
-//! fails again.
+//! Instances are killed, evicted from their group and fenced. Partitions move in the middle of a commit. Requests,
+//! responses and records are lost, snapshots are damaged, and changelogs are compacted. Then the faults stop, and the
+//! committed output must equal that of a sequential run. Only one thread runs at a time, and all decisions derive from
+//! the seed, so failures are reproducible.
 //!
-//! * `world`, `broker`, `turns`: the model of a cluster, and who is next.
-//! * `client`, `logs`, `instance`: a process of the service, and how it speaks with the model.
-//! * `files`: the folder that processes leave state in.
-//! * `faults`: runs in which only one or two things go wrong, for each rule that is about these.
-//! * `drawn`: flows that come from the seed as well; `plain` says what they are to come to.
+//! * `world`, `broker`, `turns`: the simulated cluster, and the scheduler.
+//! * `client`, `logs`, `instance`: a process of the service, and its connections to that cluster.
+//! * `files`: the state directory.
+//! * `faults`: runs with only one or two kinds of fault, for the rules that concern them.
+//! * `drawn`: flows that are generated from the seed too; `plain` is their reference implementation.
 //! * `pipelines`: drawn flows with repartitions and watermarks; `batch` computes their results from the complete input.
 
 mod batch;
@@ -53,17 +53,17 @@ const INSTANCES: usize = 3;
 const RECORDS: usize = 60;
 /// How many runs there are of each service.
 const SEEDS: u64 = 12;
-/// How many steps are taken while things fail, and afterwards at most.
+/// How many steps are taken with faults, and at most afterwards.
 const STORM: usize = 3000;
 const CALM: usize = 20_000;
 
-/// Everything of one run.
+/// One simulation run.
 struct Simulation {
     world: Arc<World>,
     runtime: Runtime,
     files: Files,
     service: fn() -> Processor,
-    /// The partitions that are divided among the instances, and who has them.
+    /// The partitions, and the instance that owns each.
     places: BTreeMap<Place, Option<usize>>,
     instances: Vec<Instance>,
     /// How many processes there have been.
@@ -74,7 +74,7 @@ struct Simulation {
     input: Vec<(&'static str, OwnedRecord)>,
     /// The task that gets no records for now.
     stalled: Option<Place>,
-    /// How many steps are taken while things fail.
+    /// How many steps are taken with faults.
     storm: usize,
 }
 
@@ -111,7 +111,7 @@ impl Simulation {
         Instance::begin((&self.world, &self.files.snapshots), (self.service)(), read, (slot, self.processes))
     }
 
-    /// Makes all instances members of the next generation, which each of them learns later, and gives away what nobody has.
+    /// Starts the next group generation, which each instance learns of later, and assigns the unowned partitions.
     fn regroup(&mut self) {
         let members = self.instances.iter().filter(|instance| !instance.is_expelled);
         self.world.broker().regroup(members.map(|instance| instance.membership.member.clone()));
@@ -124,12 +124,12 @@ impl Simulation {
         }
     }
 
-    /// Nobody has the partitions of an instance any more.
+    /// Unassigns the partitions of an instance.
     fn disown(&mut self, slot: usize) {
         self.places.values_mut().filter(|owner| **owner == Some(slot)).for_each(|owner| *owner = None);
     }
 
-    /// Lets all tasks go on, and waits for the files that they leave.
+    /// Runs all tasks, and waits for their snapshots.
     fn work(&self) {
         self.runtime.block_on(async {
             yield_now().await;
@@ -139,7 +139,7 @@ impl Simulation {
 
     fn kill(&mut self, slot: usize) {
         self.instances[slot].kill();
-        // Its tasks go with it.
+        // Its tasks end with it.
         self.work();
         self.disown(slot);
         let next = self.process(slot);
@@ -147,7 +147,7 @@ impl Simulation {
         self.regroup();
     }
 
-    /// An instance hears from its group. One that was expelled joins again once it has given up everything.
+    /// An instance learns the state of its group. An evicted one rejoins once it has released all partitions.
     fn catch_up(&mut self, slot: usize) {
         let instance = &mut self.instances[slot];
         instance.membership.catch_up();
@@ -200,12 +200,12 @@ impl Simulation {
         self.fail(slot);
     }
 
-    /// Lets something go wrong now and then.
+    /// Injects a fault now and then.
     fn fail(&mut self, slot: usize) {
         if self.world.fails(Fault::Kill, 300) {
             self.kill(slot);
         } else if self.world.fails(Fault::Expulsion, 200) {
-            // Others have its partitions before it knows.
+            // Its partitions are reassigned before it notices.
             self.instances[slot].is_expelled = true;
             self.disown(slot);
             self.regroup();
@@ -231,7 +231,7 @@ impl Simulation {
         self.stalled = self.places.keys().nth(self.world.below(self.places.len())).copied();
     }
 
-    /// Whether all that was written is handled, and that is committed.
+    /// Whether all input is processed and committed.
     fn is_done(&self) -> bool {
         let broker = self.world.broker();
         self.input.is_empty()
@@ -262,7 +262,7 @@ impl Simulation {
         self.instances.drain(..).for_each(Instance::bury);
     }
 
-    /// What is committed in a topic, partition by partition.
+    /// Runs the simulation. Returns the committed records of each topic, partition by partition.
     fn run(mut self, topics: &[&'static str]) -> BTreeMap<&'static str, Vec<OwnedRecord>> {
         (0..self.storm).for_each(|_| self.step());
         self.world.is_calm.store(true, Ordering::Relaxed);
@@ -315,7 +315,7 @@ fn with_seeds(count: u64, check: impl Fn(u64) + RefUnwindSafe) {
     }
 }
 
-/// What the second part of a flow keeps.
+/// The state of the second sub-topology.
 struct Sizes(Table<Utf8, i64>);
 
 impl State for Sizes {
@@ -337,7 +337,7 @@ impl Total for Revenue {
     }
 }
 
-/// Sends what the shop of a sale has sold by now on to the partition of its size. What is on the way together is one record.
+/// Repartitions the running total of a shop by its size. The records of one commit are pre-aggregated.
 fn regroup(key: &str, value: &i64, kept: &mut Kept, output: &mut Output) -> Result<(), HandlerError> {
     let (revenue, _) = kept.totals.update(key, output.time(), |revenue| revenue.total.add(*value));
     let mut subtotal = Revenue::default();
@@ -382,14 +382,14 @@ fn a_seed_gives_the_same_run_again() {
     assert_eq!(first, second);
 }
 
-/// When it was sold, by whom, and for how much.
+/// The time, the shop and the amount of a sale.
 fn read(record: &OwnedRecord) -> (i64, String, i64) {
     let shop = String::from_utf8(record.key.clone().unwrap_or_default()).expect("it is text");
     let value = record.value.as_deref().and_then(|bytes| bytes.try_into().ok()).expect("it is a number");
     (record.timestamp.unwrap_or_default(), shop, i64::from_be_bytes(value))
 }
 
-/// The last total of each key. Each one before it has to be less.
+/// The last total of each key. Asserts that the totals increase.
 fn totals(written: &mut Written, topic: &Topic<Utf8, Long>) -> BTreeMap<String, i64> {
     let mut totals = BTreeMap::new();
     for record in written.take(topic) {
@@ -418,7 +418,7 @@ fn a_record_from_next_year_ends_no_window() {
 
 const GIVEN_UP: &str = "given-up";
 
-/// Adds up, and has counted what it refuses already.
+/// Sums sales, and fails for some after it has already counted them.
 fn picky(key: &str, value: &i64, kept: &mut Kept, output: &mut Output) -> Result<(), HandlerError> {
     let (revenue, _) = kept.totals.update(key, output.time(), |revenue| revenue.total.add(*value));
     output.send(&TOTALS, key, &revenue.total.value())?;
@@ -458,7 +458,7 @@ fn a_record_that_is_given_up_is_among_the_dead_letters_once() {
 
 #[test]
 fn state_of_another_flow_stops_the_service_and_stays() {
-    /// Counts, where there were sums.
+    /// Stores counts where the earlier flow stored sums.
     struct Other(Table<Utf8, i64>);
 
     impl State for Other {

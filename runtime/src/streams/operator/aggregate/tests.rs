@@ -1,4 +1,4 @@
-//! Claims about what many records come to.
+//! Tests of the aggregate functions.
 
 use topology_codec::Decimal;
 
@@ -163,7 +163,7 @@ fn a_fold_goes_on_from_what_it_has_made() {
 #[test]
 fn a_fold_forgets_and_merges_as_it_is_told() {
     let mut fold = Fold::<String>::default();
-    // What came before it was there leaves nothing behind.
+    // Retracting a value that was never added has no effect.
     fold.remove(|before| before + "x");
     assert!(fold.is_empty());
     let of = |letter: &str| {

@@ -1,10 +1,10 @@
-//! Claims about values on disk, beside a map in memory.
+//! Tests of the on-disk store against an in-memory map.
 
 use std::collections::BTreeMap;
 
 use super::*;
 
-/// Numbers that look random and are the same each time.
+/// A deterministic pseudo-random number generator.
 struct Dice(u64);
 
 impl Dice {
@@ -37,7 +37,7 @@ fn has_what_a_map_has() {
                     let found = disk.get(&key).map(|record| (record.value.to_vec(), record.time));
                     assert_eq!(found.as_ref(), map.get(&key), "seed {seed}, {time}");
                 }
-                // Some are longer than what is read at first, and one than a file.
+                // Some values are longer than the first read, and one is longer than a file.
                 _ => {
                     let value =
                         vec![b'v'; usize::try_from(dice.below(600)).unwrap() * (1 + 9 * usize::from(time == 77))];
@@ -71,7 +71,7 @@ fn a_copy_that_only_follows_does_not_grow() {
 fn tells_of_a_full_disk_and_keeps_what_it_has() {
     let mut disk = disk("full");
     disk.put(StateEntry { key: b"a", value: b"1", time: 1 });
-    // The device takes nothing.
+    // Every write to this device fails.
     let full = File::options().read(true).write(true).open("/dev/full").expect("Linux has it");
     disk.files.get_mut(&0).expect("it is the first one").file = full;
     for time in 0..100 {

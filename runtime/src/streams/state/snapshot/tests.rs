@@ -1,4 +1,4 @@
-//! Claims about files of state: what comes back from them, and which are passed over.
+//! Tests of snapshots: what is restored from them, and which are ignored.
 
 use std::collections::BTreeMap;
 
@@ -29,7 +29,7 @@ fn mark(next: i64) -> ChangelogPosition {
     ChangelogPosition { topic: TOPIC, next }
 }
 
-/// Everything that a store would tell its changelog.
+/// The full content of a store, as changelog records.
 fn all(store: &mut dyn Store) -> BTreeMap<Vec<u8>, (Option<Vec<u8>>, i64)> {
     let mut all = BTreeMap::new();
     store.all(&mut |key, value, time| {
@@ -38,7 +38,7 @@ fn all(store: &mut dyn Store) -> BTreeMap<Vec<u8>, (Option<Vec<u8>>, i64)> {
     all
 }
 
-/// Puts what a file has. Says where the changelog goes on.
+/// Loads a snapshot. Returns the changelog offset at which the restore continues.
 fn read(path: &Path, store: &mut dyn Store) -> io::Result<i64> {
     let mut snapshot = Snapshot::open(path, TOPIC)?;
     while let Some(entry) = snapshot.next()? {
@@ -48,7 +48,7 @@ fn read(path: &Path, store: &mut dyn Store) -> io::Result<i64> {
     Ok(snapshot.next)
 }
 
-/// Claims that a store comes back that has seen all `TIMES`.
+/// Asserts that a store that has seen all `TIMES` is restored unchanged.
 fn comes_back<S: Store>(name: &str, new: impl Fn() -> S, see: impl Fn(&mut S, i64, &'static str)) {
     let (path, mut store, mut again) = (path(name), new(), new());
     for (time, key) in TIMES {
@@ -167,7 +167,7 @@ fn a_file_that_is_damaged_says_so() {
     table.keep();
     write(&path, mark(7), &mut table).expect("the file can be written");
     let whole = fs::read(&path).expect("it is there");
-    // Behind the head, so that the sum has to tell it.
+    // After the header, so that only the checksum can detect it.
     for place in 52..whole.len() {
         let mut bytes = whole.clone();
         bytes[place] ^= 1;
@@ -189,9 +189,9 @@ fn a_file_of_another_topic_or_version_is_of_no_use() {
     write(&path, mark(7), &mut table).expect("the file can be written");
     let refusal = |topic| Snapshot::open(&path, topic).err().map(|error| error.to_string());
     assert_eq!(refusal(TOPIC), None);
-    assert_eq!(refusal((3, 5)).as_deref(), Some("its topic was deleted since, or is on another cluster"));
+    assert_eq!(refusal((3, 5)).as_deref(), Some("its changelog topic was recreated, or is on another cluster"));
     fs::write(&path, b"topology\0\0\0\x02 and something else, as long as a head, or longer")
         .expect("it can be written");
-    assert_eq!(refusal(TOPIC).as_deref(), Some("another version has written it"));
+    assert_eq!(refusal(TOPIC).as_deref(), Some("it was written in another format version"));
     fs::remove_file(path).expect("it is there");
 }

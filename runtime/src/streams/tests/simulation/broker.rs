@@ -1,4 +1,5 @@
-//! A cluster as far as exactly-once depends on it: logs with transactions, their coordinator, and a group with its positions.
+//! The parts of a cluster that exactly-once depends on: transactional logs, their coordinator, and a group with its
+//! offsets.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,17 +14,17 @@ pub(super) struct Broker {
     fates: Vec<Fate>,
     /// By their transactional ids.
     producers: BTreeMap<String, Producer>,
-    /// The generation of the group, and who is in it.
+    /// The generation of the group.
     generation: i32,
     members: BTreeSet<String>,
     positions: BTreeMap<Place, Position>,
-    /// Those that belong to open transactions, by the numbers of these.
+    /// The offsets in open transactions, each with the number of its transaction.
     pending: Vec<(usize, Place, Position)>,
-    /// How many there have been.
+    /// How many offsets have been sent.
     told: usize,
 }
 
-/// The later one counts, in whatever order transactions come to an end.
+/// A committed offset. The later one wins, in whatever order transactions end.
 #[derive(Clone, Copy, Debug)]
 struct Position {
     told: usize,
@@ -32,7 +33,7 @@ struct Position {
 
 #[derive(Debug)]
 struct Entry {
-    /// None where a transaction ends.
+    /// `None` for a transaction marker.
     record: Option<OwnedRecord>,
     /// The number of its transaction, if it has one.
     transaction: Option<usize>,
@@ -41,7 +42,7 @@ struct Entry {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Fate {
     Open,
-    /// Its client has been told that it is committed, and the partitions have not.
+    /// The commit is acknowledged to the client, but the markers are not written yet.
     Ending,
     Committed,
     Aborted,
@@ -55,22 +56,22 @@ struct Producer {
     last: Option<usize>,
 }
 
-/// A later client has the place of this one, or its transaction was ended because it took too long.
+/// The producer was replaced by a later one, or its transaction timed out.
 #[derive(Debug)]
 pub(super) struct Fenced;
 
-/// The positions are of somebody who is not in the group as it is now.
+/// The offsets are from a member that is not in the current generation.
 #[derive(Debug)]
 pub(super) struct NoMember;
 
 impl Broker {
-    /// Ends what the last client with this transactional id has left open, and begins with the next epoch.
+    /// Ends the open transaction of this transactional id, and starts the next epoch.
     pub(super) fn init(&mut self, id: &str) -> u32 {
         self.expire(id);
         self.producers.entry(id.to_owned()).or_default().epoch
     }
 
-    /// What follows when a transaction is open for too long.
+    /// Times out the open transaction of a producer.
     pub(super) fn expire(&mut self, id: &str) {
         let producer = self.producers.entry(id.to_owned()).or_default();
         producer.epoch += 1;
@@ -79,7 +80,7 @@ impl Broker {
         }
     }
 
-    /// The transaction of a client; a new one if none is open. Its last one is over by then.
+    /// The open transaction of a client, or a new one. Its previous one is complete by then.
     fn transaction(&mut self, id: &str, epoch: u32) -> Result<usize, Fenced> {
         let producer = self.producers.get_mut(id).filter(|producer| producer.epoch == epoch).ok_or(Fenced)?;
         if let Some(open) = producer.open {
@@ -92,7 +93,7 @@ impl Broker {
         Ok(new)
     }
 
-    /// Lets the partitions know that a transaction is committed, if there is one of which they do not.
+    /// Writes the markers of one committed transaction that has none yet, if there is one.
     pub(super) fn spread(&mut self, chosen: usize) {
         let ending: Vec<usize> = (0..self.fates.len()).filter(|number| self.fates[*number] == Fate::Ending).collect();
         if let Some(number) = ending.get(chosen % ending.len().max(1)) {
@@ -100,14 +101,14 @@ impl Broker {
         }
     }
 
-    /// Ends all transactions: nobody goes on with them any more.
+    /// Ends all transactions, because no producer will continue them.
     pub(super) fn end_all(&mut self) {
         for number in 0..self.fates.len() {
             self.end(number, if self.fates[number] == Fate::Ending { Fate::Committed } else { Fate::Aborted });
         }
     }
 
-    /// Says the offset behind the record.
+    /// Appends a record. Returns the offset after it.
     pub(super) fn write(
         &mut self,
         id: &str,
@@ -126,7 +127,7 @@ impl Broker {
         log.push(Entry { record: Some(OwnedRecord { offset, ..record }), transaction });
     }
 
-    /// Adds positions to a transaction. The outer error is the producer's, the inner one the group's.
+    /// Adds offsets to a transaction. The outer error is the producer's, the inner one the group's.
     pub(super) fn add_positions(
         &mut self,
         (id, epoch): (&str, u32),
@@ -173,7 +174,7 @@ impl Broker {
         }
     }
 
-    /// Removes what is outdated of some partition of a changelog.
+    /// Compacts one partition of a changelog.
     pub(super) fn compact(&mut self, chosen: usize) {
         let changelogs = self.logs.keys().filter(|(topic, _)| topic.ends_with("-changelog"));
         let changelogs: Vec<Place> = changelogs.copied().collect();
@@ -194,23 +195,23 @@ impl Broker {
         self.members = members.into_iter().collect();
     }
 
-    /// The generation, for whoever is in it.
+    /// The current generation, if `member` is in it.
     pub(super) fn generation(&self, member: &str) -> Option<i32> {
         self.members.contains(member).then_some(self.generation)
     }
 
-    /// The position of the group; the outer one is none while a transaction may still move it.
+    /// The committed offset. The outer option is `None` while a transaction may still change it.
     pub(super) fn position(&self, place: Place) -> Option<Option<i64>> {
         let is_pending = self.pending.iter().any(|(_, of, _)| *of == place);
         (!is_pending).then(|| self.positions.get(&place).map(|position| position.end))
     }
 
-    /// Behind the last entry of a partition.
+    /// The log end offset of a partition.
     pub(super) fn end_of(&self, place: Place) -> i64 {
         i64::try_from(self.logs.get(&place).map_or(0, Vec::len)).unwrap_or(i64::MAX)
     }
 
-    /// Up to where no transaction is open.
+    /// The last stable offset of a partition.
     pub(super) fn stable_end_of(&self, place: Place) -> i64 {
         let is_open = |entry: &Entry| {
             entry.transaction.is_some_and(|number| matches!(self.fates[number], Fate::Open | Fate::Ending))
@@ -219,7 +220,7 @@ impl Broker {
         open.map_or_else(|| self.end_of(place), |open| i64::try_from(open).unwrap_or(i64::MAX))
     }
 
-    /// What is committed between two offsets.
+    /// The committed records between two offsets.
     pub(super) fn committed(&self, place: Place, from: i64, to: i64) -> Vec<OwnedRecord> {
         let (to, log) = (to.min(self.stable_end_of(place)), self.logs.get(&place).into_iter().flatten());
         let is_committed =

@@ -1,4 +1,4 @@
-//! A client of the model that writes transactions, and loses requests and answers as a real one does.
+//! A transactional producer for the simulated cluster, which loses requests and responses as a real one does.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
@@ -22,7 +22,7 @@ pub(super) struct Client {
     pub(super) id: String,
     pub(super) epoch: AtomicU32,
     pub(super) is_fenced: AtomicBool,
-    /// Whether a transaction was ended, and the answer lost.
+    /// Whether a transaction was ended, but the response was lost.
     pub(super) is_ended: AtomicBool,
 }
 
@@ -35,9 +35,9 @@ pub(super) struct Process {
     /// The topics that it writes, by their numbers, and those that it reads.
     pub(super) topics: Vec<&'static str>,
     pub(super) is_killed: AtomicBool,
-    /// The topics of records that were written and then given up.
+    /// The topics of records that were accepted and then failed.
     pub(super) lost: Mutex<Vec<&'static str>>,
-    /// The offsets behind the last records that were written.
+    /// The offsets after the last records that were written.
     pub(super) ends: Mutex<BTreeMap<Place, i64>>,
 }
 
@@ -57,12 +57,12 @@ impl Client {
         }
     }
 
-    /// Who it is to the coordinator.
+    /// Its transactional id and epoch.
     fn own(&self) -> (&str, u32) {
         (&self.id, self.epoch.load(Ordering::Relaxed))
     }
 
-    /// Lets others do something before a request is sent, which may get lost.
+    /// Yields to other threads before a request, which may be lost.
     fn request(&self) -> Result<(), TransactionError> {
         self.process.world.turns.pass(self.process.thread);
         if self.process.is_killed.load(Ordering::Relaxed) || self.is_fenced() {
@@ -80,7 +80,7 @@ impl Client {
         failure("fenced", true, false)
     }
 
-    /// Ends the transaction, and may not learn that it has.
+    /// Ends the transaction. The response may be lost.
     fn end(&self, is_commit: bool) -> Result<(), TransactionError> {
         self.request()?;
         if self.is_ended.swap(false, Ordering::Relaxed) {
@@ -138,7 +138,7 @@ impl Transactor for Client {
             headers: record.headers.iter().map(|(name, value)| (name.to_vec(), value.map(<[u8]>::to_vec))).collect(),
         };
         let (id, epoch) = self.own();
-        // The client takes the record all the same, and tells of it when the transaction ends.
+        // The client still accepts the record, and reports the failure when the transaction ends.
         let place = (topic, record.partition);
         match world.broker().write(id, epoch, topic, record) {
             Ok(end) => drop(lock(ends).insert(place, end)),

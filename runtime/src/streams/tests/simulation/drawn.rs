@@ -1,7 +1,8 @@
-//! Flows that a seed draws: any stages that keep something, one behind the other and beside each other.
+//! Randomly generated flows: stateful stages of any kind, in sequence and in parallel.
 //!
-//! Each stage is there twice, once made of the engine's stores as generated code makes it, and once in [`plain`](super::plain)
-//! words. What each passes on is written, so a difference shows in the stage where it begins.
+//! Each stage exists twice: built from the engine's stores as generated code builds it, and in the
+//! [`plain`](super::plain) reference implementation. The output of every stage is written, so a difference shows in the
+//! stage where it starts.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -16,7 +17,7 @@ const CHANGELOGS: [&str; MOST] =
     ["first-changelog", "second-changelog", "third-changelog", "fourth-changelog", "last-changelog"];
 /// How many stages a flow has at most.
 const MOST: usize = 5;
-/// What all lengths of time are multiples of: below it, the times of records are their numbers, so no two are the same.
+/// All durations are multiples of this. The remainder of a record's time is its number, so no two times are equal.
 const UNIT: i64 = 64;
 /// How late a record can be.
 const LATEST: i64 = 60 * UNIT;
@@ -24,7 +25,7 @@ const LATEST: i64 = 60 * UNIT;
 const FLOWS: u64 = 25;
 const COMPARED: u64 = 100;
 
-/// What passes from stage to stage.
+/// A record between stages.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Event {
     pub(super) time: i64,
@@ -35,11 +36,11 @@ pub(super) struct Event {
 /// What a stage does. Lengths are in milliseconds.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Kind {
-    /// Leaves out values that can be divided by this.
+    /// Drops the multiples of this number.
     Filter(i64),
-    /// Makes two of each.
+    /// Emits two records for each.
     Spread,
-    /// Fails for values that can be divided by this.
+    /// Fails for the multiples of this number.
     Refuse(i64),
     Sum(Medium),
     Dedupe(i64),
@@ -49,11 +50,11 @@ pub(super) enum Kind {
     Sliding(SlidingWindows, Emit),
     /// Joins even values with odd ones.
     Pairs(JoinWindow, Join),
-    /// Takes every third value for a row, and joins the others with it.
+    /// Treats every third value as a row, and joins the others with it.
     Lookup(Medium),
-    /// The same with the row of a record's own time.
+    /// As `Lookup`, with a versioned table.
     History(i64),
-    /// Adds values up, and tells the sum after this time, once more if it is odd.
+    /// Sums values, and emits the sum after this time, and once more if it is odd.
     Remind(i64),
 }
 
@@ -74,19 +75,19 @@ pub(super) enum Medium {
 #[derive(Clone, Debug, Default)]
 struct Flow(Vec<(Vec<usize>, Kind)>);
 
-/// A stage that is at work.
+/// A running stage.
 pub(super) trait Stage {
-    /// What it passes on because of an event.
+    /// Processes an event, and returns its output.
     fn pass(&mut self, event: &Event) -> Result<Vec<Event>, HandlerError>;
 
-    /// The record in work has succeeded.
+    /// Commits the changes of the record in flight.
     fn keep(&mut self);
 
-    /// Takes back what the record in work has changed.
+    /// Rolls back the changes of the record in flight.
     fn undo(&mut self);
 }
 
-/// What a value and something else come to. No other two come to the same.
+/// Combines two values without collisions.
 pub(super) fn mixed(value: i64, other: i64) -> i64 {
     value.wrapping_mul(1_000_003).wrapping_add(other)
 }
@@ -109,14 +110,14 @@ impl Flow {
         flow
     }
 
-    /// Whether a stage passes nothing on that is later than what the source has.
+    /// Whether a stage emits nothing later than the time of the source.
     fn is_prompt(&self, number: usize) -> bool {
         let Some((from, kind)) = number.checked_sub(1).map(|stage| &self.0[stage]) else { return true };
         matches!(kind, Kind::Filter(_) | Kind::Spread | Kind::Sum(_) | Kind::Dedupe(_) | Kind::Lookup(_))
             && from.iter().all(|from| self.is_prompt(*from))
     }
 
-    /// Passes an event on to all that read a stage. Shows what each of them makes of it.
+    /// Passes an event to all readers of a stage, and reports the output of each.
     fn pass(
         &self,
         stages: &mut [impl Stage],
@@ -125,7 +126,7 @@ impl Flow {
     ) -> Result<(), HandlerError> {
         for number in (1..=self.0.len()).filter(|number| self.0[number - 1].0.contains(&from)) {
             let mut passed = stages[number - 1].pass(event)?;
-            // Nobody says which of several keys comes first that are passed on at once.
+            // The order of keys that are emitted at once is unspecified.
             passed.sort();
             for event in passed {
                 see(number, &event)?;
@@ -136,7 +137,7 @@ impl Flow {
     }
 }
 
-/// What a stage reads: one that is there, or two.
+/// The inputs of a stage: one or two existing stages.
 fn from(dice: &World, number: usize) -> Vec<usize> {
     let mut from = vec![dice.below(number + 1)];
     if dice.below(5) == 0 {
@@ -145,7 +146,7 @@ fn from(dice: &World, number: usize) -> Vec<usize> {
     from
 }
 
-/// Some time, at most this long.
+/// A random duration, at most this long.
 fn units(dice: &World, most: usize) -> i64 {
     i64::try_from(dice.below(most + 1)).unwrap_or_default() * UNIT
 }
@@ -180,7 +181,7 @@ impl Kind {
     }
 }
 
-/// A stage that is made of what the engine has.
+/// A stage that is built from the engine's stores.
 enum Made {
     Free(Kind),
     Sum(Table<Utf8, i64>),
@@ -229,7 +230,7 @@ impl Made {
     }
 }
 
-/// What stages that keep nothing make of an event.
+/// The output of a stateless stage for an event.
 pub(super) fn free(kind: Kind, event: &Event) -> Result<Vec<Event>, HandlerError> {
     let can_be_divided = |by| event.value.rem_euclid(by) == 0;
     match kind {
@@ -240,7 +241,7 @@ pub(super) fn free(kind: Kind, event: &Event) -> Result<Vec<Event>, HandlerError
     }
 }
 
-/// One call of the function that reminds: what is kept for the key changes, and something can be told.
+/// One call of the reminder function: it updates the state of the key, and may emit.
 fn remind(timers: &mut Timers<Utf8, i64>, (key, time): (&str, i64), value: Option<i64>, wait: i64) -> Vec<Event> {
     let mut turn = timers.turn::<i64>(key, time);
     let sum = turn.value.unwrap_or_default().wrapping_add(value.unwrap_or_default());
@@ -333,7 +334,7 @@ impl Stage for Made {
     }
 }
 
-/// Puts what is final in the place of what has changed, if that is wanted.
+/// Replaces updates with final results, if the stage emits those.
 fn settle(emit: Emit, passed: &mut Vec<Event>, next_final: impl FnMut() -> Option<Final<String, i64>>) {
     if emit == Emit::Final {
         passed.clear();
@@ -345,7 +346,7 @@ fn settle(emit: Emit, passed: &mut Vec<Event>, next_final: impl FnMut() -> Optio
 }
 
 thread_local! {
-    /// The flow that is simulated on this thread: a state is made without being told what it is for.
+    /// The flow that is simulated on this thread, because `State::new` takes no arguments.
     static DRAWN: RefCell<Arc<Flow>> = RefCell::default();
 }
 
@@ -395,10 +396,10 @@ fn input(dice: &World) -> Vec<OwnedRecord> {
     records
 }
 
-/// What each stage passes on, by stage and key.
+/// The output of each stage, by stage and key.
 type Passed = BTreeMap<String, Vec<(i64, i64)>>;
 
-/// What a flow comes to when each record is handled once, in order.
+/// The output of a flow when each record is processed once, in order.
 fn passed<S: Stage>(flow: &Flow, input: &[OwnedRecord], new: fn(Kind) -> S) -> Passed {
     let mut all = Passed::new();
     for partition in partitions() {
@@ -418,7 +419,7 @@ fn passed<S: Stage>(flow: &Flow, input: &[OwnedRecord], new: fn(Kind) -> S) -> P
     all
 }
 
-/// Claims that two have passed on the same. The first stage that differs says more than all.
+/// Asserts that two outputs are equal, and reports the first stage that differs.
 fn agree(flow: &Flow, found: &Passed, expected: &Passed) {
     let keys = expected.keys().chain(found.keys());
     let differing = keys.filter(|key| found.get(*key) != expected.get(*key)).min();
@@ -439,7 +440,7 @@ fn drawn() -> Processor {
     processor(SubTopology::<Stages>::new().input(SALES, event)).sink(PASSED)
 }
 
-/// Claims that the flow of a seed comes to the same in a world as in plain words.
+/// Asserts that the flow of a seed has the same output in the simulation as in the reference.
 fn check(seed: u64, world: World, service: fn() -> Processor) {
     let dice = World::new(seed);
     let (flow, input) = (Arc::new(Flow::draw(&dice)), input(&dice));
@@ -458,7 +459,7 @@ fn any_flow_comes_to_what_a_sequential_reading_gives() {
     with_seeds(FLOWS, |seed| check(seed, World::new(seed), drawn));
 }
 
-/// Changelogs are read into stores that have been at work.
+/// Changelogs are applied to stores that have been active.
 #[test]
 fn any_flow_goes_on_from_the_copy_that_an_instance_has_left() {
     let faults = &[Fault::Revocation, Fault::Compaction];

@@ -1,4 +1,4 @@
-//! Whatever goes wrong, totals and windows are those of a sequential reading: with all faults at once, and with few of them at a time.
+//! Totals and windows equal those of a sequential run, both with all faults at once and with a few at a time.
 
 use super::*;
 
@@ -29,7 +29,7 @@ fn check(world: Arc<World>, service: fn() -> Processor) {
     assert_eq!(minutes, expected.1);
 }
 
-/// Runs in which these things go wrong, each of them at least once, and no others.
+/// Runs with exactly these faults, each at least once.
 fn check_with(faults: &'static [Fault], service: fn() -> Processor) {
     with_seeds(FEW_SEEDS, |seed| {
         let world = Arc::new(World::new(seed).with_only(faults));

@@ -1,4 +1,4 @@
-//! The folder where instances leave state, and what becomes of it: files are cut short, damaged and mixed up, and disks are full.
+//! The state directory and its faults: snapshots are truncated, damaged and swapped, and disks are full.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -10,11 +10,11 @@ use std::time::Duration;
 use super::world::World;
 use crate::streams::state::snapshot::Snapshots;
 
-/// A folder that is gone with this.
+/// A temporary directory that is deleted on drop.
 pub(super) struct Files {
     folder: PathBuf,
     pub(super) snapshots: Arc<Snapshots>,
-    /// What files have had before.
+    /// Earlier contents of the files.
     old: BTreeMap<PathBuf, Vec<Vec<u8>>>,
 }
 
@@ -22,7 +22,7 @@ impl Files {
     pub(super) fn new() -> Self {
         static FOLDERS: AtomicUsize = AtomicUsize::new(0);
         let number = FOLDERS.fetch_add(1, Ordering::Relaxed);
-        // Files are written through to the disk, and most of a run would be spent on that.
+        // Snapshots are synced to disk, which would take most of a run.
         let memory = Path::new("/dev/shm");
         let parent = if memory.is_dir() { memory.to_owned() } else { std::env::temp_dir() };
         let folder = parent.join(format!("topology-simulation-{}-{number}", std::process::id()));
@@ -30,12 +30,12 @@ impl Files {
         Self { snapshots: Arc::new(Snapshots::of(folder.clone())), folder, old: BTreeMap::new() }
     }
 
-    /// Waits for what is being written.
+    /// Waits for pending writes.
     pub(super) async fn settle(&self) {
         self.snapshots.finish(Duration::from_secs(60)).await;
     }
 
-    /// The files of state in order, without those that were not finished and those of processes that run.
+    /// The snapshots in order, without unfinished ones and those of running processes.
     fn all(&self) -> Vec<PathBuf> {
         let entries = fs::read_dir(&self.folder).expect("it is there").filter_map(Result::ok);
         let is_state = |path: &PathBuf| path.is_file() && path.extension().is_none();
@@ -44,7 +44,7 @@ impl Files {
         all
     }
 
-    /// Lets something happen to one of them.
+    /// Injects a fault into one of them.
     pub(super) fn tear(&mut self, world: &World) {
         let all = self.all();
         let Some(path) = all.get(world.below(all.len())) else { return };
@@ -59,14 +59,14 @@ impl Files {
                 bytes[at] ^= 1 << world.below(8);
                 fs::write(path, bytes)
             }
-            // What was written last has not come to have its name.
+            // The last snapshot was written, but not renamed.
             2 if !new.is_dir() => fs::write(&new, &whole).and_then(|()| match earlier {
                 Some(earlier) => fs::write(path, earlier),
                 None => fs::remove_file(path),
             }),
             3 => fs::write(path, earlier.unwrap_or_default()),
             4 => fs::remove_file(path),
-            // Nothing can be written there until somebody makes room.
+            // Writes fail until space is freed.
             _ if new.is_dir() => fs::remove_dir(&new),
             _ => {
                 fs::remove_file(&new).ok();

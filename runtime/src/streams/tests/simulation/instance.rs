@@ -1,4 +1,4 @@
-//! One process of a service: its handlers, its state and its transactions are the real ones; the member of the group is a model.
+//! One process of a service: its handlers, state and transactions are real; its group membership is simulated.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
@@ -39,7 +39,7 @@ pub(super) struct Instance {
     pub(super) ending: Shutdown,
     pub(super) places: BTreeMap<Place, Partition>,
     pub(super) membership: Arc<Membership>,
-    /// Whether the group has taken it for dead.
+    /// Whether the group has evicted it.
     pub(super) is_expelled: bool,
     /// The end offsets that its tasks see, and how often they were fetched.
     ends: (Arc<Ends>, History, i64),
@@ -52,14 +52,15 @@ pub(super) struct Instance {
     committing: Option<JoinHandle<()>>,
 }
 
-/// Who the instance is in the group, as far as it knows.
+/// The group membership of the instance, as far as it knows.
 pub(super) struct Membership {
     pub(super) member: String,
     pub(super) generation: Mutex<Option<i32>>,
     world: Arc<World>,
 }
 
-/// A partition that the instance has, or believes to have. Its state comes back while it waits for its position, or afterwards.
+/// A partition that the instance owns, or believes it owns. Its state is restored while it waits for its offset, or
+/// afterwards.
 #[derive(Debug)]
 pub(super) struct Partition {
     inputs: Vec<Fetch>,
@@ -72,7 +73,7 @@ struct Fetch {
     topic: &'static str,
     partition_state: Arc<PartitionState>,
     records: MemoryPartition,
-    /// From where on it gets records, once nothing is open any more that could change that.
+    /// The offset at which it starts, once no open transaction can change that.
     next: Option<i64>,
 }
 
@@ -96,7 +97,7 @@ impl Membership {
 }
 
 impl Instance {
-    /// Begins process `number`, the place of which among all instances is `slot`. It reads these topics.
+    /// Starts process `number` as instance `slot`, reading these topics.
     pub(super) fn begin(
         (world, snapshots): (&Arc<World>, &Arc<Snapshots>),
         service: Processor,
@@ -107,7 +108,7 @@ impl Instance {
         let logs = Box::new(Logs(Arc::clone(world)));
         let ending = Shutdown::new();
         let mut changelogs = ClusterChangelogs::of(logs, Some(Arc::clone(snapshots)), Arc::new(Readiness::new()));
-        // The first one leaves files, which those that stand by do only when they end.
+        // The first instance writes snapshots; those with standby replicas do so only at shutdown.
         changelogs.stands_by = (service.streams.stands_by && slot > 0).then(|| ending.clone());
         let connect = |written: &[TopicSchemas]| {
             let process = Arc::new(Process {
@@ -172,7 +173,7 @@ impl Instance {
         &self.process.world
     }
 
-    /// Lets the thread that commits go on until it asks the cluster for something.
+    /// Runs the commit thread until its next request to the cluster.
     pub(super) fn commit(&self) {
         self.world().turns.run(self.process.thread);
         for topic in lock(&self.process.lost).drain(..) {
@@ -183,7 +184,7 @@ impl Instance {
         }
     }
 
-    /// The topics that are read together with one, the first of which stands for their task.
+    /// The topics that are co-partitioned with one. The first of them identifies their task.
     pub(super) fn together(&self, topic: &str) -> Vec<&'static str> {
         self.route(topic).together()
     }
@@ -216,7 +217,7 @@ impl Instance {
         self.places.insert(place, Partition { inputs, task: task.expect("the last input begins the task") });
     }
 
-    /// Goes one step on with an input of a partition: towards its first record, or to its next ones.
+    /// Advances one input of a partition by a step: towards its first record, or to its next ones.
     pub(super) fn step(&mut self, place: Place) {
         let Self { places, process, transactions, .. } = self;
         let (world, Some(Partition { inputs, .. })) = (&process.world, places.get_mut(&place)) else { return };
@@ -271,17 +272,17 @@ impl Instance {
             .for_each(|input| input.partition_state.halt());
     }
 
-    /// Gives up the partitions whose tasks have ended. Says which.
+    /// Releases the partitions whose tasks have ended, and returns them.
     pub(super) fn leave(&mut self) -> Vec<Place> {
         let ended = self.places.iter().filter(|(_, partition)| partition.task.is_finished());
         let left: Vec<Place> = ended.map(|(place, _)| *place).collect();
-        // As a member does: no task waits for a renewal, and it would take back what the next owner has committed.
+        // As in a real member: no task waits for an offset renewal, which would overwrite the next owner's commit.
         let removed = left.iter().filter_map(|place| self.places.remove(place));
         removed.flat_map(|partition| partition.inputs).for_each(|input| input.partition_state.lose());
         left
     }
 
-    /// Learns that all its partitions are others'. Tasks that have not ended when it is told again are dropped.
+    /// Learns that all its partitions are lost. Tasks that have not ended by the next call are dropped.
     pub(super) fn lose_all(&mut self) {
         for Partition { inputs, task } in self.places.values() {
             if inputs[0].partition_state.is_lost() {
@@ -294,7 +295,7 @@ impl Instance {
         }
     }
 
-    /// Ends the process in the middle of whatever it does.
+    /// Kills the process.
     pub(super) fn kill(&mut self) {
         self.process.is_killed.store(true, Ordering::Relaxed);
         self.ending.fail(crate::service::ServiceError::Fatal { reason: "killed".to_owned() });
@@ -306,9 +307,9 @@ impl Instance {
     pub(super) fn bury(mut self) {
         let (world, thread) = (Arc::clone(&self.process.world), self.process.thread);
         let committing = self.committing.take();
-        // It ends when nobody can send it anything, or with the next thing that it asks for.
+        // It ends when its channel closes, or at its next request.
         drop(self);
-        // The units of a stateless task keep their own channel open, so a transaction has to run out of time.
+        // The pending commits of a stateless task keep their own channel open, so a transaction has to time out.
         while world.turns.run(thread) {
             world.pass_time(15);
         }

@@ -1,4 +1,4 @@
-//! Changelogs as the model of the cluster has them.
+//! The changelogs of the simulated cluster.
 
 use std::future::ready;
 use std::sync::Arc;

@@ -112,7 +112,7 @@ impl Pipeline {
     }
 }
 
-/// What a `key_by` makes of an event.
+/// Applies a `key_by` to an event.
 fn rekeyed(event: &Event) -> Event {
     Event { key: format!("k{}", event.value.rem_euclid(7) % 5), ..event.clone() }
 }

@@ -1,29 +1,29 @@
-//! What stages do, in as few words as possible: they remember whatever they have seen, and look through all of it.
+//! The reference implementation of stages: each stores everything that it has seen, and scans all of it.
 
 use std::collections::BTreeMap;
 
 use super::drawn::{Emit, Event, Kind, Stage, free, mixed};
 use super::*;
 
-/// A stage that remembers everything.
+/// A stage that stores everything.
 pub(super) struct Plain {
     kind: Kind,
     /// The latest time that it has seen.
     now: i64,
-    /// What has come and is of use, by whatever the kind says.
+    /// The stored entries; their meaning depends on the kind of stage.
     seen: Vec<Seen>,
-    /// Both before the record in work.
+    /// Both fields before the record in flight.
     before: (i64, Vec<Seen>),
 }
 
-/// Something that was seen for a key, from one time to another.
+/// An entry of a key, with its time range.
 #[derive(Clone, Debug)]
 struct Seen {
     key: String,
     first: i64,
     last: i64,
     value: i64,
-    /// Whether it has met another, or is gone.
+    /// Whether it was matched or removed.
     is_done: bool,
 }
 
@@ -32,14 +32,14 @@ impl Plain {
         Self { kind, now: i64::MIN, seen: Vec::new(), before: (i64::MIN, Vec::new()) }
     }
 
-    /// Takes away what is chosen, the earliest first.
+    /// Removes the chosen entries, the earliest first.
     fn take(&mut self, is_chosen: impl Fn(&Seen) -> bool) -> Vec<Seen> {
         let mut taken: Vec<Seen> = self.seen.extract_if(.., |seen| is_chosen(seen)).collect();
         taken.sort_by_key(|seen| seen.first);
         taken
     }
 
-    /// The last thing that was seen of a key.
+    /// The last entry of a key.
     fn last(&self, key: &str) -> Option<&Seen> {
         self.seen.iter().rfind(|seen| seen.key == key)
     }
@@ -56,7 +56,7 @@ impl Seen {
     }
 }
 
-/// What is passed on where a window has changed, or where it is over.
+/// The output for windows that have changed or closed.
 fn emitted(emit: Emit, changed: Vec<Event>, over: Vec<Seen>) -> Vec<Event> {
     let is_final = emit == Emit::Final;
     let over = over.into_iter().map(|window| {
@@ -243,7 +243,7 @@ fn plain_pairs(plain: &mut Plain, event: &Event, within: JoinWindow, join: Join)
     passed
 }
 
-/// What was seen of a key has its sum, and its time is when it is to be told.
+/// The entry of a key holds its sum, and the time at which to emit it.
 fn plain_reminders(plain: &mut Plain, event: &Event, wait: i64) -> Vec<Event> {
     let mut passed = Vec::new();
     while let Some(next) = plain.seen.iter().filter(|seen| seen.first <= plain.now).map(|seen| seen.first).min() {

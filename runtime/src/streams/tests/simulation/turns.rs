@@ -1,11 +1,11 @@
-//! One thread runs at a time, and who is next is decided by the one that schedules: the same decisions give the same run.
+//! A deterministic scheduler: one thread runs at a time, so the same decisions give the same run.
 
 use std::collections::BTreeSet;
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::thread::ThreadId;
 
-/// Hands the turn between the thread that has made this, which schedules, and others.
+/// Passes control between the scheduler, which is the thread that created this, and the other threads.
 #[derive(Debug)]
 pub(super) struct Turns {
     scheduler: ThreadId,
@@ -15,7 +15,7 @@ pub(super) struct Turns {
 
 #[derive(Debug, Default)]
 struct State {
-    /// Whose turn it is; the scheduler's, if nobody's.
+    /// The running thread; `None` for the scheduler.
     running: Option<usize>,
     ended: BTreeSet<usize>,
 }
@@ -37,7 +37,7 @@ impl Turns {
         }
     }
 
-    /// Gives the turn back, and waits for the next one. Nothing for the thread that schedules.
+    /// Yields to the scheduler, and waits for the next turn. Does nothing on the scheduler's thread.
     pub(super) fn pass(&self, thread: usize) {
         if thread::current().id() != self.scheduler {
             self.state().running = None;
@@ -46,7 +46,7 @@ impl Turns {
         }
     }
 
-    /// A thread has no further use of turns.
+    /// Marks a thread as ended.
     pub(super) fn end(&self, thread: usize) {
         let mut state = self.state();
         state.running = None;
@@ -54,7 +54,7 @@ impl Turns {
         self.changed.notify_all();
     }
 
-    /// Lets a thread run until it gives its turn back. Says whether it has not ended.
+    /// Runs a thread until it yields. Returns whether it is still alive.
     pub(super) fn run(&self, thread: usize) -> bool {
         let mut state = self.state();
         if !state.ended.contains(&thread) {

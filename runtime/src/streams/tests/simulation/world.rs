@@ -1,4 +1,4 @@
-//! What everybody in a simulation shares: the cluster, time, whose turn it is, and chance, which all faults come from.
+//! The shared parts of a simulation: the cluster, the clock, the scheduler, and the random source of all faults.
 
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -8,28 +8,28 @@ use std::time::{Duration, Instant};
 use super::broker::Broker;
 use super::turns::Turns;
 
-/// Something that goes wrong.
+/// An injected fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Fault {
-    /// A process ends in the middle of whatever it does.
+    /// A process is killed.
     Kill,
-    /// The group takes an instance for dead, which learns that later.
+    /// The group evicts an instance, which learns of that later.
     Expulsion,
-    /// An instance is asked for one of its partitions.
+    /// One partition of an instance is revoked.
     Revocation,
-    /// A transaction is open for too long.
+    /// A transaction times out.
     Expiry,
-    /// A request, or its answer, does not arrive.
+    /// A request or its response is lost.
     Silence,
-    /// The client has no room for a record at the moment.
+    /// The queue of the producer is full.
     Congestion,
-    /// The client has taken a record, and gives it up later.
+    /// The producer accepts a record, and fails it later.
     LostRecord,
-    /// A file of state is not as it was written.
+    /// A snapshot is damaged.
     Damage,
-    /// A changelog is rid of what is outdated.
+    /// A changelog is compacted.
     Compaction,
-    /// A position is committed again, as once a day, so that the cluster does not forget it.
+    /// An offset is recommitted, as happens once a day so that it does not expire.
     Renewal,
     /// A task gets no records for a while, so that others run far ahead of it.
     Stall,
@@ -39,13 +39,13 @@ pub(super) struct World {
     pub(super) turns: Turns,
     /// From here on nothing fails.
     pub(super) is_calm: AtomicBool,
-    /// What alone goes wrong, and more often than among all others; none if anything does.
+    /// The only faults to inject, at a higher rate; `None` for all kinds.
     only: Option<&'static [Fault]>,
     /// How many partitions each topic has.
     pub(super) partitions: i32,
     /// How many bytes a task buffers for each partition of a shuffle.
     pub(super) buffer: usize,
-    /// What has gone wrong so far.
+    /// The faults that have occurred.
     pub(super) met: Mutex<Vec<Fault>>,
     broker: Mutex<Broker>,
     chance: Mutex<u64>,
@@ -70,7 +70,7 @@ impl World {
         }
     }
 
-    /// The same where nothing else goes wrong.
+    /// Restricts the simulation to these faults.
     pub(super) fn with_only(self, faults: &'static [Fault]) -> Self {
         Self { only: Some(faults), ..self }
     }
@@ -102,7 +102,7 @@ impl World {
         usize::try_from((mixed ^ (mixed >> 31)) % limit.max(1) as u64).unwrap_or_default()
     }
 
-    /// Whether something goes wrong that does so once in `times`.
+    /// Whether to inject a fault that occurs once in `times`.
     pub(super) fn fails(&self, fault: Fault, times: usize) -> bool {
         let times = match self.only {
             None => times,
