@@ -30,13 +30,13 @@ use crate::streams::query::address::InstanceAddress;
 use crate::streams::state::restore::{QuietContext, StandaloneConsumer};
 
 /// How long a command is retried while it is unsent or its outcome is unknown.
-const PATIENCE: Duration = Duration::from_secs(30);
+const RETRY_TIMEOUT: Duration = Duration::from_secs(30);
 /// The pause before a retry, which looks up the owner again.
-const SOON: Duration = Duration::from_millis(200);
+const RETRY_BACKOFF: Duration = Duration::from_millis(200);
 /// The timeout of one request to the cluster.
-const ANSWER: Duration = Duration::from_secs(2);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long the partition count of a topic is cached.
-const REMEMBERED: Duration = Duration::from_secs(5);
+const METADATA_MAX_AGE: Duration = Duration::from_secs(5);
 
 /// Why a command did not succeed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -89,15 +89,15 @@ impl CommandError {
 pub struct CommandRequest<'a> {
     producer: &'a Producer,
     topic: &'static str,
-    demand: Result<Command, SendError>,
+    request: Result<Command, SendError>,
 }
 
 impl CommandRequest<'_> {
     /// Sets an idempotency key: a later command with the same id has no effect, even from another process. An aggregate
     /// deduplicates all commands for five minutes, and its last 100 commands indefinitely.
     pub fn id(mut self, id: impl Into<String>) -> Self {
-        if let Ok(demand) = &mut self.demand {
-            demand.id = id.into();
+        if let Ok(request) = &mut self.request {
+            request.id = id.into();
         }
         self
     }
@@ -105,8 +105,8 @@ impl CommandRequest<'_> {
     /// Sets the expected version: the command fails with a version conflict unless the aggregate has exactly this many
     /// events.
     pub fn version(mut self, version: u64) -> Self {
-        if let Ok(demand) = &mut self.demand {
-            demand.version = Some(version);
+        if let Ok(request) = &mut self.request {
+            request.version = Some(version);
         }
         self
     }
@@ -125,21 +125,21 @@ impl<'a> IntoFuture for CommandRequest<'a> {
     fn into_future(self) -> Self::IntoFuture {
         Box::pin(async move {
             let unsent = |reason: String| CommandError::Unsent { reason };
-            let demand = Arc::new(self.demand.map_err(|error| unsent(error.to_string()))?);
-            let owners = self.producer.extensions::<CommandClient>().find(|owners| owners.topic == self.topic);
-            let owners =
-                owners.ok_or_else(|| unsent("the producer is not connected to a cluster (as in a test)".to_owned()))?;
+            let request = Arc::new(self.request.map_err(|error| unsent(error.to_string()))?);
+            let client = self.producer.extensions::<CommandClient>().find(|client| client.topic == self.topic);
+            let client =
+                client.ok_or_else(|| unsent("the producer is not connected to a cluster (as in a test)".to_owned()))?;
             let began = Instant::now();
             loop {
-                let (asked, demand) = (Arc::clone(&owners), Arc::clone(&demand));
-                let answer = spawn_blocking(move || asked.ask(&demand)).await;
+                let (pending, request) = (Arc::clone(&client), Arc::clone(&request));
+                let answer = spawn_blocking(move || pending.ask(&request)).await;
                 match answer.unwrap_or_else(|error| Err(unsent(error.to_string()))) {
                     // The command has an id, so retrying is idempotent.
                     Err(error @ (CommandError::Unsent { .. } | CommandError::Unknown { .. }))
-                        if began.elapsed() < PATIENCE =>
+                        if began.elapsed() < RETRY_TIMEOUT =>
                     {
                         tracing::debug!(topic = self.topic, "retrying a command: {error}");
-                        tokio::time::sleep(SOON).await;
+                        tokio::time::sleep(RETRY_BACKOFF).await;
                     }
                     answer => return answer,
                 }
@@ -178,13 +178,13 @@ impl CommandClient {
     }
 
     /// Sends a command to the instance that owns its aggregate. Blocks.
-    fn ask(&self, demand: &Command) -> Result<u64, CommandError> {
+    fn ask(&self, request: &Command) -> Result<u64, CommandError> {
         let unsent = |reason| CommandError::Unsent { reason };
-        let partition = partition_of(&demand.key, self.partitions().map_err(unsent)?);
+        let partition = partition_of(&request.key, self.partitions().map_err(unsent)?);
         let known = self.known().addresses.get(&partition).cloned();
         let address = known.map_or_else(|| self.address(partition), Ok).map_err(unsent)?;
-        let answer = post(&address, demand).map_err(|reason| CommandError::Unknown { reason });
-        let answer = answer.and_then(|(status, text)| told(&address, status, &text));
+        let answer = post(&address, request).map_err(|reason| CommandError::Unknown { reason });
+        let answer = answer.and_then(|(status, text)| response(&address, status, &text));
         if matches!(answer, Err(CommandError::Unsent { .. } | CommandError::Unknown { .. })) {
             self.known().addresses.remove(&partition);
         } else {
@@ -196,11 +196,11 @@ impl CommandClient {
     /// The partition count of the topic.
     fn partitions(&self) -> Result<i32, String> {
         let known = self.known().partitions;
-        if let Some((count, _)) = known.filter(|(_, since)| since.elapsed() < REMEMBERED) {
+        if let Some((count, _)) = known.filter(|(_, since)| since.elapsed() < METADATA_MAX_AGE) {
             return Ok(count);
         }
-        let asked = self.client.fetch_metadata(Some(self.topic), ANSWER);
-        let count = asked.map(|told| told.topics().first().map_or(0, |topic| topic.partitions().len()));
+        let pending = self.client.fetch_metadata(Some(self.topic), REQUEST_TIMEOUT);
+        let count = pending.map(|response| response.topics().first().map_or(0, |topic| topic.partitions().len()));
         match (count, known) {
             (Ok(count), _) if count > 0 => {
                 let count = i32::try_from(count).unwrap_or(i32::MAX);
@@ -209,31 +209,32 @@ impl CommandClient {
             }
             (_, Some((count, _))) => Ok(count),
             (Ok(_), None) => Err(format!("topic `{}` does not exist", self.topic)),
-            (Err(error), None) => Err(untold(&error)),
+            (Err(error), None) => Err(lookup_error(&error)),
         }
     }
 
     /// The address of the instance that owns a partition. The error is a phrase that gives the reason.
     fn address(&self, partition: i32) -> Result<String, String> {
-        let noted = notes(&self.client, &[(self.topic, partition)], ANSWER).map_err(|error| untold(&error))?;
-        let place = noted.into_iter().next().flatten().and_then(|note| note.parse::<InstanceAddress>().ok());
-        let place = place.ok_or_else(|| {
+        let metadata =
+            notes(&self.client, &[(self.topic, partition)], REQUEST_TIMEOUT).map_err(|error| lookup_error(&error))?;
+        let owner = metadata.into_iter().next().flatten().and_then(|note| note.parse::<InstanceAddress>().ok());
+        let owner = owner.ok_or_else(|| {
             format!("no instance has committed an offset with its address for partition {partition} yet")
         })?;
-        place.from(&self.host).map(str::to_owned)
+        owner.from(&self.host).map(str::to_owned)
     }
 }
 
-fn untold(error: &KafkaError) -> String {
+fn lookup_error(error: &KafkaError) -> String {
     format!("cannot look up the owner of the aggregate: {error}")
 }
 
 /// Converts the HTTP response of an instance to the outcome of the command.
-fn told(address: &str, status: u16, text: &str) -> Result<u64, CommandError> {
-    let told: Value = serde_json::from_str(text).unwrap_or_default();
-    let version = told["version"].as_u64().unwrap_or_default();
+fn response(address: &str, status: u16, text: &str) -> Result<u64, CommandError> {
+    let response: Value = serde_json::from_str(text).unwrap_or_default();
+    let version = response["version"].as_u64().unwrap_or_default();
     let reason =
-        told["error"].as_str().map_or_else(|| format!("{address} responded with status {status}"), str::to_owned);
+        response["error"].as_str().map_or_else(|| format!("{address} responded with status {status}"), str::to_owned);
     match status {
         200 => Ok(version),
         409 => Err(CommandError::Outdated { version }),
@@ -259,11 +260,11 @@ impl Producer {
         command: &V::Borrowed,
     ) -> CommandRequest<'_> {
         let mut bytes = Vec::new();
-        let demand = self.encode(topic, id, command, &mut bytes).map(|(_, key, value)| {
+        let request = self.encode(topic, id, command, &mut bytes).map(|(_, key, value)| {
             let owned = |span: crate::client::producer::Span| span.of(&bytes).unwrap_or_default().to_vec();
             Command::new(owned(key), owned(value))
         });
-        CommandRequest { producer: self, topic: topic.name(), demand }
+        CommandRequest { producer: self, topic: topic.name(), request }
     }
 }
 

@@ -25,7 +25,7 @@ use deduplication::OlderCommands;
 pub use aggregates::Aggregates;
 
 /// How many command ids the state of an aggregate holds.
-const REMEMBERED: usize = 100;
+const MAX_RECENT_COMMANDS: usize = 100;
 
 /// The business logic of an aggregate: decides commands and applies events. Generated code implements it by calling
 /// your functions.
@@ -88,12 +88,12 @@ pub struct AggregateState<S> {
     /// The id fingerprints of the latest commands, each with the version after that command.
     recent: Vec<(u64, u64)>,
     /// Whether a replay has applied an event that the aggregate wrote itself. Not stored.
-    is_written: bool,
+    has_own_events: bool,
 }
 
 impl<S> Default for AggregateState<S> {
     fn default() -> Self {
-        Self { version: 0, state: None, recent: Vec::new(), is_written: false }
+        Self { version: 0, state: None, recent: Vec::new(), has_own_events: false }
     }
 }
 
@@ -114,22 +114,22 @@ impl<S> AggregateState<S> {
     }
 
     /// The version after a command, if it was already processed.
-    fn behind(&self, command: u64) -> Option<u64> {
+    fn version_after(&self, command: u64) -> Option<u64> {
         self.recent.iter().find(|(known, _)| *known == command).map(|(_, version)| *version)
     }
 
     /// The command that the next one evicts, with the version after it.
-    fn next_to_forget(&self) -> Option<(u64, u64)> {
-        self.recent.first().copied().filter(|_| self.recent.len() >= REMEMBERED)
+    fn next_to_evict(&self) -> Option<(u64, u64)> {
+        self.recent.first().copied().filter(|_| self.recent.len() >= MAX_RECENT_COMMANDS)
     }
 
     /// Records the command that caused the last event. It may have caused the previous event too.
-    fn remember(&mut self, command: u64) {
+    fn record_command(&mut self, command: u64) {
         if let Some((last, version)) = self.recent.last_mut().filter(|(last, _)| *last == command) {
             (*last, *version) = (command, self.version);
             return;
         }
-        if self.recent.len() >= REMEMBERED {
+        if self.recent.len() >= MAX_RECENT_COMMANDS {
             self.recent.remove(0);
         }
         self.recent.push((command, self.version));
@@ -151,10 +151,10 @@ impl<S: Encode> Encode for AggregateState<S> {
 impl<S: Decode> Decode for AggregateState<S> {
     fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
         let (version, state) = (cursor.long()?.cast_unsigned(), Option::decode(cursor)?);
-        let count = usize::try_from(cursor.long()?).unwrap_or_default().min(REMEMBERED);
+        let count = usize::try_from(cursor.long()?).unwrap_or_default().min(MAX_RECENT_COMMANDS);
         let recent = (0..count).map(|_| Ok((u64::from_le_bytes(cursor.fixed()?), cursor.long()?.cast_unsigned())));
         let recent = recent.collect::<Result<_, DecodeError>>()?;
-        Ok(Self { version, state, recent, is_written: false })
+        Ok(Self { version, state, recent, has_own_events: false })
     }
 }
 
@@ -187,10 +187,12 @@ fn handle<R: Decider, K: Key<Borrowed = R::Id>>(
     let version = known.map_or(0, |known| known.version);
     let terms = output.terms();
     // Older ids exist only once the aggregate's own list is full.
-    let oldest = known.zip(terms.id).and_then(|(known, _)| known.next_to_forget());
+    let oldest = known.zip(terms.id).and_then(|(known, _)| known.next_to_evict());
     let older = older.zip(oldest).map(|(older, oldest)| (older, key_fingerprint::<K>(id), oldest));
     let repeated = known.zip(terms.id).and_then(|(known, command)| {
-        known.behind(command).or_else(|| older.as_ref().and_then(|(older, key, _)| older.version((*key, command))))
+        known
+            .version_after(command)
+            .or_else(|| older.as_ref().and_then(|(older, key, _)| older.version((*key, command))))
     });
     if let Some(version) = repeated {
         output.answer(CommandReply::repeated(version));
@@ -210,7 +212,7 @@ fn handle<R: Decider, K: Key<Borrowed = R::Id>>(
     if !events.is_empty() {
         aggregates.update(id, output.time(), |aggregate| {
             events.iter().for_each(|event| aggregate.happen::<R>(event));
-            terms.id.into_iter().for_each(|command| aggregate.remember(command));
+            terms.id.into_iter().for_each(|command| aggregate.record_command(command));
         });
         let (bytes, room) = (aggregates.bytes(id), output.room());
         if bytes > room {
@@ -247,11 +249,11 @@ pub fn apply<R: Decider, K: Key<Borrowed = R::Id>>(
     output: &mut Output,
 ) -> Result<(), HandlerError> {
     let (terms, known) = (output.terms(), aggregates.get(id));
-    let (version, is_written) = known.map_or((0, false), |known| (known.version, known.is_written));
-    if terms.made.is_none() && is_written {
+    let (version, has_own_events) = known.map_or((0, false), |known| (known.version, known.has_own_events));
+    if terms.made.is_none() && has_own_events {
         return Ok(());
     }
-    let begins = terms.made == Some(1) && !is_written;
+    let begins = terms.made == Some(1) && !has_own_events;
     let next = if begins { 1 } else { version + 1 };
     if let Some(made) = terms.made.filter(|made| *made != next) {
         return Err(HandlerError::reject(match made - next.min(made) {
@@ -264,9 +266,9 @@ pub fn apply<R: Decider, K: Key<Borrowed = R::Id>>(
         if begins {
             *aggregate = AggregateState::default();
         }
-        aggregate.is_written = terms.made.is_some();
+        aggregate.has_own_events = terms.made.is_some();
         aggregate.happen::<R>(event);
-        terms.id.into_iter().for_each(|command| aggregate.remember(command));
+        terms.id.into_iter().for_each(|command| aggregate.record_command(command));
     });
     Ok(())
 }

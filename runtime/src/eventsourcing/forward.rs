@@ -9,23 +9,24 @@ use ureq::Agent;
 use super::gateway::Command;
 
 /// The timeout of the request. The owner's own timeout for the reply is slightly shorter.
-const PATIENCE: Duration = Duration::from_secs(12);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(12);
 
 /// The content type of a forwarded command.
-pub(crate) const RECORD: &str = "application/octet-stream";
+pub(crate) const RECORD_CONTENT_TYPE: &str = "application/octet-stream";
 
 /// Forwards a command, and returns the status and body of the response. The error is a phrase that gives the reason.
 /// Blocks.
-pub(crate) fn post(address: &str, demand: &Command) -> Result<(u16, String), String> {
-    let gone = |error: ureq::Error| format!("the owning instance at {address} does not respond ({error})");
-    let config = Agent::config_builder().timeout_global(Some(PATIENCE)).http_status_as_error(false).proxy(None);
-    let mut request = Agent::from(config.build()).post(format!("http://{address}/commands")).content_type(RECORD);
-    request = request.query("here", BASE64.encode(&demand.key));
-    request = request.query("id", &demand.id);
-    request = request.query_pairs(demand.version.map(|version| ("version", version.to_string())));
-    let mut answer = request.send(&demand.value[..]).map_err(gone)?;
-    let text = answer.body_mut().read_to_string().map_err(gone)?;
-    Ok((answer.status().as_u16(), text.trim_end().to_owned()))
+pub(crate) fn post(address: &str, command: &Command) -> Result<(u16, String), String> {
+    let unreachable = |error: ureq::Error| format!("the owning instance at {address} does not respond ({error})");
+    let config = Agent::config_builder().timeout_global(Some(REQUEST_TIMEOUT)).http_status_as_error(false).proxy(None);
+    let mut request =
+        Agent::from(config.build()).post(format!("http://{address}/commands")).content_type(RECORD_CONTENT_TYPE);
+    request = request.query("here", BASE64.encode(&command.key));
+    request = request.query("id", &command.id);
+    request = request.query_pairs(command.version.map(|version| ("version", version.to_string())));
+    let mut response = request.send(&command.value[..]).map_err(unreachable)?;
+    let text = response.body_mut().read_to_string().map_err(unreachable)?;
+    Ok((response.status().as_u16(), text.trim_end().to_owned()))
 }
 
 /// Decodes the key in the parameter `here`.

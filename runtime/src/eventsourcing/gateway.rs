@@ -24,10 +24,10 @@ use crate::streams::query::json::{Described, JsonPrinter, Shape};
 use crate::streams::state::key::Key;
 
 /// How long a sender waits for the reply.
-const PATIENCE: Duration = Duration::from_secs(10);
+const REPLY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How often a waiting sender checks that the partition is still assigned to this instance.
-const GLANCE: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The command topic and its formats.
 #[derive(Clone, Debug)]
@@ -110,7 +110,7 @@ impl CommandGateway {
             let text = json.as_str().map_or_else(|| json.to_string(), str::to_owned);
             return shape.parse(&text).map_err(|expected| format!("the command must be {expected}"));
         }
-        let (number, body) = chosen(contracts, json)?;
+        let (number, body) = select_contract(contracts, json)?;
         let mut value = Vec::new();
         schemas.value.write_frame(number, &mut value);
         value.extend(self.json.bytes(number, body)?);
@@ -130,26 +130,27 @@ impl CommandGateway {
         &self,
         queries: &Queries,
         partition: i32,
-        demand: &Command,
+        command: &Command,
     ) -> Result<CommandReply, CallError> {
         let mut waiting = self.calls.begin();
-        let (call, version) = (waiting.call.to_string(), demand.version.map(|version| version.to_string()));
-        let headers = [(COMMAND, Some(demand.id.as_str())), (EXPECTS, version.as_deref()), (CALL, Some(call.as_str()))];
+        let (call, version) = (waiting.call.to_string(), command.version.map(|version| version.to_string()));
+        let headers =
+            [(COMMAND, Some(command.id.as_str())), (EXPECTS, version.as_deref()), (CALL, Some(call.as_str()))];
         let headers: Vec<Header<'_>> =
             headers.iter().filter_map(|(name, value)| Some((name.as_bytes(), Some((*value)?.as_bytes())))).collect();
         let record = Outgoing {
             topic: 0,
             partition: Some(partition),
-            key: Some(&demand.key),
-            value: Some(&demand.value),
+            key: Some(&command.key),
+            value: Some(&command.value),
             headers: &headers,
             ..Outgoing::default()
         };
         self.producer.deliver(&record).await.map_err(CallError::Unwritten)?;
         let began = Instant::now();
         // After a rebalance the new owner decides the command, and cannot reply to this sender.
-        while began.elapsed() < PATIENCE && queries.open_partitions(0).contains(&partition) {
-            if let Ok(answer) = tokio::time::timeout(GLANCE, &mut waiting.answered).await {
+        while began.elapsed() < REPLY_TIMEOUT && queries.open_partitions(0).contains(&partition) {
+            if let Ok(answer) = tokio::time::timeout(POLL_INTERVAL, &mut waiting.answered).await {
                 return answer.map_err(|_| CallError::Unknown);
             }
         }
@@ -165,7 +166,7 @@ impl CommandTopic {
 }
 
 /// Selects the command type in a topic with several: `{"Deposit": {...}}`.
-fn chosen<'j>(contracts: &[Contract], json: &'j Value) -> Result<(usize, &'j Value), String> {
+fn select_contract<'j>(contracts: &[Contract], json: &'j Value) -> Result<(usize, &'j Value), String> {
     if contracts.len() == 1 {
         return Ok((0, json));
     }

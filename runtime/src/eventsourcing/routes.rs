@@ -14,17 +14,17 @@ use axum::response::{IntoResponse, Response};
 use axum::{Router, routing};
 use serde_json::Value;
 
-use super::forward::{self, RECORD, post};
+use super::forward::{self, RECORD_CONTENT_TYPE, post};
 use super::gateway::{CallError, Command, CommandGateway};
 use crate::engine::reply::{CommandRefusal as Refused, CommandReply};
 use crate::record::error::{Chain, SendError};
 use crate::streams::query::address::InstanceAddress;
 use crate::streams::query::routes::parameters::Parameters;
-use crate::streams::query::routes::{HERE, HttpError, QueryServer, SOON};
+use crate::streams::query::routes::{HERE, HttpError, QueryServer, RETRY_HELP};
 
 /// How long a command is retried while no instance accepts it.
-const PATIENCE: Duration = Duration::from_secs(15);
-const PAUSE: Duration = Duration::from_millis(100);
+const RETRY_TIMEOUT: Duration = Duration::from_secs(15);
+const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 
 /// Browsers do not send this content type across origins without a CORS preflight.
 const JSON: &str = "application/json";
@@ -37,21 +37,21 @@ pub(crate) struct CommandServer {
 }
 
 pub(crate) fn router(commands: CommandServer) -> Router {
-    Router::new().route("/commands", routing::post(take)).with_state(Arc::new(commands))
+    Router::new().route("/commands", routing::post(post_command)).with_state(Arc::new(commands))
 }
 
-async fn take(
-    State(front): State<Arc<CommandServer>>,
+async fn post_command(
+    State(this): State<Arc<CommandServer>>,
     headers: HeaderMap,
     uri: Uri,
     body: Result<Bytes, BytesRejection>,
 ) -> Response {
-    let told = match body {
-        Ok(body) => front.command(&headers, &uri, &body).await,
-        Err(rejection) => Err(unread(&rejection)),
+    let response = match body {
+        Ok(body) => this.command(&headers, &uri, &body).await,
+        Err(rejection) => Err(body_error(&rejection)),
     };
-    let (status, document) = match told {
-        Ok(told) => told,
+    let (status, document) = match response {
+        Ok(response) => response,
         Err(refusal) => (refusal.status, refusal.document()),
     };
     (status, [(header::CONTENT_TYPE, JSON)], document + "\n").into_response()
@@ -66,15 +66,17 @@ impl CommandServer {
     ) -> Result<(StatusCode, String), HttpError> {
         self.server.check(headers)?;
         let parameters = Parameters::of(uri, &["key", "id", "version", HERE])?;
-        let caller = self.caller()?;
+        let gateway = self.gateway()?;
         let kind = headers.get(header::CONTENT_TYPE).and_then(|kind| kind.to_str().ok()).unwrap_or_default();
-        let demand = demand(caller, &parameters, kind, body)?;
-        let (is_handed_on, began) = (parameters.get(HERE).is_some(), Instant::now());
+        let request = request(gateway, &parameters, kind, body)?;
+        let (is_forwarded, began) = (parameters.get(HERE).is_some(), Instant::now());
         loop {
-            match self.hand_over(caller, &demand, is_handed_on).await {
+            match self.dispatch(gateway, &request, is_forwarded).await {
                 // Partitions move during a rebalance. The command has an id, so retrying is idempotent.
-                Err(refusal) if refusal.status.is_server_error() && !is_handed_on && began.elapsed() < PATIENCE => {
-                    tokio::time::sleep(PAUSE).await;
+                Err(refusal)
+                    if refusal.status.is_server_error() && !is_forwarded && began.elapsed() < RETRY_TIMEOUT =>
+                {
+                    tokio::time::sleep(RETRY_BACKOFF).await;
                 }
                 outcome => return outcome,
             }
@@ -82,31 +84,31 @@ impl CommandServer {
     }
 
     /// Passes a command to the task that owns the aggregate, in this instance or another.
-    async fn hand_over(
+    async fn dispatch(
         self: &Arc<Self>,
-        caller: &CommandGateway,
-        demand: &Command,
-        is_handed_on: bool,
+        gateway: &CommandGateway,
+        request: &Command,
+        is_forwarded: bool,
     ) -> Result<(StatusCode, String), HttpError> {
-        let count = self.count(caller).await?;
-        let (partition, is_here) = caller.partition(&self.server.queries, &demand.key, count);
+        let count = self.count(gateway).await?;
+        let (partition, is_here) = gateway.partition(&self.server.queries, &request.key, count);
         if is_here {
-            return caller
-                .call(&self.server.queries, partition, demand)
+            return gateway
+                .call(&self.server.queries, partition, request)
                 .await
-                .map(|answer| told(&answer))
-                .map_err(|error| unknown(&error));
+                .map(|answer| response(&answer))
+                .map_err(|error| call_error(&error));
         }
-        if is_handed_on {
-            return Err(HttpError::not_now("the aggregate has moved to another instance"));
+        if is_forwarded {
+            return Err(HttpError::unavailable("the aggregate has moved to another instance"));
         }
-        let (front, demand) = (Arc::clone(self), demand.clone());
-        let handed_on = tokio::task::spawn_blocking(move || front.hand_on(partition, &demand)).await;
-        handed_on.unwrap_or_else(|error| Err(HttpError::not_now(error.to_string())))
+        let (this, request) = (Arc::clone(self), request.clone());
+        let forwarded = tokio::task::spawn_blocking(move || this.forward_to_owner(partition, &request)).await;
+        forwarded.unwrap_or_else(|error| Err(HttpError::unavailable(error.to_string())))
     }
 
     /// The gateway. In an aggregate, it is set before the service has started.
-    fn caller(&self) -> Result<&CommandGateway, HttpError> {
+    fn gateway(&self) -> Result<&CommandGateway, HttpError> {
         self.server.begun()?;
         self.gateway.get().ok_or_else(|| {
             let error = format!("`{}` is not an aggregate", self.server.service);
@@ -115,56 +117,59 @@ impl CommandServer {
     }
 
     /// The partition count of the command topic.
-    async fn count(self: &Arc<Self>, caller: &CommandGateway) -> Result<i32, HttpError> {
-        let (front, topic) = (Arc::clone(self), caller.commands.schemas.topic);
-        let count = tokio::task::spawn_blocking(move || front.server.partitions_of(topic)).await;
-        count.unwrap_or_else(|error| Err(HttpError::not_now(error.to_string())))
+    async fn count(self: &Arc<Self>, gateway: &CommandGateway) -> Result<i32, HttpError> {
+        let (this, topic) = (Arc::clone(self), gateway.commands.schemas.topic);
+        let count = tokio::task::spawn_blocking(move || this.server.partitions_of(topic)).await;
+        count.unwrap_or_else(|error| Err(HttpError::unavailable(error.to_string())))
     }
 
     /// Forwards a command to the instance that owns the partition.
-    fn hand_on(&self, partition: i32, demand: &Command) -> Result<(StatusCode, String), HttpError> {
+    fn forward_to_owner(&self, partition: i32, request: &Command) -> Result<(StatusCode, String), HttpError> {
         let (parts, own) = self.server.begun()?;
-        let moving = || HttpError::not_now(format!("partition {partition} has no owner while the group rebalances"));
-        let notes = self.server.notes(parts.first().ok_or_else(moving)?, &[partition].into())?;
-        let place: InstanceAddress = notes.into_keys().next().and_then(|note| note.parse().ok()).ok_or_else(moving)?;
-        if place == *own {
-            return Err(moving());
+        let rebalancing =
+            || HttpError::unavailable(format!("partition {partition} has no owner while the group rebalances"));
+        let owners = self.server.owners(parts.first().ok_or_else(rebalancing)?, &[partition].into())?;
+        let owner: InstanceAddress =
+            owners.into_keys().next().and_then(|note| note.parse().ok()).ok_or_else(rebalancing)?;
+        if owner == *own {
+            return Err(rebalancing());
         }
-        let address = place.from(&own.host).map_err(HttpError::not_now)?;
-        let (status, text) = post(address, demand).map_err(unknown_because)?;
+        let address = owner.from(&own.host).map_err(HttpError::unavailable)?;
+        let (status, text) = post(address, request).map_err(unknown_outcome)?;
         match StatusCode::from_u16(status).unwrap_or(StatusCode::BAD_GATEWAY) {
-            StatusCode::SERVICE_UNAVAILABLE => Err(moving()),
+            StatusCode::SERVICE_UNAVAILABLE => Err(rebalancing()),
             status => Ok((status, text)),
         }
     }
 }
 
 /// Parses the command in a request.
-fn demand(caller: &CommandGateway, parameters: &Parameters, kind: &str, body: &[u8]) -> Result<Command, HttpError> {
+fn request(gateway: &CommandGateway, parameters: &Parameters, kind: &str, body: &[u8]) -> Result<Command, HttpError> {
     let here = parameters.get(HERE).and_then(forward::key);
     let key = match (parameters.get("key"), &here) {
         (Some(key), _) => {
-            caller.commands.key(key).map_err(|why| HttpError::wrong(format!("cannot parse key `{key}`"), why))?
+            gateway.commands.key(key).map_err(|why| HttpError::bad_request(format!("cannot parse key `{key}`"), why))?
         }
         (None, Some(key)) => key.clone(),
         (None, None) => {
             let error = "the request has no aggregate key";
-            return Err(HttpError::wrong(error, "add `?key=...` to the URL"));
+            return Err(HttpError::bad_request(error, "add `?key=...` to the URL"));
         }
     };
     let version = parameters.get("version").map(|version| {
-        let wrong =
-            || HttpError::wrong(format!("cannot parse version `{version}`"), "pass the expected number of events");
-        version.parse().map_err(|_| wrong())
+        let bad_request = || {
+            HttpError::bad_request(format!("cannot parse version `{version}`"), "pass the expected number of events")
+        };
+        version.parse().map_err(|_| bad_request())
     });
     let value = match kind.split(';').next().unwrap_or_default().trim() {
-        RECORD if here.is_some() => body.to_vec(),
+        RECORD_CONTENT_TYPE if here.is_some() => body.to_vec(),
         JSON => {
             let json: Value = serde_json::from_slice(body).map_err(|error| {
-                HttpError::wrong(format!("the command is not valid JSON: {error}"), "send one JSON value")
+                HttpError::bad_request(format!("the command is not valid JSON: {error}"), "send one JSON value")
             })?;
             let help = "send a command that matches the schema of the command topic";
-            caller.value(&json).map_err(|why| HttpError::wrong(why, help))?
+            gateway.value(&json).map_err(|why| HttpError::bad_request(why, help))?
         }
         _ => {
             let help = "send JSON, with the header `Content-Type: application/json`";
@@ -173,20 +178,23 @@ fn demand(caller: &CommandGateway, parameters: &Parameters, kind: &str, body: &[
         }
     };
     if parameters.get("id") == Some("") {
-        return Err(HttpError::wrong("the id of the command is empty", "give each command a unique id, or omit `id`"));
+        return Err(HttpError::bad_request(
+            "the id of the command is empty",
+            "give each command a unique id, or omit `id`",
+        ));
     }
-    let demand = Command::new(key, value);
-    let id = parameters.get("id").map_or(demand.id, str::to_owned);
-    Ok(Command { id, version: version.transpose()?, ..demand })
+    let request = Command::new(key, value);
+    let id = parameters.get("id").map_or(request.id, str::to_owned);
+    Ok(Command { id, version: version.transpose()?, ..request })
 }
 
 /// The error for a request body that could not be read completely.
-fn unread(rejection: &BytesRejection) -> HttpError {
+fn body_error(rejection: &BytesRejection) -> HttpError {
     let help = "a command must fit into a Kafka record: about 1 MB, unless the topic sets another limit";
     HttpError::new(rejection.status(), format!("cannot read the request body: {}", rejection.body_text()), help)
 }
 
-fn told(answer: &CommandReply) -> (StatusCode, String) {
+fn response(answer: &CommandReply) -> (StatusCode, String) {
     let status = match answer.refusal {
         None => StatusCode::OK,
         Some(Refused::Outdated) => StatusCode::CONFLICT,
@@ -196,17 +204,17 @@ fn told(answer: &CommandReply) -> (StatusCode, String) {
     (status, answer.document().to_string())
 }
 
-fn unknown(error: &CallError) -> HttpError {
+fn call_error(error: &CallError) -> HttpError {
     match error {
         CallError::Unwritten(SendError::Refused { .. }) => {
-            HttpError::wrong(Chain(error).to_string(), "the command topic rejects this record")
+            HttpError::bad_request(Chain(error).to_string(), "the command topic rejects this record")
         }
-        CallError::Unwritten(_) | CallError::Unknown => unknown_because(Chain(error).to_string()),
+        CallError::Unwritten(_) | CallError::Unknown => unknown_outcome(Chain(error).to_string()),
     }
 }
 
 /// The error for a command that may or may not have been processed.
-fn unknown_because(error: String) -> HttpError {
-    let help = format!("{SOON}; retrying is idempotent if the command has an `id`");
+fn unknown_outcome(error: String) -> HttpError {
+    let help = format!("{RETRY_HELP}; retrying is idempotent if the command has an `id`");
     HttpError::new(StatusCode::GATEWAY_TIMEOUT, error, help)
 }

@@ -48,7 +48,7 @@ pub(super) struct StreamTask<S> {
     pub(super) events: Option<&'static str>,
     pub(super) resources: StreamResources,
     /// The standby replicas of other instances' partitions, if enabled.
-    pub(super) copies: Option<Arc<StandbyReplicas<Checkpointed<S>>>>,
+    pub(super) replicas: Option<Arc<StandbyReplicas<Checkpointed<S>>>>,
 }
 
 /// The state of the task of one partition.
@@ -65,24 +65,24 @@ pub(crate) struct StreamTaskState<S> {
     /// The changelog offsets up to which the state was restored.
     marks: RestorePositions,
     /// Marks this partition as local, so that no standby replica of it is maintained here.
-    here: Option<ActivePartition<Checkpointed<S>>>,
+    active: Option<ActivePartition<Checkpointed<S>>>,
     /// Set until the state is restored.
     waiting: Option<RestoreInProgress>,
-    /// The channel of interactive queries, opened after the restore. `asked` is the first query received from it.
+    /// The channel of interactive queries, opened after the restore. `next_query` is the first query received from it.
     queries: Option<UnboundedReceiver<PendingQuery>>,
-    asked: Option<PendingQuery>,
+    next_query: Option<PendingQuery>,
 }
 
 /// Reports the store sizes of a partition to `/metrics` while the partition is assigned.
 struct StoreSizes {
     metrics: Arc<Metrics>,
-    told: Vec<(&'static str, i32)>,
+    reported: Vec<(&'static str, i32)>,
 }
 
 impl StoreSizes {
-    fn tell(&mut self, changelog: &'static str, partition: i32, keys: usize) {
-        if !self.told.contains(&(changelog, partition)) {
-            self.told.push((changelog, partition));
+    fn report(&mut self, changelog: &'static str, partition: i32, keys: usize) {
+        if !self.reported.contains(&(changelog, partition)) {
+            self.reported.push((changelog, partition));
         }
         self.metrics.set_keys(changelog, partition, Some(keys));
     }
@@ -90,7 +90,7 @@ impl StoreSizes {
 
 impl Drop for StoreSizes {
     fn drop(&mut self) {
-        self.told.iter().for_each(|(changelog, partition)| self.metrics.set_keys(changelog, *partition, None));
+        self.reported.iter().for_each(|(changelog, partition)| self.metrics.set_keys(changelog, *partition, None));
     }
 }
 
@@ -125,7 +125,7 @@ impl<S: State> Task for StreamTask<S> {
     type State = StreamTaskState<S>;
 
     fn new_state(&self) -> StreamTaskState<S> {
-        let sizes = StoreSizes { metrics: Arc::clone(&self.resources.engine.metrics), told: Vec::new() };
+        let sizes = StoreSizes { metrics: Arc::clone(&self.resources.engine.metrics), reported: Vec::new() };
         let waiting = RestoreInProgress::begin(&self.resources.changelogs);
         let (mut output, marks) = (self.resources.engine.output(), RestorePositions::new());
         let mut stores = Checkpointed::<S>::new();
@@ -144,10 +144,10 @@ impl<S: State> Task for StreamTask<S> {
             latest: i64::MIN,
             sizes,
             marks,
-            here: None,
+            active: None,
             waiting,
             queries: None,
-            asked: None,
+            next_query: None,
         }
     }
 

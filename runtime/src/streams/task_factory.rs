@@ -35,7 +35,7 @@ pub(crate) struct TaskFactory<S> {
     /// The index of the sub-topology in the processor.
     number: usize,
     part: SubTopology<S>,
-    stages: OnceLock<Arc<StreamTask<S>>>,
+    task: OnceLock<Arc<StreamTask<S>>>,
     waiting: Mutex<HashMap<i32, PartialAssignment>>,
 }
 
@@ -44,14 +44,14 @@ type AssignedInput = (Arc<PartitionState>, Arc<TaskContext>, RecordQueue);
 
 /// The inputs of one partition that have arrived: a slot for each input.
 struct PartialAssignment {
-    seats: Vec<Option<AssignedInput>>,
+    slots: Vec<Option<AssignedInput>>,
     /// Dropped when the task has ended.
     end: watch::Sender<()>,
 }
 
 impl<S: State> TaskFactory<S> {
     pub(crate) fn new(number: usize, part: SubTopology<S>) -> Arc<Self> {
-        Arc::new(Self { number, part, stages: OnceLock::new(), waiting: Mutex::default() })
+        Arc::new(Self { number, part, task: OnceLock::new(), waiting: Mutex::default() })
     }
 
     /// Removes an incomplete assignment. Returns whether there was one.
@@ -66,8 +66,8 @@ impl<S: State> TaskFactory<S> {
 
     /// The route of one of its topics.
     pub(crate) fn route(self: &Arc<Self>, input: usize, resources: StreamResources) -> Arc<dyn Route> {
-        self.stages.get_or_init(|| {
-            let copies = match &resources.changelogs {
+        self.task.get_or_init(|| {
+            let replicas = match &resources.changelogs {
                 Changelogs::Cluster(cluster) => {
                     cluster.stands_by.as_ref().map(|ending| StandbyReplicas::begin(cluster, ending))
                 }
@@ -90,7 +90,7 @@ impl<S: State> TaskFactory<S> {
                 idle: *idle,
                 events: *events,
                 resources,
-                copies,
+                replicas,
             })
         });
         Arc::new(InputRoute { factory: Arc::clone(self), input })
@@ -121,7 +121,7 @@ impl<S: State> Route for InputRoute<S> {
     }
 
     fn needs_ends(&self) -> bool {
-        self.factory.stages.get().is_some_and(|stages| Lifecycle::needs_ends(&**stages))
+        self.factory.task.get().is_some_and(|task| Lifecycle::needs_ends(&**task))
     }
 
     fn handle_once<'a>(
@@ -141,24 +141,24 @@ impl<S: State> Route for InputRoute<S> {
         task_context: Arc<TaskContext>,
         runtime: &runtime::Handle,
     ) -> JoinHandle<()> {
-        let Some(stages) = self.factory.stages.get() else { return runtime.spawn(async {}) };
+        let Some(task) = self.factory.task.get() else { return runtime.spawn(async {}) };
         let number = partition_state.partition();
         let mut waiting = self.factory.waiting.lock().unwrap_or_else(PoisonError::into_inner);
         let partition = waiting.entry(number).or_insert_with(|| PartialAssignment {
-            seats: self.factory.part.inputs.iter().map(|_| None).collect(),
+            slots: self.factory.part.inputs.iter().map(|_| None).collect(),
             end: watch::Sender::new(()),
         });
-        partition.seats[self.input] = Some((Arc::clone(&partition_state), task_context, record_queue));
+        partition.slots[self.input] = Some((Arc::clone(&partition_state), task_context, record_queue));
         let mut end = partition.end.subscribe();
-        if partition.seats.iter().all(Option::is_some)
-            && let Some(PartialAssignment { seats, end }) = waiting.remove(&number)
+        if partition.slots.iter().all(Option::is_some)
+            && let Some(PartialAssignment { slots, end }) = waiting.remove(&number)
         {
-            let seats = seats
+            let slots = slots
                 .into_iter()
                 .flatten()
                 .map(|(partition_state, task_context, record_queue)| ((partition_state, task_context), record_queue));
-            let (partitions, record_queues): (Vec<_>, Vec<_>) = seats.unzip();
-            let worker = Worker::of(Arc::clone(stages), partitions, record_queues);
+            let (partitions, record_queues): (Vec<_>, Vec<_>) = slots.unzip();
+            let worker = Worker::of(Arc::clone(task), partitions, record_queues);
             return runtime.spawn(async move {
                 worker.run().await;
                 drop(end);
@@ -180,7 +180,7 @@ impl<S: State> Route for InputRoute<S> {
     }
 
     fn bench(self: Arc<Self>) -> Box<dyn OfflineTask> {
-        let stages = self.factory.stages.get().expect("`TaskFactory::route` creates the task before the route");
-        Box::new(OfflineRunner::new(Arc::clone(stages)))
+        let task = self.factory.task.get().expect("`TaskFactory::route` creates the task before the route");
+        Box::new(OfflineRunner::new(Arc::clone(task)))
     }
 }

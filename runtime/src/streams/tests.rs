@@ -132,7 +132,7 @@ fn asked(kept: &Kept, stage: &'static str, keys: Keys, time: (i64, i64)) -> Vec<
 }
 
 #[test]
-fn an_answer_has_what_a_stage_passes_on() {
+fn a_query_returns_the_results_of_a_stage() {
     let mut kept = Kept::new();
     for (key, time, value) in [("us", 5, 1), ("eu", 5, 10), ("asia", 70, 7), ("eu", 70, 20)] {
         kept.totals.update(key, time, |revenue| revenue.total.add(value));
@@ -264,7 +264,7 @@ fn counts_on_after_every_restart() {
 }
 
 #[test]
-fn a_window_tells_its_value_once_when_its_grace_is_over() {
+fn a_window_emits_its_value_once_when_it_closes() {
     let mut harness = harness();
     for (time, value) in [(5, 1), (59, 2), (69, 4), (12, 8), (70, 16), (12, 32), (200, 64)] {
         harness.send_at(time, &SALES, "eu", &value);
@@ -365,7 +365,7 @@ fn pieces(key: &str, row: &Option<String>, stock: &mut Stock, output: &mut Outpu
 }
 
 #[test]
-fn an_aggregate_takes_back_no_row_that_came_before_it() {
+fn an_aggregate_cannot_retract_a_row_that_is_older_than_it() {
     let table = |key: &str, row: &Option<String>, stock: &mut Stock, output: &mut Output| {
         shelf(key, row, stock, output).map(drop)
     };
@@ -420,7 +420,7 @@ fn note(key: &str, letters: &i64, notebooks: &mut Notebooks, output: &mut Output
 }
 
 #[test]
-fn a_command_is_refused_that_leads_to_more_than_kafka_takes() {
+fn a_command_is_rejected_if_its_state_or_event_is_too_large() {
     let part = SubTopology::<Notebooks>::new().input(SALES, note);
     let mut harness = Harness::from(Processor::new(INFO, "notebooks").part(part).commands(SALES).sink(PAGES));
     for letters in [600_000, 600_000, -1_100_000, 5] {

@@ -21,9 +21,9 @@ pub struct Aggregates<K, S> {
 }
 
 impl<K: Key, S: Encode + Decode + Clone + Send + Sync> Aggregates<K, S> {
-    /// An empty store. `form` is the fingerprint of the state's schema.
-    pub fn new(form: u32) -> Self {
-        Self { table: Table::new(form), older: OlderCommands::new(StateFingerprint(form)) }
+    /// An empty store. `fingerprint` is the fingerprint of the state's schema.
+    pub fn new(fingerprint: u32) -> Self {
+        Self { table: Table::new(fingerprint), older: OlderCommands::new(StateFingerprint(fingerprint)) }
     }
 
     /// Stores the states on disk; see [`Table::on_disk`].
@@ -69,18 +69,18 @@ impl<K: Key, S: Encode + Decode + Clone + Send + Sync> Store for Aggregates<K, S
         self.older.undo();
     }
 
-    fn changes(&mut self, tell: ChangeSink<'_>) {
-        self.older.changes(tell);
-        self.table.changes(tell);
+    fn changes(&mut self, sink: ChangeSink<'_>) {
+        self.older.changes(sink);
+        self.table.changes(sink);
     }
 
-    fn uncommitted(&mut self, tell: ChangeSink<'_>) {
-        self.table.uncommitted(tell);
+    fn uncommitted(&mut self, sink: ChangeSink<'_>) {
+        self.table.uncommitted(sink);
     }
 
-    fn all(&mut self, tell: ChangeSink<'_>) {
-        self.older.all(tell);
-        self.table.all(tell);
+    fn all(&mut self, sink: ChangeSink<'_>) {
+        self.older.all(sink);
+        self.table.all(sink);
     }
 
     fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
@@ -133,12 +133,12 @@ impl<K: Key, S: Encode + Decode + Clone + Send + Sync> Readable for Aggregates<K
     type Kept = AggregateState<S>;
     type Span = ();
 
-    fn keys(&self, see: &mut dyn FnMut(&[u8], ())) {
-        self.table.keys(see);
+    fn keys(&self, visit: &mut dyn FnMut(&[u8], ())) {
+        self.table.keys(visit);
     }
 
-    fn values(&self, key: &[u8], see: See<'_, (), AggregateState<S>>) {
-        self.table.values(key, see);
+    fn values(&self, key: &[u8], visit: See<'_, (), AggregateState<S>>) {
+        self.table.values(key, visit);
     }
 }
 

@@ -17,7 +17,7 @@ pub(super) const WINDOW: i64 = 5 * 60 * 1000;
 /// The start of the key of a segment, with the format version. Its sequence number follows.
 const PREFIX: &[u8] = b"\xff\xfftopology-commands\x01";
 /// The maximum number of ids in a segment, which keeps its record below 10 kB.
-const SEGMENT: usize = 400;
+const MAX_SEGMENT_IDS: usize = 400;
 
 /// How many ids a partition holds beyond their window, for up to one window of wall-clock time. Timestamps are those of producers,
 /// and on a backlog one that is ahead would expire ids whose duplicates are still to come.
@@ -30,7 +30,7 @@ pub(super) type CommandKey = (u64, u64);
 #[derive(Debug)]
 pub(super) struct OlderCommands {
     /// The fingerprint of the aggregate's state. Every value in a changelog begins with it, and `plan` reads it from the last.
-    form: StateFingerprint,
+    fingerprint: StateFingerprint,
     /// The version of the aggregate after each command.
     versions: HashMap<CommandKey, u64>,
     segments: BTreeMap<u64, CommandSegment>,
@@ -57,9 +57,9 @@ struct OlderCommand {
 }
 
 impl OlderCommands {
-    pub(super) fn new(form: StateFingerprint) -> Self {
+    pub(super) fn new(fingerprint: StateFingerprint) -> Self {
         let (versions, segments) = (HashMap::new(), BTreeMap::new());
-        Self { form, versions, segments, unwritten: Vec::new(), staged: None, clock: 0 }
+        Self { fingerprint, versions, segments, unwritten: Vec::new(), staged: None, clock: 0 }
     }
 
     /// Whether a key of the changelog is that of a segment.
@@ -96,11 +96,11 @@ impl OlderCommands {
     }
 
     /// Emits the new segments, and a tombstone for each that has expired.
-    pub(super) fn changes(&mut self, tell: ChangeSink<'_>) {
-        for commands in std::mem::take(&mut self.unwritten).chunks(SEGMENT) {
+    pub(super) fn changes(&mut self, sink: ChangeSink<'_>) {
+        for commands in std::mem::take(&mut self.unwritten).chunks(MAX_SEGMENT_IDS) {
             let number = self.segments.last_key_value().map_or(0, |(last, _)| last + 1);
             let segment = CommandSegment { time: self.clock, since: time::now(), commands: commands.to_vec() };
-            self.emit(number, &segment, tell);
+            self.emit(number, &segment, sink);
             self.segments.insert(number, segment);
         }
         while let Some((&number, oldest)) = self.segments.first_key_value()
@@ -108,12 +108,12 @@ impl OlderCommands {
             && (oldest.since + WINDOW < time::now() || self.versions.len() > MAX_HELD)
         {
             self.remove(number);
-            tell(&key(number), None, self.clock);
+            sink(&key(number), None, self.clock);
         }
     }
 
-    pub(super) fn all(&self, tell: ChangeSink<'_>) {
-        self.segments.iter().for_each(|(number, segment)| self.emit(*number, segment, tell));
+    pub(super) fn all(&self, sink: ChangeSink<'_>) {
+        self.segments.iter().for_each(|(number, segment)| self.emit(*number, segment, sink));
     }
 
     /// Applies a record of the changelog. Segments outlive a rebuild for a new state schema, so their fingerprint is ignored.
@@ -130,10 +130,10 @@ impl OlderCommands {
         Ok(())
     }
 
-    fn emit(&self, number: u64, segment: &CommandSegment, tell: ChangeSink<'_>) {
+    fn emit(&self, number: u64, segment: &CommandSegment, sink: ChangeSink<'_>) {
         let mut value = Vec::new();
-        self.form.write(&segment.commands, &mut value);
-        tell(&key(number), Some(&value), segment.time);
+        self.fingerprint.write(&segment.commands, &mut value);
+        sink(&key(number), Some(&value), segment.time);
     }
 
     fn remove(&mut self, number: u64) {

@@ -127,7 +127,7 @@ fn by_the_rules(commands: &[Message<String, i64>]) -> Vec<(String, i64)> {
 }
 
 #[test]
-fn what_is_kept_with_snapshots_anywhere_is_what_all_events_make_from_the_beginning() {
+fn restored_state_equals_a_replay_of_all_events() {
     for seed in 0..100 {
         let mut below = dice(seed);
         let commands = (0..below(90)).map(|_| {
@@ -155,7 +155,7 @@ fn what_is_kept_with_snapshots_anywhere_is_what_all_events_make_from_the_beginni
 }
 
 #[test]
-fn a_history_that_is_broken_says_where_and_leaves_what_came_before() {
+fn a_replay_reports_a_version_gap_and_retains_the_earlier_state() {
     let mut replay = replay();
     assert_eq!(happens(&mut *replay, 1, 5), Ok(()));
     let before = kept(&mut *replay);
@@ -172,14 +172,14 @@ fn an_aggregate_with_two_million_events_is_as_small_as_any() {
     let mut account = AggregateState::default();
     for command in 0..2_000_000 {
         account.happen::<Account>(&1);
-        account.remember(command);
+        account.record_command(command);
     }
     let mut bytes = Vec::new();
     account.encode(&mut bytes);
     assert!(account.version == 2_000_000 && bytes.len() < 1300, "{} bytes", bytes.len());
     assert_eq!(AggregateState::decode(&mut Cursor::new(&bytes)), Ok(account.clone()));
-    let oldest = 2_000_000 - REMEMBERED as u64;
-    assert_eq!((account.behind(oldest - 1), account.behind(oldest)), (None, Some(oldest + 1)));
+    let oldest = 2_000_000 - MAX_RECENT_COMMANDS as u64;
+    assert_eq!((account.version_after(oldest - 1), account.version_after(oldest)), (None, Some(oldest + 1)));
 }
 
 #[test]

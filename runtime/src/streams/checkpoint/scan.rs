@@ -17,7 +17,7 @@ use crate::streams::state::restore::{QuietContext, StandaloneConsumer};
 use crate::streams::watermark;
 
 /// How many partitions are read at a time: each has megabytes fetched ahead.
-const AT_A_TIME: usize = 8;
+const MAX_CONCURRENT_PARTITIONS: usize = 8;
 const BATCH_SIZE: usize = 1000;
 const POLL_INTERVAL: Duration = Duration::from_millis(2);
 
@@ -43,7 +43,7 @@ impl Scan {
         ending: &Shutdown,
     ) -> KafkaResult<()> {
         ends.retain(|(partition, end)| self.next(*partition) < *end);
-        ends.chunks(AT_A_TIME).try_for_each(|ends| self.read_together(ends, config, ending))
+        ends.chunks(MAX_CONCURRENT_PARTITIONS).try_for_each(|ends| self.read_together(ends, config, ending))
     }
 
     /// The checkpoints that this release can read.

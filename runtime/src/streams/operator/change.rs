@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn a_row_that_no_longer_passes_is_gone_and_one_that_never_did_says_nothing() {
+    fn a_filter_deletes_only_rows_that_passed_before() {
         let even = |row: &i64| (row % 2 == 0).then_some(*row);
         assert_eq!(change(Some(2), Some(4)).then(even), Some(change(Some(2), Some(4))));
         assert_eq!(change(Some(2), Some(3)).then(even), Some(change(Some(2), None)));
@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn a_join_says_nothing_where_nothing_was_and_is() {
+    fn a_join_emits_nothing_without_an_old_or_new_row() {
         let inner = |left: Option<&i64>, right: Option<&i64>| Some(left? + right?);
         assert_eq!(change(None, Some(1)).join(None, inner), None);
         assert_eq!(change(None, None).join(Some((&1, 9)), inner), None);

@@ -33,26 +33,26 @@ use crate::streams::state::time_indexed::TimeIndexedStore;
 /// The keys that have passed, with their event times.
 pub struct Deduplicate<K> {
     within: i64,
-    series: TimeIndexedStore<i64, ()>,
+    store: TimeIndexedStore<i64, ()>,
     key: Vec<u8>,
     keys: PhantomData<fn() -> K>,
 }
 
 impl<K: Key> Deduplicate<K> {
-    /// An empty store. `form` is the fingerprint of the key's definition. `within` is the longest time between a record
+    /// An empty store. `fingerprint` is the fingerprint of the key's definition. `within` is the longest time between a record
     /// and its duplicate, in milliseconds.
-    pub fn new(form: u32, within: i64) -> Self {
-        Self { within, series: TimeIndexedStore::new(form, |time, _| time), key: Vec::new(), keys: PhantomData }
+    pub fn new(fingerprint: u32, within: i64) -> Self {
+        Self { within, store: TimeIndexedStore::new(fingerprint, |time, _| time), key: Vec::new(), keys: PhantomData }
     }
 
     /// Whether a record with this key and event time is not a duplicate. If so, it is recorded.
     pub fn is_first(&mut self, key: &K::Borrowed, time: i64) -> bool {
-        self.series.pass(time);
+        self.store.pass(time);
         let key = written::<K>(&mut self.key, key);
         let near = time.saturating_sub(self.within)..=time.saturating_add(self.within);
-        let is_first = self.series.range(key, near).next().is_none();
+        let is_first = self.store.range(key, near).next().is_none();
         if is_first {
-            self.series.replace(key, time, time, Some(()));
+            self.store.replace(key, time, time, Some(()));
         }
         is_first
     }
@@ -60,52 +60,52 @@ impl<K: Key> Deduplicate<K> {
 
 impl<K: Key> Store for Deduplicate<K> {
     fn keep(&mut self) {
-        let needed = self.series.now().saturating_sub(self.within).saturating_sub(self.within);
-        while self.series.next_due(needed).is_some() {}
-        self.series.keep();
+        let needed = self.store.now().saturating_sub(self.within).saturating_sub(self.within);
+        while self.store.next_due(needed).is_some() {}
+        self.store.keep();
     }
 
     fn undo(&mut self) {
-        self.series.undo();
+        self.store.undo();
     }
 
-    fn changes(&mut self, tell: ChangeSink<'_>) {
-        self.series.changes(tell);
-        self.series.tell_clock(tell);
+    fn changes(&mut self, sink: ChangeSink<'_>) {
+        self.store.changes(sink);
+        self.store.emit_clock(sink);
     }
 
-    fn uncommitted(&mut self, tell: ChangeSink<'_>) {
-        self.series.uncommitted(tell);
+    fn uncommitted(&mut self, sink: ChangeSink<'_>) {
+        self.store.uncommitted(sink);
     }
 
-    fn all(&mut self, tell: ChangeSink<'_>) {
-        self.series.tell_all(tell);
+    fn all(&mut self, sink: ChangeSink<'_>) {
+        self.store.emit_all(sink);
     }
 
     fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
-        self.series.restore(key, value, time)
+        self.store.restore(key, value, time)
     }
 
     fn advance(&mut self, watermark: i64) {
-        self.series.advance(watermark);
+        self.store.advance(watermark);
     }
 
     fn reset_clock(&mut self, watermark: i64) {
-        self.series.reset_clock(watermark);
+        self.store.reset_clock(watermark);
     }
 
     fn now(&self) -> Option<i64> {
-        Some(self.series.now())
+        Some(self.store.now())
     }
 
     fn len(&self) -> usize {
-        self.series.len()
+        self.store.len()
     }
 }
 
 impl<K> fmt::Debug for Deduplicate<K> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Deduplicate").field("within", &self.within).field("seen", &self.series).finish_non_exhaustive()
+        f.debug_struct("Deduplicate").field("within", &self.within).field("seen", &self.store).finish_non_exhaustive()
     }
 }
 
@@ -129,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_that_failed_has_not_come() {
+    fn a_failed_record_is_not_recorded_as_seen() {
         let mut seen = Deduplicate::<Utf8>::new(1, 10);
         assert!(seen.is_first("a", 5));
         seen.undo();
@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn what_nothing_can_repeat_is_forgotten() {
+    fn expired_keys_are_removed() {
         let mut seen = Deduplicate::new(1, 10);
         for time in 0..1000 {
             first(&mut seen, &time.to_string(), time);

@@ -79,11 +79,11 @@ use crate::streams::state::store::{ChangeSink, IncompatibleState, StateFingerpri
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Subscription {
     /// The key of the left row, in its state-store encoding.
-    by: Vec<u8>,
+    left_key: Vec<u8>,
     /// The version of the left row; `None` to unsubscribe.
     version: Option<u64>,
     /// Whether a response is required even if the right row does not exist.
-    must_know: bool,
+    needs_response: bool,
 }
 
 /// The response of the right side to a subscription.
@@ -106,15 +106,15 @@ pub fn ask<K: Key, V: Encode, F: PartialEq>(
     let (from, to) = (change.old.as_ref().and_then(&to), change.new.as_ref().and_then(&to));
     let has_moved = from.is_some() && from != to;
     // If there was no result before, none has to be retracted.
-    let must_know = from.is_some() || join != Join::Inner;
+    let needs_response = from.is_some() || join != Join::Inner;
     let version = change.new.as_ref().map(version);
-    let mut by = Vec::new();
-    K::write(key, &mut by);
+    let mut left_key = Vec::new();
+    K::write(key, &mut left_key);
     let gone = from.filter(|_| has_moved).map(|from| {
-        let question = Subscription { by: by.clone(), version: None, must_know: false };
-        (from, question)
+        let subscription = Subscription { left_key: left_key.clone(), version: None, needs_response: false };
+        (from, subscription)
     });
-    gone.into_iter().chain(to.map(|to| (to, Subscription { by, version, must_know })))
+    gone.into_iter().chain(to.map(|to| (to, Subscription { left_key, version, needs_response })))
 }
 
 /// A hash that identifies a version of a row, and is stable across processes.
@@ -147,20 +147,20 @@ pub struct ForeignKeyIndex<F, K> {
     order: BTreeSet<Box<[u8]>>,
     /// The keys that the record in flight has changed.
     touched: Vec<Box<[u8]>>,
-    form: StateFingerprint,
+    fingerprint: StateFingerprint,
     key: Vec<u8>,
     value: Vec<u8>,
     keys: PhantomData<fn() -> (F, K)>,
 }
 
 impl<F: Key, K: Key> ForeignKeyIndex<F, K> {
-    /// An empty store. `form` is the fingerprint of the keys' definition.
-    pub fn new(form: u32) -> Self {
+    /// An empty store. `fingerprint` is the fingerprint of the keys' definition.
+    pub fn new(fingerprint: u32) -> Self {
         Self {
             slots: KeyValueStore::default(),
             order: BTreeSet::new(),
             touched: Vec::new(),
-            form: StateFingerprint(form),
+            fingerprint: StateFingerprint(fingerprint),
             key: Vec::new(),
             value: Vec::new(),
             keys: PhantomData,
@@ -172,18 +172,22 @@ impl<F: Key, K: Key> ForeignKeyIndex<F, K> {
     pub fn ask<V: Clone>(
         &mut self,
         key: &F::Borrowed,
-        question: &Subscription,
+        subscription: &Subscription,
         time: i64,
         row: Option<(&V, i64)>,
     ) -> Option<(K::Value, SubscriptionResponse<V>, i64)> {
         self.begin(key);
-        self.key.extend_from_slice(&question.by);
-        self.slots.replace(&self.key, time, question.version);
+        self.key.extend_from_slice(&subscription.left_key);
+        self.slots.replace(&self.key, time, subscription.version);
         self.order.insert(self.key.as_slice().into());
         self.touched.push(self.key.as_slice().into());
-        let version = question.version.filter(|_| question.must_know || row.is_some())?;
+        let version = subscription.version.filter(|_| subscription.needs_response || row.is_some())?;
         let time = row.map_or(time, |(_, at)| time.max(at));
-        Some((K::read(&question.by)?, SubscriptionResponse { version, row: row.map(|(row, _)| row.clone()) }, time))
+        Some((
+            K::read(&subscription.left_key)?,
+            SubscriptionResponse { version, row: row.map(|(row, _)| row.clone()) },
+            time,
+        ))
     }
 
     /// The responses to all subscribers of a changed right row, each with its left key.
@@ -196,9 +200,9 @@ impl<F: Key, K: Key> ForeignKeyIndex<F, K> {
         let from = (Bound::Included(self.key.as_slice()), Bound::Unbounded);
         let all =
             self.order.range::<[u8], _>(from).map_while(|whole| Some((&**whole, whole.strip_prefix(&*self.key)?)));
-        let answer = |(whole, by): (&[u8], &[u8])| {
+        let answer = |(whole, left_key): (&[u8], &[u8])| {
             let (version, _) = self.slots.get(whole)?;
-            Some((K::read(by)?, SubscriptionResponse { version: *version, row: row.cloned() }))
+            Some((K::read(left_key)?, SubscriptionResponse { version: *version, row: row.cloned() }))
         };
         all.filter_map(answer).collect()
     }
@@ -212,7 +216,7 @@ impl<F: Key, K: Key> ForeignKeyIndex<F, K> {
     }
 
     /// Updates `order` for the keys that have changed.
-    fn settle(&mut self) {
+    fn update_order(&mut self) {
         for key in self.touched.drain(..) {
             if self.slots.get(&key).is_some() {
                 self.order.insert(key);
@@ -230,30 +234,30 @@ impl<F: Key, K: Key> Store for ForeignKeyIndex<F, K> {
 
     fn keep(&mut self) {
         self.slots.keep();
-        self.settle();
+        self.update_order();
     }
 
     fn undo(&mut self) {
         self.slots.undo();
-        self.settle();
+        self.update_order();
     }
 
-    fn changes(&mut self, tell: ChangeSink<'_>) {
-        self.slots.changes(self.form.told(&mut self.value, tell));
+    fn changes(&mut self, sink: ChangeSink<'_>) {
+        self.slots.changes(self.fingerprint.encoding(&mut self.value, sink));
     }
 
-    fn uncommitted(&mut self, tell: ChangeSink<'_>) {
-        self.slots.uncommitted(self.form.told(&mut self.value, tell));
+    fn uncommitted(&mut self, sink: ChangeSink<'_>) {
+        self.slots.uncommitted(self.fingerprint.encoding(&mut self.value, sink));
     }
 
-    fn all(&mut self, tell: ChangeSink<'_>) {
-        self.slots.tell_all(self.form.told(&mut self.value, tell));
+    fn all(&mut self, sink: ChangeSink<'_>) {
+        self.slots.emit_all(self.fingerprint.encoding(&mut self.value, sink));
     }
 
     fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
-        self.slots.restore(key, value.map(|value| self.form.read(value)).transpose()?, time);
+        self.slots.restore(key, value.map(|value| self.fingerprint.read(value)).transpose()?, time);
         self.touched.push(key.into());
-        self.settle();
+        self.update_order();
         Ok(())
     }
 
@@ -270,15 +274,19 @@ impl<F, K> fmt::Debug for ForeignKeyIndex<F, K> {
 
 impl Encode for Subscription {
     fn encode(&self, out: &mut Vec<u8>) {
-        self.by.encode(out);
+        self.left_key.encode(out);
         self.version.encode(out);
-        self.must_know.encode(out);
+        self.needs_response.encode(out);
     }
 }
 
 impl Decode for Subscription {
     fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
-        Ok(Self { by: Decode::decode(cursor)?, version: Decode::decode(cursor)?, must_know: Decode::decode(cursor)? })
+        Ok(Self {
+            left_key: Decode::decode(cursor)?,
+            version: Decode::decode(cursor)?,
+            needs_response: Decode::decode(cursor)?,
+        })
     }
 }
 
@@ -312,16 +320,16 @@ mod tests {
     #[test]
     fn a_row_that_refers_to_another_leaves_the_one_before() {
         let asked = asked(Some("x1"), Some("y1"));
-        let versions: Vec<_> = asked.iter().map(|(key, question)| (*key, question.version.is_some())).collect();
+        let versions: Vec<_> = asked.iter().map(|(key, subscription)| (*key, subscription.version.is_some())).collect();
         assert_eq!(versions, [('x', false), ('y', true)]);
     }
 
     #[test]
-    fn an_answer_to_an_older_version_is_late() {
+    fn a_response_to_an_older_version_is_stale() {
         let mut references = ForeignKeyIndex::<Utf8, Utf8>::new(1);
         let mut answer = |old, new: &str| {
-            let (_, question) = asked(old, Some(new)).pop().expect("it asks");
-            references.ask("x", &question, 0, Some((&"right".to_owned(), 0))).expect("there is a row").1
+            let (_, subscription) = asked(old, Some(new)).pop().expect("it asks");
+            references.ask("x", &subscription, 0, Some((&"right".to_owned(), 0))).expect("there is a row").1
         };
         let (first, second) = (answer(None, "x1"), answer(Some("x1"), "x2"));
         assert_eq!([first.is_for(&"x2".to_owned()), second.is_for(&"x2".to_owned())], [false, true]);
@@ -331,8 +339,8 @@ mod tests {
     fn a_row_answers_those_that_refer_to_it_and_no_others() {
         let mut references = ForeignKeyIndex::<Utf8, Utf8>::new(1);
         let mut put = |right: &str, left: &str, version, is_kept| {
-            let question = Subscription { by: left.into(), version, must_know: false };
-            references.ask::<()>(right, &question, 0, None);
+            let subscription = Subscription { left_key: left.into(), version, needs_response: false };
+            references.ask::<()>(right, &subscription, 0, None);
             if is_kept {
                 references.keep()
             } else {

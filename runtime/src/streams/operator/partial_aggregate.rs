@@ -114,8 +114,8 @@ mod tests {
             Self(Table::new(1))
         }
 
-        fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
-            see("texts-words-counts-changelog", &mut self.0);
+        fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+            visit("texts-words-counts-changelog", &mut self.0);
         }
     }
 
@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn subtotals_for_a_stage_that_is_gone_are_passed_over() {
+    fn partial_aggregates_of_a_removed_stage_are_skipped() {
         let mut harness = counter::<2>();
         assert_eq!(harness.send(&LINES, "", "a"), Outcome::Done);
         assert_eq!(counts(&mut harness), []);

@@ -41,14 +41,14 @@ use crate::record::error::HandlerError;
 #[derive(Clone, Debug)]
 pub struct ProcessContext<T> {
     pub(super) time: i64,
-    pub(super) wake: Option<i64>,
+    pub(super) timer: Option<i64>,
     pub(super) sent: Vec<T>,
 }
 
 impl<T> ProcessContext<T> {
     /// Creates a context at this time, without a timer. For tests that call the function directly.
     pub fn new(time: impl Into<TimestampMillis>) -> Self {
-        Self { time: time.into().0, wake: None, sent: Vec::new() }
+        Self { time: time.into().0, timer: None, sent: Vec::new() }
     }
 
     /// Emits a value downstream, with the key and time of this call. Nothing is emitted if the record fails.
@@ -66,17 +66,17 @@ impl<T> ProcessContext<T> {
     /// It fires before the first record whose time is at or after `time`. If that time has already passed, it fires
     /// before the next record.
     pub fn set_timer(&mut self, time: impl Into<TimestampMillis>) {
-        self.wake = Some(time.into().0);
+        self.timer = Some(time.into().0);
     }
 
     /// Cancels the timer of this key.
     pub fn cancel_timer(&mut self) {
-        self.wake = None;
+        self.timer = None;
     }
 
     /// The time of this key's timer, if one is set.
     pub fn timer(&self) -> Option<TimestampMillis> {
-        self.wake.map(TimestampMillis)
+        self.timer.map(TimestampMillis)
     }
 
     /// The values emitted in this call.

@@ -59,7 +59,7 @@ pub struct SessionWindows {
 pub struct Sessions<K, V> {
     gap: SessionWindows,
     /// Sorted by the time of the session's first record. The timestamp of a value is that of its last record.
-    series: TimeIndexedStore<i64, V>,
+    store: TimeIndexedStore<i64, V>,
     /// The sessions that were merged into another, the earliest last.
     merged: Vec<Window>,
     key: Vec<u8>,
@@ -67,20 +67,20 @@ pub struct Sessions<K, V> {
 }
 
 impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sessions<K, V> {
-    /// An empty store. `form` is the fingerprint of the values' definition.
-    pub fn new(form: u32, gap: SessionWindows) -> Self {
-        let series = TimeIndexedStore::new(form, |_, last| last);
-        Self { gap, series, merged: Vec::new(), key: Vec::new(), keys: PhantomData }
+    /// An empty store. `fingerprint` is the fingerprint of the values' definition.
+    pub fn new(fingerprint: u32, gap: SessionWindows) -> Self {
+        let store = TimeIndexedStore::new(fingerprint, |_, last| last);
+        Self { gap, store, merged: Vec::new(), key: Vec::new(), keys: PhantomData }
     }
 
     /// The session of a record with this event time; none if the record is late. If it bridges several sessions,
     /// `merge` merges each later value into the earliest.
     pub fn of(&mut self, key: &K::Borrowed, time: i64, mut merge: impl FnMut(&mut V, V)) -> IntoIter<Window> {
         self.merged.clear();
-        self.series.pass(time);
+        self.store.pass(time);
         let (gap, open) = (self.gap.gap, self.open());
         let key = written::<K>(&mut self.key, key);
-        let near = self.series.range(key, i64::MIN..=time.saturating_add(gap)).rev();
+        let near = self.store.range(key, i64::MIN..=time.saturating_add(gap)).rev();
         let near = near.take_while(|(.., last)| *last >= open && *last >= time.saturating_sub(gap));
         let near: Vec<(i64, i64)> = near.map(|(first, _, last)| (first, last)).collect();
         let first = near.last().map_or(time, |(first, _)| time.min(*first));
@@ -92,13 +92,13 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sessions<K, V> 
             self.merged.extend(near.iter().map(|(first, last)| session(*first, *last)));
         }
         if near.len() > 1 || near.first().is_some_and(|(old, _)| *old != first) {
-            let mut values = near.iter().rev().filter_map(|(first, _)| Some(self.series.get(key, *first)?.0.clone()));
+            let mut values = near.iter().rev().filter_map(|(first, _)| Some(self.store.get(key, *first)?.0.clone()));
             let whole = values.next().map(|mut whole| {
                 values.for_each(|value| merge(&mut whole, value));
                 whole
             });
-            near.iter().for_each(|(first, _)| self.series.replace(key, *first, self.series.now(), None));
-            self.series.replace(key, first, last, whole);
+            near.iter().for_each(|(first, _)| self.store.replace(key, *first, self.store.now(), None));
+            self.store.replace(key, first, last, whole);
         }
         Some(session(first, last)).into_iter()
     }
@@ -106,7 +106,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sessions<K, V> 
     /// Updates the value of a key in a session, starting from the default. Returns it with the time of the session's
     /// last record.
     pub fn update(&mut self, key: &K::Borrowed, window: Window, time: i64, change: impl FnOnce(&mut V)) -> (&V, i64) {
-        self.series.update(written::<K>(&mut self.key, key), window.start.0, time, V::default, change)
+        self.store.update(written::<K>(&mut self.key, key), window.start.0, time, V::default, change)
     }
 
     /// The next session that the record in flight has merged into its own. Its result must be retracted.
@@ -116,13 +116,13 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sessions<K, V> 
 
     /// Advances the stream time without a record.
     pub fn pass(&mut self, time: i64) {
-        self.series.pass(time);
+        self.store.pass(time);
     }
 
     /// The next final value of the sessions that the record in flight has closed.
     pub fn next_final(&mut self) -> Option<Final<K::Value, V>> {
         let open = self.open();
-        while let Some(due) = self.series.next_due(open) {
+        while let Some(due) = self.store.next_due(open) {
             if let Some(key) = K::read(due.key) {
                 let window = session(due.place, due.time);
                 return Some(Final { key, window, value: due.value.clone(), time: due.time });
@@ -133,7 +133,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sessions<K, V> 
 
     /// The earliest time that the last record of an open session can have.
     fn open(&self) -> i64 {
-        self.series.now().saturating_sub(self.gap.grace).saturating_sub(self.gap.gap)
+        self.store.now().saturating_sub(self.gap.grace).saturating_sub(self.gap.gap)
     }
 }
 
@@ -144,41 +144,41 @@ fn session(first: i64, last: i64) -> Window {
 impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Sessions<K, V> {
     fn keep(&mut self) {
         let open = self.open();
-        while self.series.next_due(open).is_some() {}
-        self.series.keep();
+        while self.store.next_due(open).is_some() {}
+        self.store.keep();
     }
 
     fn undo(&mut self) {
-        self.series.undo();
+        self.store.undo();
     }
 
-    fn changes(&mut self, tell: ChangeSink<'_>) {
-        self.series.changes(tell);
+    fn changes(&mut self, sink: ChangeSink<'_>) {
+        self.store.changes(sink);
     }
 
-    fn uncommitted(&mut self, tell: ChangeSink<'_>) {
-        self.series.uncommitted(tell);
+    fn uncommitted(&mut self, sink: ChangeSink<'_>) {
+        self.store.uncommitted(sink);
     }
 
-    fn all(&mut self, tell: ChangeSink<'_>) {
-        self.series.tell_all(tell);
+    fn all(&mut self, sink: ChangeSink<'_>) {
+        self.store.emit_all(sink);
     }
 
     fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
-        self.series.restore(key, value, time)
+        self.store.restore(key, value, time)
     }
 
     fn advance(&mut self, watermark: i64) {
-        self.series.advance(watermark);
+        self.store.advance(watermark);
     }
 
     fn reset_clock(&mut self, watermark: i64) {
-        self.series.reset_clock(watermark);
+        self.store.reset_clock(watermark);
     }
 
     fn due(&self) -> Option<i64> {
         Some(
-            self.series
+            self.store
                 .first_due(i64::MIN)?
                 .saturating_add(self.gap.gap)
                 .saturating_add(self.gap.grace)
@@ -187,11 +187,11 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Sessi
     }
 
     fn now(&self) -> Option<i64> {
-        Some(self.series.now())
+        Some(self.store.now())
     }
 
     fn len(&self) -> usize {
-        self.series.len()
+        self.store.len()
     }
 }
 
@@ -200,19 +200,19 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Readable for Se
     type Kept = V;
     type Span = Window;
 
-    fn keys(&self, see: &mut dyn FnMut(&[u8], Window)) {
-        self.series.all().for_each(|(key, first, _, last)| see(key, session(first, last)));
+    fn keys(&self, visit: &mut dyn FnMut(&[u8], Window)) {
+        self.store.all().for_each(|(key, first, _, last)| visit(key, session(first, last)));
     }
 
-    fn values(&self, key: &[u8], see: See<'_, Window, V>) {
-        let sessions = self.series.range(key, i64::MIN..=i64::MAX);
-        sessions.for_each(|(first, value, last)| see(session(first, last), Some(value), last));
+    fn values(&self, key: &[u8], visit: See<'_, Window, V>) {
+        let sessions = self.store.range(key, i64::MIN..=i64::MAX);
+        sessions.for_each(|(first, value, last)| visit(session(first, last), Some(value), last));
     }
 }
 
 impl<K, V> fmt::Debug for Sessions<K, V> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Sessions").field("gap", &self.gap).field("open", &self.series).finish_non_exhaustive()
+        f.debug_struct("Sessions").field("gap", &self.gap).field("open", &self.store).finish_non_exhaustive()
     }
 }
 

@@ -58,7 +58,7 @@ pub struct Sliding<K, V> {
     reach: SlidingWindows,
     /// Sorted by window start. The timestamp of a value is that of its last record. A window is retained as long as its
     /// value can seed that of another.
-    series: TimeIndexedStore<i64, V>,
+    store: TimeIndexedStore<i64, V>,
     /// The position after the last final value that was returned for the record in flight.
     next: Option<(i64, KeyId)>,
     key: Vec<u8>,
@@ -82,41 +82,41 @@ struct Around {
 }
 
 impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sliding<K, V> {
-    /// An empty store. `form` is the fingerprint of the values' definition.
-    pub fn new(form: u32, reach: SlidingWindows) -> Self {
-        let series = TimeIndexedStore::new(form, |start, _| start);
-        Self { reach, series, next: None, key: Vec::new(), keys: PhantomData }
+    /// An empty store. `fingerprint` is the fingerprint of the values' definition.
+    pub fn new(fingerprint: u32, reach: SlidingWindows) -> Self {
+        let store = TimeIndexedStore::new(fingerprint, |start, _| start);
+        Self { reach, store, next: None, key: Vec::new(), keys: PhantomData }
     }
 
     /// The windows that a record with this event time updates or creates; none if the record is late.
     pub fn of(&mut self, key: &K::Borrowed, time: i64) -> IntoIter<Window> {
-        self.series.pass(time);
-        let (reach, open) = (self.reach.reach, self.open(self.series.now()));
+        self.store.pass(time);
+        let (reach, open) = (self.reach.reach, self.open(self.store.now()));
         if time < open.max(0) {
             return Vec::new().into_iter();
         }
         let key = written::<K>(&mut self.key, key);
-        let mut around = Around::new(&self.series, key, time, reach);
+        let mut around = Around::new(&self.store, key, time, reach);
         let left = (time - reach).max(0);
         if let Some(previous) = around.previous {
             let start = previous + 1;
-            if start + reach >= time && self.series.get(key, start).is_none() {
+            if start + reach >= time && self.store.get(key, start).is_none() {
                 around.starts.push(start);
             }
         }
         if !around.has_left && left >= open && !around.starts.contains(&left) {
             let is_near = around.previous.is_some_and(|previous| left <= previous);
-            let first = around.earlier.filter(|_| is_near).and_then(|start| self.series.get(key, start));
+            let first = around.earlier.filter(|_| is_near).and_then(|start| self.store.get(key, start));
             if let Some(value) = first.map(|(value, _)| value.clone()) {
-                self.series.replace(key, left, time, Some(value));
+                self.store.replace(key, left, time, Some(value));
             }
             around.starts.push(left);
         }
         if !around.has_right
             && let Some((start, last)) = around.later.filter(|(_, last)| *last > time)
-            && let Some(value) = self.series.get(key, start).map(|(value, _)| value.clone())
+            && let Some(value) = self.store.get(key, start).map(|(value, _)| value.clone())
         {
-            self.series.replace(key, time + 1, last, Some(value));
+            self.store.replace(key, time + 1, last, Some(value));
             around.starts.push(time + 1);
         }
         let starts = around.starts.into_iter().filter(|start| *start >= open);
@@ -134,19 +134,19 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sliding<K, V> {
                 change(value)
             }
         };
-        self.series.update(key, start, if is_in { time } else { i64::MIN }, V::default, change)
+        self.store.update(key, start, if is_in { time } else { i64::MIN }, V::default, change)
     }
 
     /// Advances the stream time without a record.
     pub fn pass(&mut self, time: i64) {
-        self.series.pass(time);
+        self.store.pass(time);
     }
 
     /// The next final value of the windows that the record in flight has closed.
     pub fn next_final(&mut self) -> Option<Final<K::Value, V>> {
-        let from = self.next.unwrap_or((self.open(self.series.before()), 0));
-        let open = self.open(self.series.now());
-        for found in self.series.due(from, open) {
+        let from = self.next.unwrap_or((self.open(self.store.before()), 0));
+        let open = self.open(self.store.now());
+        for found in self.store.due(from, open) {
             self.next = Some((found.place, found.number + 1));
             if let Some(key) = K::read(found.key) {
                 let window = Window::new(found.place, self.reach.reach + 1);
@@ -163,11 +163,11 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sliding<K, V> {
 }
 
 impl Around {
-    fn new<V: Encode + Decode + Clone>(series: &TimeIndexedStore<i64, V>, key: &[u8], time: i64, reach: i64) -> Self {
+    fn new<V: Encode + Decode + Clone>(store: &TimeIndexedStore<i64, V>, key: &[u8], time: i64, reach: i64) -> Self {
         let mut around = Self::default();
         // No window starts before 1970: records before the end of the first window share it.
         let is_early = time < reach;
-        for (start, _, last) in series.range(key, (time - 2 * reach).max(0)..=time + 1).rev() {
+        for (start, _, last) in store.range(key, (time - 2 * reach).max(0)..=time + 1).rev() {
             if start == time + 1 {
                 around.has_right = true;
                 continue;
@@ -195,52 +195,52 @@ impl Around {
 
 impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Sliding<K, V> {
     fn keep(&mut self) {
-        let needed = self.open(self.series.now()).saturating_sub(2 * self.reach.reach);
-        while self.series.next_due(needed).is_some() {}
-        self.series.keep();
+        let needed = self.open(self.store.now()).saturating_sub(2 * self.reach.reach);
+        while self.store.next_due(needed).is_some() {}
+        self.store.keep();
         self.next = None;
     }
 
     fn undo(&mut self) {
-        self.series.undo();
+        self.store.undo();
         self.next = None;
     }
 
-    fn changes(&mut self, tell: ChangeSink<'_>) {
-        self.series.changes(tell);
+    fn changes(&mut self, sink: ChangeSink<'_>) {
+        self.store.changes(sink);
     }
 
-    fn uncommitted(&mut self, tell: ChangeSink<'_>) {
-        self.series.uncommitted(tell);
+    fn uncommitted(&mut self, sink: ChangeSink<'_>) {
+        self.store.uncommitted(sink);
     }
 
-    fn all(&mut self, tell: ChangeSink<'_>) {
-        self.series.tell_all(tell);
+    fn all(&mut self, sink: ChangeSink<'_>) {
+        self.store.emit_all(sink);
     }
 
     fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
-        self.series.restore(key, value, time)
+        self.store.restore(key, value, time)
     }
 
     fn advance(&mut self, watermark: i64) {
-        self.series.advance(watermark);
+        self.store.advance(watermark);
     }
 
     fn reset_clock(&mut self, watermark: i64) {
-        self.series.reset_clock(watermark);
+        self.store.reset_clock(watermark);
     }
 
     fn due(&self) -> Option<i64> {
-        let start = self.series.first_due(self.open(self.series.now()))?;
+        let start = self.store.first_due(self.open(self.store.now()))?;
         Some(start.saturating_add(self.reach.reach).saturating_add(self.reach.grace).saturating_add(1))
     }
 
     fn now(&self) -> Option<i64> {
-        Some(self.series.now())
+        Some(self.store.now())
     }
 
     fn len(&self) -> usize {
-        self.series.len()
+        self.store.len()
     }
 }
 
@@ -250,21 +250,21 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Readable for Sl
     type Kept = V;
     type Span = Window;
 
-    fn keys(&self, see: &mut dyn FnMut(&[u8], Window)) {
-        let open = self.open(self.series.now());
-        let windows = self.series.all().filter(|(_, start, ..)| *start >= open);
-        windows.for_each(|(key, start, ..)| see(key, Window::new(start, self.reach.reach + 1)));
+    fn keys(&self, visit: &mut dyn FnMut(&[u8], Window)) {
+        let open = self.open(self.store.now());
+        let windows = self.store.all().filter(|(_, start, ..)| *start >= open);
+        windows.for_each(|(key, start, ..)| visit(key, Window::new(start, self.reach.reach + 1)));
     }
 
-    fn values(&self, key: &[u8], see: See<'_, Window, V>) {
-        let windows = self.series.range(key, self.open(self.series.now())..=i64::MAX);
-        windows.for_each(|(start, value, time)| see(Window::new(start, self.reach.reach + 1), Some(value), time));
+    fn values(&self, key: &[u8], visit: See<'_, Window, V>) {
+        let windows = self.store.range(key, self.open(self.store.now())..=i64::MAX);
+        windows.for_each(|(start, value, time)| visit(Window::new(start, self.reach.reach + 1), Some(value), time));
     }
 }
 
 impl<K, V> fmt::Debug for Sliding<K, V> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Sliding").field("reach", &self.reach).field("windows", &self.series).finish_non_exhaustive()
+        f.debug_struct("Sliding").field("reach", &self.reach).field("windows", &self.store).finish_non_exhaustive()
     }
 }
 
@@ -318,7 +318,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_over_is_forgotten() {
+    fn closed_windows_are_removed() {
         let mut windows = windows(0);
         for time in 0..1000 {
             add(&mut windows, time, 'a');
@@ -328,7 +328,7 @@ mod tests {
     }
 
     #[test]
-    fn a_final_value_is_told_once_though_a_record_brings_several() {
+    fn each_final_value_is_emitted_once_when_a_record_closes_several_windows() {
         let mut windows = Sliding::<Utf8, i64>::new(1, SlidingWindows { reach: 10, grace: 0 });
         let over = |windows: &mut Sliding<Utf8, i64>, time| {
             for window in windows.of("a", time) {

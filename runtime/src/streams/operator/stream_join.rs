@@ -108,29 +108,31 @@ where
     L: Encode + Decode + Clone + Send + Sync,
     R: Encode + Decode + Clone + Send + Sync,
 {
-    /// An empty store. `form` is the fingerprint of the values' definition.
-    pub fn new(form: u32, within: JoinWindow, join: Join) -> Self {
-        let (left, right) =
-            (TimeIndexedStore::new(form, |(time, _), _| time), TimeIndexedStore::new(form, |(time, _), _| time));
+    /// An empty store. `fingerprint` is the fingerprint of the values' definition.
+    pub fn new(fingerprint: u32, within: JoinWindow, join: Join) -> Self {
+        let (left, right) = (
+            TimeIndexedStore::new(fingerprint, |(time, _), _| time),
+            TimeIndexedStore::new(fingerprint, |(time, _), _| time),
+        );
         Self { within, join, left, right, was_late: false, key: Vec::new(), keys: PhantomData }
     }
 
     /// Processes a left record. Returns the unmatched records whose windows have closed, then its own matches.
     pub fn left(&mut self, key: &K::Borrowed, time: i64, value: L) -> IntoIter<Joined<K::Value, L, R>> {
         let mut pairs = self.over(time);
-        let (JoinWindow { before, after, .. }, tells) = (self.within, self.join != Join::Inner);
-        let is_over = time < self.left_open();
-        self.was_late = is_over;
+        let (JoinWindow { before, after, .. }, emits_unmatched) = (self.within, self.join != Join::Inner);
+        let is_closed = time < self.left_open();
+        self.was_late = is_closed;
         let key = written::<K>(&mut self.key, key);
-        let others = meet(&mut self.right, key, (time.saturating_sub(before), time.saturating_add(after)));
-        let is_alone = others.is_empty();
+        let others = find_matches(&mut self.right, key, (time.saturating_sub(before), time.saturating_add(after)));
+        let is_unmatched = others.is_empty();
         let pair = |right, time| Some(Joined { key: K::read(key)?, left: Some(value.clone()), right, time });
         pairs.extend(others.into_iter().filter_map(|(right, at)| pair(Some(right), time.max(at))));
-        if is_over && is_alone && tells {
+        if is_closed && is_unmatched && emits_unmatched {
             pairs.extend(pair(None, time));
         }
-        if !is_over {
-            wait(&mut self.left, key, (time, 0), (!is_alone, value));
+        if !is_closed {
+            buffer_record(&mut self.left, key, (time, 0), (!is_unmatched, value));
         }
         pairs.into_iter()
     }
@@ -138,19 +140,19 @@ where
     /// Processes a right record. Returns the unmatched records whose windows have closed, then its own matches.
     pub fn right(&mut self, key: &K::Borrowed, time: i64, value: R) -> IntoIter<Joined<K::Value, L, R>> {
         let mut pairs = self.over(time);
-        let (JoinWindow { before, after, .. }, tells) = (self.within, self.join == Join::Outer);
-        let is_over = time < self.right_open();
-        self.was_late = is_over;
+        let (JoinWindow { before, after, .. }, emits_unmatched) = (self.within, self.join == Join::Outer);
+        let is_closed = time < self.right_open();
+        self.was_late = is_closed;
         let key = written::<K>(&mut self.key, key);
-        let others = meet(&mut self.left, key, (time.saturating_sub(after), time.saturating_add(before)));
-        let is_alone = others.is_empty();
+        let others = find_matches(&mut self.left, key, (time.saturating_sub(after), time.saturating_add(before)));
+        let is_unmatched = others.is_empty();
         let pair = |left, time| Some(Joined { key: K::read(key)?, left, right: Some(value.clone()), time });
         pairs.extend(others.into_iter().filter_map(|(left, at)| pair(Some(left), time.max(at))));
-        if is_over && is_alone && tells {
+        if is_closed && is_unmatched && emits_unmatched {
             pairs.extend(pair(None, time));
         }
-        if !is_over {
-            wait(&mut self.right, key, (time, RIGHT), (!is_alone, value));
+        if !is_closed {
+            buffer_record(&mut self.right, key, (time, RIGHT), (!is_unmatched, value));
         }
         pairs.into_iter()
     }
@@ -206,10 +208,10 @@ where
 }
 
 /// The buffered records of a key in a time range. Marks them as matched.
-fn meet<T: Encode + Decode + Clone>(side: &mut Side<T>, key: &[u8], (from, to): (i64, i64)) -> Vec<(T, i64)> {
+fn find_matches<T: Encode + Decode + Clone>(side: &mut Side<T>, key: &[u8], (from, to): (i64, i64)) -> Vec<(T, i64)> {
     let mut alone = Vec::new();
-    let met = side.range(key, (from, 0)..=(to, u32::MAX)).map(|(place, (is_met, value), time)| {
-        if !is_met {
+    let met = side.range(key, (from, 0)..=(to, u32::MAX)).map(|(place, (is_matched, value), time)| {
+        if !is_matched {
             alone.push(place);
         }
         (value.clone(), time)
@@ -223,7 +225,12 @@ fn meet<T: Encode + Decode + Clone>(side: &mut Side<T>, key: &[u8], (from, to): 
 }
 
 /// Buffers a record after those with the same time.
-fn wait<T: Encode + Decode + Clone>(side: &mut Side<T>, key: &[u8], (time, first): (i64, u32), value: (bool, T)) {
+fn buffer_record<T: Encode + Decode + Clone>(
+    side: &mut Side<T>,
+    key: &[u8],
+    (time, first): (i64, u32),
+    value: (bool, T),
+) {
     let last = side.range(key, (time, 0)..=(time, u32::MAX)).next_back();
     let number = last.map_or(first, |((_, number), ..)| number + 1);
     side.replace(key, (time, number), time, Some(value));
@@ -245,19 +252,19 @@ where
         self.right.undo();
     }
 
-    fn changes(&mut self, tell: ChangeSink<'_>) {
-        self.left.changes(tell);
-        self.right.changes(tell);
+    fn changes(&mut self, sink: ChangeSink<'_>) {
+        self.left.changes(sink);
+        self.right.changes(sink);
     }
 
-    fn uncommitted(&mut self, tell: ChangeSink<'_>) {
-        self.left.uncommitted(tell);
-        self.right.uncommitted(tell);
+    fn uncommitted(&mut self, sink: ChangeSink<'_>) {
+        self.left.uncommitted(sink);
+        self.right.uncommitted(sink);
     }
 
-    fn all(&mut self, tell: ChangeSink<'_>) {
-        self.left.tell_all(tell);
-        self.right.tell_all(tell);
+    fn all(&mut self, sink: ChangeSink<'_>) {
+        self.left.emit_all(sink);
+        self.right.emit_all(sink);
     }
 
     fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
@@ -282,8 +289,10 @@ where
     }
 
     fn pending(&self) -> Option<i64> {
-        let (left, right) =
-            (self.left.first_due_of(|(is_met, _)| !is_met), self.right.first_due_of(|(is_met, _)| !is_met));
+        let (left, right) = (
+            self.left.first_due_of(|(is_matched, _)| !is_matched),
+            self.right.first_due_of(|(is_matched, _)| !is_matched),
+        );
         self.first_due(left, right)
     }
 
@@ -363,7 +372,7 @@ mod tests {
     }
 
     #[test]
-    fn what_nothing_came_for_is_told_once_when_its_grace_is_over_in_order_of_time() {
+    fn unmatched_records_are_emitted_once_in_order_after_the_grace_period() {
         let mut pairs = Letters::new(1, WITHIN, Join::Outer);
         left(&mut pairs, "b", 3, "x");
         left(&mut pairs, "a", 2, "x");
@@ -379,7 +388,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_that_comes_when_its_time_is_over_is_told_at_once() {
+    fn a_late_unmatched_record_is_emitted_at_once() {
         let mut pairs = Letters::new(1, WITHIN, Join::Left);
         right(&mut pairs, "a", 100, "y");
         assert_eq!(left(&mut pairs, "a", 84, "x"), found(&[("ax-", 84)]));

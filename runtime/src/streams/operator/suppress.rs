@@ -48,9 +48,9 @@ pub struct SuppressConfig {
 
 /// The latest value of each changed key, or of each key and window if `W` is `i64`.
 pub struct SuppressBuffer<K, V, W = ()> {
-    hold: SuppressConfig,
+    config: SuppressConfig,
     /// The timestamp of an entry is that of its first suppressed update.
-    series: TimeIndexedStore<W, SuppressedUpdate<V>>,
+    store: TimeIndexedStore<W, SuppressedUpdate<V>>,
     key: Vec<u8>,
     keys: PhantomData<fn() -> K>,
 }
@@ -95,9 +95,9 @@ pub struct Emitted<K, V> {
 }
 
 impl<K: Key, V: Encode + Decode + Clone + Send + Sync> SuppressBuffer<K, V> {
-    /// An empty buffer. `form` is the fingerprint of the values' definition.
-    pub fn new(form: u32, hold: SuppressConfig) -> Self {
-        Self::empty(form, hold)
+    /// An empty buffer. `fingerprint` is the fingerprint of the values' definition.
+    pub fn new(fingerprint: u32, config: SuppressConfig) -> Self {
+        Self::empty(fingerprint, config)
     }
 
     /// Buffers a value, replacing the previous one.
@@ -108,8 +108,8 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> SuppressBuffer<K, V> {
 
 impl<K: Key, V: Encode + Decode + Clone + Send + Sync, W: SortKey> SuppressBuffer<K, V, W> {
     /// As `new`, with or without windows.
-    pub fn empty(form: u32, hold: SuppressConfig) -> Self {
-        Self { hold, series: TimeIndexedStore::new(form, |_, first| first), key: Vec::new(), keys: PhantomData }
+    pub fn empty(fingerprint: u32, config: SuppressConfig) -> Self {
+        Self { config, store: TimeIndexedStore::new(fingerprint, |_, first| first), key: Vec::new(), keys: PhantomData }
     }
 
     /// Buffers a value, replacing the previous one in the window that starts at `window`.
@@ -132,18 +132,18 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync, W: SortKey> SuppressBuffe
 
     /// `since` maps the time of the first pending change to the time from which the row waits.
     fn combine(&mut self, key: &K::Borrowed, window: W, mut change: Change<V>, since: impl FnOnce(i64) -> i64) {
-        self.series.pass(change.time);
+        self.store.pass(change.time);
         let key = written::<K>(&mut self.key, key);
         let mut first = change.time;
-        if let Some((SuppressedUpdate(pending), time)) = self.series.get(key, window) {
+        if let Some((SuppressedUpdate(pending), time)) = self.store.get(key, window) {
             (change.old, first) = (pending.old.clone(), time);
         }
-        self.series.replace(key, window, since(first), Some(SuppressedUpdate(change)));
+        self.store.replace(key, window, since(first), Some(SuppressedUpdate(change)));
     }
 
     /// Advances the stream time without a record.
     pub fn pass(&mut self, time: i64) {
-        self.series.pass(time);
+        self.store.pass(time);
     }
 
     /// The next value to emit. All of them must be taken before the record in flight is committed.
@@ -157,10 +157,10 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync, W: SortKey> SuppressBuffe
     }
 
     fn next_pending(&mut self) -> Option<(K::Value, Change<V>)> {
-        let over = self.series.now().saturating_sub(self.hold.wait).saturating_add(1);
+        let over = self.store.now().saturating_sub(self.config.wait).saturating_add(1);
         loop {
-            let horizon = if self.series.len() > self.hold.most { i64::MAX } else { over };
-            let due = self.series.next_due(horizon)?;
+            let horizon = if self.store.len() > self.config.most { i64::MAX } else { over };
+            let due = self.store.next_due(horizon)?;
             if let Some(key) = K::read(due.key) {
                 return Some((key, due.value.0.clone()));
             }
@@ -170,53 +170,56 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync, W: SortKey> SuppressBuffe
 
 impl<K: Key, V: Encode + Decode + Clone + Send + Sync, W: SortKey> Store for SuppressBuffer<K, V, W> {
     fn keep(&mut self) {
-        self.series.keep();
+        self.store.keep();
     }
 
     fn undo(&mut self) {
-        self.series.undo();
+        self.store.undo();
     }
 
-    fn changes(&mut self, tell: ChangeSink<'_>) {
-        self.series.changes(tell);
+    fn changes(&mut self, sink: ChangeSink<'_>) {
+        self.store.changes(sink);
     }
 
-    fn uncommitted(&mut self, tell: ChangeSink<'_>) {
-        self.series.uncommitted(tell);
+    fn uncommitted(&mut self, sink: ChangeSink<'_>) {
+        self.store.uncommitted(sink);
     }
 
-    fn all(&mut self, tell: ChangeSink<'_>) {
-        self.series.tell_all(tell);
+    fn all(&mut self, sink: ChangeSink<'_>) {
+        self.store.emit_all(sink);
     }
 
     fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
-        self.series.restore(key, value, time)
+        self.store.restore(key, value, time)
     }
 
     fn advance(&mut self, watermark: i64) {
-        self.series.advance(watermark);
+        self.store.advance(watermark);
     }
 
     fn reset_clock(&mut self, watermark: i64) {
-        self.series.reset_clock(watermark);
+        self.store.reset_clock(watermark);
     }
 
     fn due(&self) -> Option<i64> {
-        Some(self.series.first_due(i64::MIN)?.saturating_add(self.hold.wait))
+        Some(self.store.first_due(i64::MIN)?.saturating_add(self.config.wait))
     }
 
     fn now(&self) -> Option<i64> {
-        Some(self.series.now())
+        Some(self.store.now())
     }
 
     fn len(&self) -> usize {
-        self.series.len()
+        self.store.len()
     }
 }
 
 impl<K, V, W> fmt::Debug for SuppressBuffer<K, V, W> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("SuppressBuffer").field("hold", &self.hold).field("values", &self.series).finish_non_exhaustive()
+        f.debug_struct("SuppressBuffer")
+            .field("hold", &self.config)
+            .field("values", &self.store)
+            .finish_non_exhaustive()
     }
 }
 
@@ -227,14 +230,15 @@ mod tests {
 
     fn put(held: &mut SuppressBuffer<Utf8, i64>, key: &str, time: i64, value: i64) -> Vec<(String, i64, i64)> {
         held.put(key, time, Some(value));
-        let told = std::iter::from_fn(|| held.next_due()).map(|told| (told.key, told.value.unwrap_or(0), told.time));
-        let told = told.collect();
+        let encoding = std::iter::from_fn(|| held.next_due())
+            .map(|encoding| (encoding.key, encoding.value.unwrap_or(0), encoding.time));
+        let encoding = encoding.collect();
         held.keep();
-        told
+        encoding
     }
 
     #[test]
-    fn the_last_value_is_told_when_the_first_has_waited() {
+    fn the_last_value_is_emitted_when_the_first_has_waited() {
         let mut held = SuppressBuffer::new(1, SuppressConfig { wait: 10, most: 100 });
         assert_eq!(put(&mut held, "a", 0, 1), []);
         assert_eq!(put(&mut held, "a", 9, 2), []);
@@ -254,9 +258,9 @@ mod tests {
 
     #[test]
     fn a_pending_change_retracts_the_version_that_was_last_emitted_also_after_a_restart() {
-        let hold = SuppressConfig { wait: 10, most: 100 };
+        let config = SuppressConfig { wait: 10, most: 100 };
         let (mut held, mut restored) =
-            (SuppressBuffer::<Utf8, i64>::new(1, hold), SuppressBuffer::<Utf8, i64>::new(1, hold));
+            (SuppressBuffer::<Utf8, i64>::new(1, config), SuppressBuffer::<Utf8, i64>::new(1, config));
         for (key, old, new) in
             [("a", Some(1), Some(2)), ("a", Some(2), Some(3)), ("b", None, Some(4)), ("b", Some(4), None)]
         {
@@ -280,15 +284,15 @@ mod tests {
     }
 
     #[test]
-    fn nothing_is_told_while_time_stands_still() {
+    fn nothing_is_emitted_while_stream_time_stands_still() {
         let mut held = SuppressBuffer::new(1, SuppressConfig { wait: 10, most: 100 });
         put(&mut held, "a", 5, 1);
-        let told = (0..20).flat_map(|value| put(&mut held, "b", 14, value));
-        assert_eq!(told.count(), 0);
+        let encoding = (0..20).flat_map(|value| put(&mut held, "b", 14, value));
+        assert_eq!(encoding.count(), 0);
     }
 
     #[test]
-    fn of_too_many_the_first_are_told_early() {
+    fn a_full_buffer_emits_the_oldest_early() {
         let mut held = SuppressBuffer::new(1, SuppressConfig { wait: 10, most: 2 });
         put(&mut held, "a", 1, 1);
         put(&mut held, "b", 0, 2);
@@ -297,9 +301,9 @@ mod tests {
     }
 
     #[test]
-    fn of_too_many_the_first_are_told_early_after_a_restart_too() {
-        let hold = SuppressConfig { wait: 10, most: 2 };
-        let (mut held, mut again) = (SuppressBuffer::new(1, hold), SuppressBuffer::new(1, hold));
+    fn a_full_buffer_emits_the_oldest_early_after_a_restart_too() {
+        let config = SuppressConfig { wait: 10, most: 2 };
+        let (mut held, mut again) = (SuppressBuffer::new(1, config), SuppressBuffer::new(1, config));
         for (key, time) in [("a", 1), ("c", 20), ("a", 25)] {
             put(&mut held, key, time, 0);
             held.changes(&mut |key, value, time| again.restore(key, value, time).expect("it is of the same form"));

@@ -21,8 +21,8 @@ pub struct Table<K, V> {
     disk: Option<Box<Disk>>,
     is_on_disk: bool,
     /// How many values are cached in memory if the table is on disk.
-    most: usize,
-    form: StateFingerprint,
+    max_cached: usize,
+    fingerprint: StateFingerprint,
     /// Reusable buffers for the current key, and for a changelog value.
     key: Vec<u8>,
     value: Vec<u8>,
@@ -30,14 +30,14 @@ pub struct Table<K, V> {
 }
 
 impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Table<K, V> {
-    /// An empty table. `form` is the fingerprint of the values' definition.
-    pub fn new(form: u32) -> Self {
+    /// An empty table. `fingerprint` is the fingerprint of the values' definition.
+    pub fn new(fingerprint: u32) -> Self {
         Self {
             slots: KeyValueStore::default(),
             disk: None,
             is_on_disk: false,
-            most: 50_000,
-            form: StateFingerprint(form),
+            max_cached: 50_000,
+            fingerprint: StateFingerprint(fingerprint),
             key: Vec::new(),
             value: Vec::new(),
             keys: PhantomData,
@@ -52,13 +52,13 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Table<K, V> {
     }
 
     /// Encodes a key into `self.key`, and loads its value from disk into the cache.
-    fn warm(&mut self, key: &K::Borrowed) {
+    fn load_key(&mut self, key: &K::Borrowed) {
         let key = written::<K>(&mut self.key, key);
         if let Some(disk) = &mut self.disk
-            && !self.slots.knows(key)
+            && !self.slots.mark_used(key)
             && let Some(record) = disk.get(key)
             // The value was decoded once before it was written to disk.
-            && let Ok(value) = self.form.read(record.value)
+            && let Ok(value) = self.fingerprint.read(record.value)
         {
             self.slots.restore(key, Some(value), record.time);
         }
@@ -71,16 +71,16 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Table<K, V> {
 
     /// The value of a key, and its timestamp.
     pub fn row(&mut self, key: &K::Borrowed) -> Option<(&V, i64)> {
-        self.warm(key);
+        self.load_key(key);
         self.slots.get(&self.key)
     }
 
     /// The size of a key's changelog record in bytes.
     pub(crate) fn bytes(&mut self, key: &K::Borrowed) -> usize {
-        self.warm(key);
+        self.load_key(key);
         self.value.clear();
         if let Some((value, _)) = self.slots.get(&self.key) {
-            self.form.write(value, &mut self.value);
+            self.fingerprint.write(value, &mut self.value);
         }
         self.key.len() + self.value.len()
     }
@@ -90,7 +90,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Table<K, V> {
     where
         V: Default,
     {
-        self.warm(key);
+        self.load_key(key);
         self.slots.update(&self.key, time, V::default, change)
     }
 
@@ -106,7 +106,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Table<K, V> {
     where
         V: Default,
     {
-        self.warm(key);
+        self.load_key(key);
         if row.old.is_some() && self.slots.get(&self.key).is_none() {
             return None;
         }
@@ -120,7 +120,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Table<K, V> {
 
     /// Sets or removes a value. Returns the old one.
     pub fn replace(&mut self, key: &K::Borrowed, time: i64, value: Option<V>) -> Option<V> {
-        self.warm(key);
+        self.load_key(key);
         self.slots.replace(&self.key, time, value).cloned()
     }
 
@@ -146,30 +146,30 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Table<K, V> {
         self.slots.undo();
     }
 
-    fn changes(&mut self, tell: ChangeSink<'_>) {
+    fn changes(&mut self, sink: ChangeSink<'_>) {
         let Some(disk) = &mut self.disk else {
-            return self.slots.changes(self.form.told(&mut self.value, tell));
+            return self.slots.changes(self.fingerprint.encoding(&mut self.value, sink));
         };
-        self.slots.changes(self.form.told(&mut self.value, &mut |key, value, time| {
+        self.slots.changes(self.fingerprint.encoding(&mut self.value, &mut |key, value, time| {
             match value {
                 Some(value) => disk.put(StateEntry { key, value, time }),
                 None => disk.remove(key),
             }
-            tell(key, value, time);
+            sink(key, value, time);
         }));
         disk.settle();
-        self.slots.cool(self.most);
+        self.slots.evict(self.max_cached);
     }
 
-    fn uncommitted(&mut self, tell: ChangeSink<'_>) {
-        self.slots.uncommitted(self.form.told(&mut self.value, tell));
+    fn uncommitted(&mut self, sink: ChangeSink<'_>) {
+        self.slots.uncommitted(self.fingerprint.encoding(&mut self.value, sink));
     }
 
-    fn all(&mut self, tell: ChangeSink<'_>) {
+    fn all(&mut self, sink: ChangeSink<'_>) {
         match &mut self.disk {
-            None => self.slots.tell_all(self.form.told(&mut self.value, tell)),
+            None => self.slots.emit_all(self.fingerprint.encoding(&mut self.value, sink)),
             Some(disk) => {
-                if let Err(error) = disk.each(|StateEntry { key, value, time }| tell(key, Some(value), time)) {
+                if let Err(error) = disk.each(|StateEntry { key, value, time }| sink(key, Some(value), time)) {
                     disk.fail(error);
                 }
             }
@@ -177,7 +177,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Table<K, V> {
     }
 
     fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
-        let read = value.map(|value| self.form.read(value)).transpose()?;
+        let read = value.map(|value| self.fingerprint.read(value)).transpose()?;
         match (&mut self.disk, value) {
             (None, _) => {}
             (Some(disk), Some(value)) => disk.restore(StateEntry { key, value, time }),
@@ -202,7 +202,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Table<K, V> {
         if self.disk.is_some() {
             return self.restore(key, Some(value), time);
         }
-        self.slots.append(key, self.form.read(value)?, time);
+        self.slots.append(key, self.fingerprint.read(value)?, time);
         Ok(())
     }
 
@@ -210,8 +210,8 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Table<K, V> {
         self.slots.index();
     }
 
-    fn move_out(&mut self, most: usize) {
-        (self.is_on_disk, self.most) = (true, most);
+    fn move_out(&mut self, max_cached: usize) {
+        (self.is_on_disk, self.max_cached) = (true, max_cached);
     }
 
     fn settle(&mut self, path: &mut dyn FnMut() -> Option<PathBuf>) -> bool {
@@ -233,29 +233,29 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Readable for Table<K, V> 
     type Kept = V;
     type Span = ();
 
-    fn keys(&self, see: &mut dyn FnMut(&[u8], ())) {
-        self.slots.all().for_each(|(key, ..)| see(key, ()));
+    fn keys(&self, visit: &mut dyn FnMut(&[u8], ())) {
+        self.slots.all().for_each(|(key, ..)| visit(key, ()));
         if let Some(disk) = &self.disk {
             let others = disk.each(|record| {
                 if !self.slots.has(record.key) {
-                    see(record.key, ());
+                    visit(record.key, ());
                 }
             });
             others.unwrap_or_else(|error| tracing::warn!("cannot read the keys of a state store on disk: {error}"));
         }
     }
 
-    fn values(&self, key: &[u8], see: See<'_, (), V>) {
+    fn values(&self, key: &[u8], visit: See<'_, (), V>) {
         if let Some(disk) = self.disk.as_ref().filter(|_| !self.slots.has(key)) {
             let shown = disk.show(key, |record| {
-                if let Ok(value) = self.form.read(record.value) {
-                    see((), Some(&value), record.time);
+                if let Ok(value) = self.fingerprint.read(record.value) {
+                    visit((), Some(&value), record.time);
                 }
             });
             return shown
                 .unwrap_or_else(|error| tracing::warn!("cannot read a value of a state store on disk: {error}"));
         }
-        self.slots.get(key).into_iter().for_each(|(value, time)| see((), Some(value), time));
+        self.slots.get(key).into_iter().for_each(|(value, time)| visit((), Some(value), time));
     }
 }
 
@@ -271,7 +271,7 @@ mod tests {
     use crate::schema::format::Utf8;
 
     #[test]
-    fn what_the_changelog_says_takes_the_place_of_what_was_used_before() {
+    fn a_changelog_record_replaces_a_cached_value() {
         let [mut left, mut next] = [Table::<Utf8, i64>::new(1).on_disk(), Table::new(1)];
         assert!(left.settle(&mut || Some(std::env::temp_dir().join("copy"))));
         for table in [&mut left, &mut next] {
@@ -296,8 +296,8 @@ mod tests {
     }
 
     #[test]
-    fn what_is_on_disk_is_what_would_be_in_memory() {
-        let (mut memory, mut disk) = (Table::<Utf8, i64>::new(1), Table { most: 3, ..Table::new(1).on_disk() });
+    fn a_table_on_disk_equals_one_in_memory() {
+        let (mut memory, mut disk) = (Table::<Utf8, i64>::new(1), Table { max_cached: 3, ..Table::new(1).on_disk() });
         let path = std::env::temp_dir().join("table");
         assert!(!disk.settle(&mut || None) && disk.settle(&mut || Some(path.clone())));
         for step in 0..2000_i64 {
@@ -312,12 +312,14 @@ mod tests {
             }
             assert_eq!(memory.row(&key), disk.row(&key), "step {step}");
             if step % 3 == 0 {
-                let [told, other] = [&mut memory, &mut disk].map(|table| {
-                    let mut told = Vec::new();
-                    table.changes(&mut |key, value, time| told.push((key.to_vec(), value.map(<[u8]>::to_vec), time)));
-                    told
+                let [encoding, other] = [&mut memory, &mut disk].map(|table| {
+                    let mut encoding = Vec::new();
+                    table.changes(&mut |key, value, time| {
+                        encoding.push((key.to_vec(), value.map(<[u8]>::to_vec), time))
+                    });
+                    encoding
                 });
-                assert_eq!((told, memory.len()), (other, disk.len()), "step {step}");
+                assert_eq!((encoding, memory.len()), (other, disk.len()), "step {step}");
             }
         }
         assert!(disk.slots.len() <= 3 + 3 && disk.take_fault().is_none());

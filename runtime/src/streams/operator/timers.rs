@@ -63,15 +63,15 @@ use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See,
 
 /// How often one timer may fire before one record. A timer that fires every minute reaches this after two years without
 /// records.
-const MOST_RINGS: u32 = 1_000_000;
+const MAX_FIRINGS: u32 = 1_000_000;
 
 /// The suffix of every key in the changelog, which distinguishes it from the empty key of the clock entry.
-const BEHIND_KEYS: u8 = 0;
+const KEY_SUFFIX: u8 = 0;
 
 /// Values by key, each with an optional timer.
 pub struct Timers<K, V> {
     slots: KeyValueStore<KeyState<V>>,
-    agenda: TimerQueue,
+    queue: TimerQueue,
     /// The time of the timer that is firing.
     rings: Option<i64>,
     /// The key and the time of the record in flight, while it is ahead of the watermark and its own timer may be due.
@@ -79,7 +79,7 @@ pub struct Timers<K, V> {
     clock: Clock,
     /// The latest time that was written to the changelog.
     logged: i64,
-    form: StateFingerprint,
+    fingerprint: StateFingerprint,
     /// Reusable buffers for the current key, and for the key and value of a changelog record.
     key: Vec<u8>,
     whole: Vec<u8>,
@@ -117,20 +117,20 @@ pub struct Turn<V, T> {
     /// The context of the call.
     pub stage: ProcessContext<T>,
     /// The timer of the key before the call.
-    wake: Option<i64>,
+    timer: Option<i64>,
 }
 
 impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
-    /// An empty store. `form` is the fingerprint of the values' definition.
-    pub fn new(form: u32) -> Self {
+    /// An empty store. `fingerprint` is the fingerprint of the values' definition.
+    pub fn new(fingerprint: u32) -> Self {
         Self {
             slots: KeyValueStore::default(),
-            agenda: TimerQueue::default(),
+            queue: TimerQueue::default(),
             rings: None,
             ahead: None,
             clock: Clock::default(),
             logged: i64::MIN,
-            form: StateFingerprint(form),
+            fingerprint: StateFingerprint(fingerprint),
             key: Vec::new(),
             whole: Vec::new(),
             value: Vec::new(),
@@ -143,7 +143,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
         self.clock.pass(time);
         // A watermark can advance several times for one record.
         if !self.clock.follows_watermark() {
-            self.agenda.go_on();
+            self.queue.release_deferred();
         }
     }
 
@@ -151,7 +151,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
     /// trails the records: otherwise the record could replace a timer that precedes it.
     pub fn pass_record(&mut self, key: &K::Borrowed, time: i64) {
         self.pass(time);
-        if time > self.clock.now() && self.agenda.order.first().is_some_and(|(first, _)| *first <= time) {
+        if time > self.clock.now() && self.queue.order.first().is_some_and(|(first, _)| *first <= time) {
             self.ahead = Some((written::<K>(&mut self.key, key).into(), time));
         }
     }
@@ -164,11 +164,11 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
     pub fn next_due(&mut self) -> Result<Option<Due<K::Value>>, HandlerError> {
         let now = self.clock.now();
         self.rings = None;
-        while let Some((time, name)) = self.agenda.next_due(now).or_else(|| self.due_ahead()) {
-            let is_set = self.slots.get(&name).is_some_and(|((wake, _), _)| *wake == Some(time));
+        while let Some((time, name)) = self.queue.next_due(now).or_else(|| self.due_ahead()) {
+            let is_set = self.slots.get(&name).is_some_and(|((timer, _), _)| *timer == Some(time));
             let Some(key) = K::read(&name).filter(|_| is_set) else { continue };
-            if self.agenda.ring(name) > MOST_RINGS {
-                return Err(endless(time, now));
+            if self.queue.count_firing(name) > MAX_FIRINGS {
+                return Err(too_many_firings(time, now));
             }
             self.rings = Some(time);
             return Ok(Some(Due { key, time }));
@@ -179,8 +179,8 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
     /// Removes the timer of the record in flight from the queue, if it is due by the time of that record.
     fn due_ahead(&mut self) -> Option<(i64, Arc<[u8]>)> {
         let (name, time) = self.ahead.take()?;
-        let wake = self.slots.get(&name).and_then(|((wake, _), _)| *wake).filter(|wake| *wake <= time)?;
-        let due = self.agenda.order.take(&(wake, Arc::clone(&name)))?;
+        let timer = self.slots.get(&name).and_then(|((timer, _), _)| *timer).filter(|timer| *timer <= time)?;
+        let due = self.queue.order.take(&(timer, Arc::clone(&name)))?;
         self.ahead = Some((name, time));
         Some(due)
     }
@@ -188,23 +188,23 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
     /// Starts a call for a due timer, or for a record.
     pub fn turn<T>(&mut self, key: &K::Borrowed, time: i64) -> Turn<V, T> {
         let kept = self.slots.get(written::<K>(&mut self.key, key));
-        let (wake, value) = kept.map(|(kept, _)| kept.clone()).unwrap_or_default();
+        let (timer, value) = kept.map(|(kept, _)| kept.clone()).unwrap_or_default();
         // A timer that has fired is no longer set.
-        let wake = wake.filter(|_| self.rings.is_none());
-        Turn { value, stage: ProcessContext { wake, ..ProcessContext::new(time) }, wake }
+        let timer = timer.filter(|_| self.rings.is_none());
+        Turn { value, stage: ProcessContext { timer, ..ProcessContext::new(time) }, timer }
     }
 
     /// Stores the state and the timer after a call. Returns the values that it emitted.
     pub fn put<T>(&mut self, key: &K::Borrowed, turn: Turn<V, T>) -> IntoIter<T> {
-        let Turn { value, stage: ProcessContext { time, wake, sent }, wake: before } = turn;
+        let Turn { value, stage: ProcessContext { time, timer, sent }, timer: before } = turn;
         let key = written::<K>(&mut self.key, key);
-        if wake != before {
+        if timer != before {
             let name = key.into();
-            self.agenda.set(&name, before, wake, time);
-            self.agenda.changed.entry(name).or_default();
+            self.queue.set(&name, before, timer, time);
+            self.queue.changed.entry(name).or_default();
         }
-        let is_kept = wake.is_some() || value.is_some();
-        self.slots.replace(key, self.clock.now(), is_kept.then_some((wake, value)));
+        let is_kept = timer.is_some() || value.is_some();
+        self.slots.replace(key, self.clock.now(), is_kept.then_some((timer, value)));
         sent.into_iter()
     }
 
@@ -219,7 +219,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
 
 impl TimerQueue {
     /// Releases the timers that waited for the next record.
-    fn go_on(&mut self) {
+    fn release_deferred(&mut self) {
         self.order.extend(std::mem::take(&mut self.next));
     }
 
@@ -230,21 +230,21 @@ impl TimerQueue {
     }
 
     /// Sets the timer of a key, in a call at `time`.
-    fn set(&mut self, name: &Arc<[u8]>, before: Option<i64>, wake: Option<i64>, time: i64) {
+    fn set(&mut self, name: &Arc<[u8]>, before: Option<i64>, timer: Option<i64>, time: i64) {
         if let Some(before) = before {
             let place = (before, Arc::clone(name));
             if !self.order.remove(&place) {
                 self.next.remove(&place);
             }
         }
-        if let Some(wake) = wake {
-            let rings = if wake > time { &mut self.order } else { &mut self.next };
-            rings.insert((wake, Arc::clone(name)));
+        if let Some(timer) = timer {
+            let rings = if timer > time { &mut self.order } else { &mut self.next };
+            rings.insert((timer, Arc::clone(name)));
         }
     }
 
     /// Records that a timer fires. Returns how often it has fired before the record in flight.
-    fn ring(&mut self, name: Arc<[u8]>) -> u32 {
+    fn count_firing(&mut self, name: Arc<[u8]>) -> u32 {
         let rings = self.changed.entry(name).or_default();
         *rings += 1;
         *rings
@@ -255,14 +255,14 @@ impl TimerQueue {
 fn logged<'b>(buffer: &'b mut Vec<u8>, key: &[u8]) -> &'b [u8] {
     buffer.clear();
     buffer.extend_from_slice(key);
-    buffer.push(BEHIND_KEYS);
+    buffer.push(KEY_SUFFIX);
     buffer
 }
 
-fn endless(time: i64, now: i64) -> HandlerError {
+fn too_many_firings(time: i64, now: i64) -> HandlerError {
     let [time, now] = [time, now].map(TimestampMillis);
     HandlerError::reject(format!(
-        "a timer fired {MOST_RINGS} times before this record and only reached {time}, but the record's time is {now}: \
+        "a timer fired {MAX_FIRINGS} times before this record and only reached {time}, but the record's time is {now}: \
          either that time is wrong, or `set_timer` is called with too short an interval"
     ))
 }
@@ -271,61 +271,61 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Timers<K, V> {
     fn keep(&mut self) {
         self.slots.keep();
         self.clock.keep();
-        self.agenda.go_on();
+        self.queue.release_deferred();
         // Many timers can fire before one record, and a cleared map would retain that capacity.
-        self.agenda.changed = HashMap::new();
+        self.queue.changed = HashMap::new();
     }
 
     fn undo(&mut self) {
         self.slots.undo();
         self.clock.undo();
         (self.rings, self.ahead) = (None, None);
-        self.agenda.next.clear();
-        for (name, _) in std::mem::take(&mut self.agenda.changed) {
-            if let Some(wake) = self.slots.get(&name).and_then(|((wake, _), _)| *wake) {
-                self.agenda.order.insert((wake, name));
+        self.queue.next.clear();
+        for (name, _) in std::mem::take(&mut self.queue.changed) {
+            if let Some(timer) = self.slots.get(&name).and_then(|((timer, _), _)| *timer) {
+                self.queue.order.insert((timer, name));
             }
         }
     }
 
-    fn changes(&mut self, tell: ChangeSink<'_>) {
+    fn changes(&mut self, sink: ChangeSink<'_>) {
         let (whole, now) = (&mut self.whole, self.clock.now());
-        let mut tell_key = |key: &[u8], value: Option<&[u8]>, time| tell(logged(whole, key), value, time);
-        self.slots.changes(self.form.told(&mut self.value, &mut tell_key));
+        let mut emit_key = |key: &[u8], value: Option<&[u8]>, time| sink(logged(whole, key), value, time);
+        self.slots.changes(self.fingerprint.encoding(&mut self.value, &mut emit_key));
         // A record can advance the clock without changing any value.
         if now > self.logged {
-            self.form.write(&(), &mut self.value);
-            tell(&[], Some(&self.value), now);
+            self.fingerprint.write(&(), &mut self.value);
+            sink(&[], Some(&self.value), now);
             self.logged = now;
         }
     }
 
-    fn uncommitted(&mut self, tell: ChangeSink<'_>) {
+    fn uncommitted(&mut self, sink: ChangeSink<'_>) {
         let whole = &mut self.whole;
-        let mut tell_key = |key: &[u8], value: Option<&[u8]>, time| tell(logged(whole, key), value, time);
-        self.slots.uncommitted(self.form.told(&mut self.value, &mut tell_key));
+        let mut emit_key = |key: &[u8], value: Option<&[u8]>, time| sink(logged(whole, key), value, time);
+        self.slots.uncommitted(self.fingerprint.encoding(&mut self.value, &mut emit_key));
     }
 
-    fn all(&mut self, tell: ChangeSink<'_>) {
+    fn all(&mut self, sink: ChangeSink<'_>) {
         let whole = &mut self.whole;
-        let mut tell_key = |key: &[u8], value: Option<&[u8]>, time| tell(logged(whole, key), value, time);
-        self.slots.tell_all(self.form.told(&mut self.value, &mut tell_key));
-        self.form.write(&(), &mut self.value);
-        tell(&[], Some(&self.value), self.clock.now());
+        let mut emit_key = |key: &[u8], value: Option<&[u8]>, time| sink(logged(whole, key), value, time);
+        self.slots.emit_all(self.fingerprint.encoding(&mut self.value, &mut emit_key));
+        self.fingerprint.write(&(), &mut self.value);
+        sink(&[], Some(&self.value), self.clock.now());
     }
 
     fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
         let Some((_, key)) = key.split_last() else {
-            value.map(|value| self.form.read::<()>(value)).transpose()?;
+            value.map(|value| self.fingerprint.read::<()>(value)).transpose()?;
             self.clock.restore(time);
             self.logged = self.clock.now();
             return Ok(());
         };
-        let value: Option<KeyState<V>> = value.map(|value| self.form.read(value)).transpose()?;
-        let wake_of = |kept: Option<&KeyState<V>>| kept.and_then(|(wake, _)| *wake);
-        let (before, wake) = (wake_of(self.slots.get(key).map(|(kept, _)| kept)), wake_of(value.as_ref()));
-        if before != wake {
-            self.agenda.set(&key.into(), before, wake, i64::MIN);
+        let value: Option<KeyState<V>> = value.map(|value| self.fingerprint.read(value)).transpose()?;
+        let timer_of = |kept: Option<&KeyState<V>>| kept.and_then(|(timer, _)| *timer);
+        let (before, timer) = (timer_of(self.slots.get(key).map(|(kept, _)| kept)), timer_of(value.as_ref()));
+        if before != timer {
+            self.queue.set(&key.into(), before, timer, i64::MIN);
         }
         self.slots.restore(key, value, time);
         Ok(())
@@ -345,7 +345,7 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for Timers<K, V> {
     }
 
     fn due(&self) -> Option<i64> {
-        self.agenda.order.first().map(|(time, _)| *time)
+        self.queue.order.first().map(|(time, _)| *time)
     }
 
     fn now(&self) -> Option<i64> {
@@ -362,13 +362,13 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Readable for Timers<K, V>
     type Kept = V;
     type Span = ();
 
-    fn keys(&self, see: &mut dyn FnMut(&[u8], ())) {
-        self.slots.all().filter(|(_, (_, value), _)| value.is_some()).for_each(|(key, ..)| see(key, ()));
+    fn keys(&self, visit: &mut dyn FnMut(&[u8], ())) {
+        self.slots.all().filter(|(_, (_, value), _)| value.is_some()).for_each(|(key, ..)| visit(key, ()));
     }
 
-    fn values(&self, key: &[u8], see: See<'_, (), V>) {
+    fn values(&self, key: &[u8], visit: See<'_, (), V>) {
         let kept = self.slots.get(key).and_then(|((_, value), time)| Some((value.as_ref()?, time)));
-        kept.into_iter().for_each(|(value, time)| see((), Some(value), time));
+        kept.into_iter().for_each(|(value, time)| visit((), Some(value), time));
     }
 }
 
@@ -385,11 +385,11 @@ mod tests {
 
     type Counts = Timers<Utf8, i64>;
 
-    /// Calls a function that counts its calls, and sets the timer to the result of `wake`.
-    fn call(timers: &mut Counts, key: &str, time: i64, wake: impl FnOnce() -> Option<i64>) {
+    /// Calls a function that counts its calls, and sets the timer to the result of `timer`.
+    fn call(timers: &mut Counts, key: &str, time: i64, timer: impl FnOnce() -> Option<i64>) {
         let mut turn = timers.turn::<()>(key, time);
         *turn.value.get_or_insert_default() += 1;
-        turn.stage.wake = wake();
+        turn.stage.timer = timer();
         timers.put(key, turn);
     }
 
@@ -397,7 +397,7 @@ mod tests {
     /// time of each.
     fn handle(
         timers: &mut Counts,
-        (key, time, wake): (&str, i64, Option<i64>),
+        (key, time, timer): (&str, i64, Option<i64>),
         again: fn(i64) -> Option<i64>,
     ) -> Vec<(String, i64)> {
         let mut rung = Vec::new();
@@ -406,12 +406,12 @@ mod tests {
             call(timers, &due.key, due.time, || again(due.time));
             rung.push((due.key, due.time));
         }
-        call(timers, key, time, || wake);
+        call(timers, key, time, || timer);
         rung
     }
 
-    fn record(timers: &mut Counts, key: &str, time: i64, wake: Option<i64>) -> Vec<(String, i64)> {
-        let rung = handle(timers, (key, time, wake), |_| None);
+    fn record(timers: &mut Counts, key: &str, time: i64, timer: Option<i64>) -> Vec<(String, i64)> {
+        let rung = handle(timers, (key, time, timer), |_| None);
         timers.keep();
         rung
     }
@@ -428,7 +428,7 @@ mod tests {
     }
 
     #[test]
-    fn timers_ring_once_in_order_before_a_record_that_is_as_late() {
+    fn timers_fire_once_in_order_before_the_record_that_reaches_them() {
         let mut timers = Counts::new(1);
         assert_eq!(record(&mut timers, "a", 0, Some(20)), []);
         assert_eq!(record(&mut timers, "b", 1, Some(10)), []);
@@ -456,7 +456,7 @@ mod tests {
         record(&mut timers, "b", 3, None);
         assert_eq!(record(&mut timers, "c", 12, None), []);
         assert_eq!(record(&mut timers, "c", 20, None), rung(&[("a", 15)]));
-        assert_eq!(timers.agenda.order.len(), 0);
+        assert_eq!(timers.queue.order.len(), 0);
     }
 
     #[test]
@@ -481,7 +481,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_that_failed_has_neither_rung_nor_set_a_timer() {
+    fn a_failed_record_neither_fires_nor_sets_a_timer() {
         let mut timers = Counts::new(1);
         record(&mut timers, "a", 0, Some(10));
         assert_eq!(handle(&mut timers, ("b", 99, Some(100)), |time| Some(time + 50)), rung(&[("a", 10), ("a", 60)]));
@@ -492,7 +492,7 @@ mod tests {
     }
 
     #[test]
-    fn values_timers_and_the_clock_come_back() {
+    fn values_timers_and_the_clock_are_restored() {
         let mut timers = Counts::new(1);
         record(&mut timers, "", 0, Some(60));
         record(&mut timers, "a", 1, None);
@@ -512,7 +512,7 @@ mod tests {
         let mut timers = Counts::new(1);
         record(&mut timers, "a", 0, Some(1));
         timers.pass(i64::MAX);
-        timers.agenda.changed.insert(b"a".as_slice().into(), MOST_RINGS - 2);
+        timers.queue.changed.insert(b"a".as_slice().into(), MAX_FIRINGS - 2);
         let error = loop {
             match timers.next_due() {
                 Ok(due) => call(&mut timers, "a", 0, || due.map(|due| due.time + 1)),

@@ -43,16 +43,16 @@ use crate::streams::state::time_indexed::TimeIndexedStore;
 pub struct VersionedTable<K, V> {
     history: i64,
     /// A deletion is a version too.
-    series: TimeIndexedStore<i64, Option<V>>,
+    store: TimeIndexedStore<i64, Option<V>>,
     key: Vec<u8>,
     keys: PhantomData<fn() -> K>,
 }
 
 impl<K: Key, V: Encode + Decode + Clone + Send + Sync> VersionedTable<K, V> {
-    /// An empty table. `form` is the fingerprint of the values' definition. `history` is how long a replaced row can
+    /// An empty table. `fingerprint` is the fingerprint of the values' definition. `history` is how long a replaced row can
     /// still be looked up, in milliseconds.
-    pub fn new(form: u32, history: i64) -> Self {
-        Self { history, series: TimeIndexedStore::new(form, |from, _| from), key: Vec::new(), keys: PhantomData }
+    pub fn new(fingerprint: u32, history: i64) -> Self {
+        Self { history, store: TimeIndexedStore::new(fingerprint, |from, _| from), key: Vec::new(), keys: PhantomData }
     }
 
     /// The row that was valid at a time. Before the retained history, only the latest row can be returned.
@@ -64,10 +64,10 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> VersionedTable<K, V> {
     pub fn row_at(&mut self, key: &K::Borrowed, time: i64) -> Option<(&V, i64)> {
         let horizon = self.horizon();
         let key = written::<K>(&mut self.key, key);
-        if time < horizon && self.series.range(key, time.saturating_add(1)..=i64::MAX).next().is_some() {
+        if time < horizon && self.store.range(key, time.saturating_add(1)..=i64::MAX).next().is_some() {
             return None;
         }
-        let (_, row, since) = self.series.range(key, i64::MIN..=time).next_back()?;
+        let (_, row, since) = self.store.range(key, i64::MIN..=time).next_back()?;
         row.as_ref().map(|row| (row, since))
     }
 
@@ -82,53 +82,53 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> VersionedTable<K, V> {
         if time < self.horizon() {
             return None;
         }
-        self.series.pass(time);
+        self.store.pass(time);
         let key = written::<K>(&mut self.key, key);
-        let is_latest = self.series.range(key, time.saturating_add(1)..=i64::MAX).next().is_none();
-        let before = self.series.range(key, i64::MIN..=time).next_back();
+        let is_latest = self.store.range(key, time.saturating_add(1)..=i64::MAX).next().is_none();
+        let before = self.store.range(key, i64::MIN..=time).next_back();
         let old = before.and_then(|(_, row, _)| row.clone()).filter(|_| is_latest);
         if let Some(from) = before.map(|(from, ..)| from).filter(|from| *from < time) {
-            self.series.remind(key, from, time);
+            self.store.remind(key, from, time);
         }
-        self.series.replace(key, time, time, Some(row.clone()));
+        self.store.replace(key, time, time, Some(row.clone()));
         is_latest.then_some(Change { old, new: row, time })
     }
 
     /// The earliest time in the retained history.
     fn horizon(&self) -> i64 {
-        self.series.now().saturating_sub(self.history)
+        self.store.now().saturating_sub(self.history)
     }
 }
 
 impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Store for VersionedTable<K, V> {
     fn keep(&mut self) {
         let horizon = self.horizon();
-        while self.series.forget_past(horizon, Option::is_some) {}
-        self.series.keep();
+        while self.store.expire_version(horizon, Option::is_some) {}
+        self.store.keep();
     }
 
     fn undo(&mut self) {
-        self.series.undo();
+        self.store.undo();
     }
 
-    fn changes(&mut self, tell: ChangeSink<'_>) {
-        self.series.changes(tell);
+    fn changes(&mut self, sink: ChangeSink<'_>) {
+        self.store.changes(sink);
     }
 
-    fn uncommitted(&mut self, tell: ChangeSink<'_>) {
-        self.series.uncommitted(tell);
+    fn uncommitted(&mut self, sink: ChangeSink<'_>) {
+        self.store.uncommitted(sink);
     }
 
-    fn all(&mut self, tell: ChangeSink<'_>) {
-        self.series.tell_all(tell);
+    fn all(&mut self, sink: ChangeSink<'_>) {
+        self.store.emit_all(sink);
     }
 
     fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
-        self.series.restore(key, value, time)
+        self.store.restore(key, value, time)
     }
 
     fn len(&self) -> usize {
-        self.series.len()
+        self.store.len()
     }
 }
 
@@ -137,13 +137,13 @@ impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Readable for VersionedTab
     type Kept = V;
     type Span = ();
 
-    fn keys(&self, see: &mut dyn FnMut(&[u8], ())) {
-        self.series.all().for_each(|(key, ..)| see(key, ()));
+    fn keys(&self, visit: &mut dyn FnMut(&[u8], ())) {
+        self.store.all().for_each(|(key, ..)| visit(key, ()));
     }
 
-    fn values(&self, key: &[u8], see: See<'_, (), V>) {
-        let rows = self.series.range(key, i64::MIN..=i64::MAX);
-        rows.for_each(|(_, row, since)| see((), row.as_ref(), since));
+    fn values(&self, key: &[u8], visit: See<'_, (), V>) {
+        let rows = self.store.range(key, i64::MIN..=i64::MAX);
+        rows.for_each(|(_, row, since)| visit((), row.as_ref(), since));
     }
 }
 
@@ -151,7 +151,7 @@ impl<K, V> fmt::Debug for VersionedTable<K, V> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("VersionedTable")
             .field("history", &self.history)
-            .field("rows", &self.series)
+            .field("rows", &self.store)
             .finish_non_exhaustive()
     }
 }

@@ -17,23 +17,23 @@ use crate::streams::state::key_value::KeyValueStore;
 use crate::streams::state::store::{ChangeSink, IncompatibleState, Readable, See, StateFingerprint, Store};
 
 /// A sentinel window start, under which the changelog stores the stream time if no other record carries it.
-const NOWHERE: i64 = i64::MIN;
+const CLOCK_WINDOW: i64 = i64::MIN;
 
 /// Values by key and window.
 pub struct Windows<K, V> {
-    pace: TimeWindows,
+    windows: TimeWindows,
     open: BTreeMap<i64, KeyValueStore<V>>,
     /// The closed windows whose tombstones are not in the changelog yet, each with the time at which it closed.
     closed: Vec<Closed<V>>,
     /// The cursor of `next_final`: an index into `closed`. `next` is the slot in that window.
-    told: usize,
+    next_window: usize,
     next: usize,
     clock: Clock,
     /// The latest time that was written to the changelog.
     logged: i64,
     /// The windows that the record in flight has changed.
     touched: Vec<i64>,
-    form: StateFingerprint,
+    fingerprint: StateFingerprint,
     key: Vec<u8>,
     value: Vec<u8>,
     keys: PhantomData<fn() -> K>,
@@ -59,18 +59,18 @@ pub struct Final<K, V> {
 }
 
 impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
-    /// An empty store. `form` is the fingerprint of the values' definition.
-    pub fn new(form: u32, pace: TimeWindows) -> Self {
+    /// An empty store. `fingerprint` is the fingerprint of the values' definition.
+    pub fn new(fingerprint: u32, windows: TimeWindows) -> Self {
         Self {
-            pace,
+            windows,
             open: BTreeMap::new(),
             closed: Vec::new(),
-            told: 0,
+            next_window: 0,
             next: 0,
             clock: Clock::default(),
             logged: i64::MIN,
             touched: Vec::new(),
-            form: StateFingerprint(form),
+            fingerprint: StateFingerprint(fingerprint),
             key: Vec::new(),
             value: Vec::new(),
             keys: PhantomData,
@@ -80,11 +80,12 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
     /// The open windows of a record with this event time, the earliest first; none if the record is late. Advances the
     /// stream time.
     pub fn of(&mut self, time: i64) -> impl Iterator<Item = Window> + use<K, V> {
-        let (pace, now) = (self.pace, self.clock.pass(time));
+        let (windows, now) = (self.windows, self.clock.pass(time));
         self.close();
-        pace.starts(time)
-            .filter(move |start| !pace.is_closed(*start, now))
-            .map(move |start| Window::new(start, pace.size))
+        windows
+            .starts(time)
+            .filter(move |start| !windows.is_closed(*start, now))
+            .map(move |start| Window::new(start, windows.size))
     }
 
     /// Updates the value of a key in a window, starting from the default. Returns it with the time of its latest
@@ -106,16 +107,16 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
 
     /// The next final value of the windows that the record in flight has closed.
     pub fn next_final(&mut self) -> Option<Final<K::Value, V>> {
-        while let Some(closed) = self.closed.get(self.told) {
-            if self.next == closed.slots.places() {
-                (self.told, self.next) = (self.told + 1, 0);
+        while let Some(closed) = self.closed.get(self.next_window) {
+            if self.next == closed.slots.slot_count() {
+                (self.next_window, self.next) = (self.next_window + 1, 0);
                 continue;
             }
             self.next += 1;
             if let Some((key, value, time)) = closed.slots.at(self.next - 1)
                 && let Some(key) = K::read(key)
             {
-                let window = Window::new(closed.start, self.pace.size);
+                let window = Window::new(closed.start, self.windows.size);
                 return Some(Final { key, window, value: value.clone(), time });
             }
         }
@@ -123,8 +124,8 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
     }
 
     fn close(&mut self) {
-        let (pace, now) = (self.pace, self.clock.now());
-        while let Some(first) = self.open.first_entry().filter(|first| pace.is_closed(*first.key(), now)) {
+        let (windows, now) = (self.windows, self.clock.now());
+        while let Some(first) = self.open.first_entry().filter(|first| windows.is_closed(*first.key(), now)) {
             let (start, slots) = first.remove_entry();
             self.closed.push(Closed { start, slots, time: now });
         }
@@ -139,7 +140,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
             }
         }
         self.clock.keep();
-        (self.told, self.next) = (self.closed.len(), 0);
+        (self.next_window, self.next) = (self.closed.len(), 0);
     }
 
     fn undo(&mut self) {
@@ -159,44 +160,46 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
             }
         }
         self.clock.undo();
-        (self.told, self.next) = (self.closed.len(), 0);
+        (self.next_window, self.next) = (self.closed.len(), 0);
     }
 
-    fn changes(&mut self, tell: ChangeSink<'_>) {
-        let (form, buffer, whole) = (self.form, &mut self.value, &mut self.key);
+    fn changes(&mut self, sink: ChangeSink<'_>) {
+        let (fingerprint, buffer, whole) = (self.fingerprint, &mut self.value, &mut self.key);
         let mut logged = self.logged;
         for (start, slots) in &mut self.open {
-            slots.changes(form.told(buffer, &mut |key, value, time| {
+            slots.changes(fingerprint.encoding(buffer, &mut |key, value, time| {
                 logged = logged.max(time);
-                tell(in_window(whole, key, *start), value, time);
+                sink(in_window(whole, key, *start), value, time);
             }));
         }
         for closed in self.closed.drain(..) {
-            closed.slots.logged().for_each(|key| tell(in_window(whole, key, closed.start), None, closed.time));
+            closed.slots.logged().for_each(|key| sink(in_window(whole, key, closed.start), None, closed.time));
         }
-        self.told = 0;
+        self.next_window = 0;
         // A record between two windows advances the clock without changing any value.
         if self.clock.now() > logged {
-            tell(in_window(whole, &[], NOWHERE), None, self.clock.now());
+            sink(in_window(whole, &[], CLOCK_WINDOW), None, self.clock.now());
         }
         self.logged = self.clock.now();
     }
 
-    fn uncommitted(&mut self, tell: ChangeSink<'_>) {
-        let (form, buffer, whole) = (self.form, &mut self.value, &mut self.key);
+    fn uncommitted(&mut self, sink: ChangeSink<'_>) {
+        let (fingerprint, buffer, whole) = (self.fingerprint, &mut self.value, &mut self.key);
         for (start, slots) in self.touched.iter().filter_map(|start| self.open.get_key_value(start)) {
             slots.uncommitted(
-                form.told(buffer, &mut |key, value, time| tell(in_window(whole, key, *start), value, time)),
+                fingerprint.encoding(buffer, &mut |key, value, time| sink(in_window(whole, key, *start), value, time)),
             );
         }
     }
 
-    fn all(&mut self, tell: ChangeSink<'_>) {
-        let (form, buffer, whole) = (self.form, &mut self.value, &mut self.key);
+    fn all(&mut self, sink: ChangeSink<'_>) {
+        let (fingerprint, buffer, whole) = (self.fingerprint, &mut self.value, &mut self.key);
         for (start, slots) in &self.open {
-            slots.tell_all(form.told(buffer, &mut |key, value, time| tell(in_window(whole, key, *start), value, time)));
+            slots.emit_all(
+                fingerprint.encoding(buffer, &mut |key, value, time| sink(in_window(whole, key, *start), value, time)),
+            );
         }
-        tell(in_window(whole, &[], NOWHERE), None, self.clock.now());
+        sink(in_window(whole, &[], CLOCK_WINDOW), None, self.clock.now());
     }
 
     fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
@@ -204,7 +207,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
         let start = i64::from_be_bytes(*start);
         self.clock.restore(time);
         self.logged = self.logged.max(time);
-        let value = value.map(|value| self.form.read(value)).transpose()?;
+        let value = value.map(|value| self.fingerprint.read(value)).transpose()?;
         match value {
             Some(_) => self.open.entry(start).or_default().restore(key, value, time),
             None => {
@@ -231,7 +234,7 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Store for Windo
 
     fn due(&self) -> Option<i64> {
         let (start, _) = self.open.iter().find(|(_, slots)| slots.len() > 0)?;
-        Some(start.saturating_add(self.pace.size).saturating_add(self.pace.grace))
+        Some(start.saturating_add(self.windows.size).saturating_add(self.windows.grace))
     }
 
     fn now(&self) -> Option<i64> {
@@ -248,16 +251,16 @@ impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Readable for Wi
     type Kept = V;
     type Span = Window;
 
-    fn keys(&self, see: &mut dyn FnMut(&[u8], Window)) {
+    fn keys(&self, visit: &mut dyn FnMut(&[u8], Window)) {
         for (start, slots) in &self.open {
-            slots.all().for_each(|(key, ..)| see(key, Window::new(*start, self.pace.size)));
+            slots.all().for_each(|(key, ..)| visit(key, Window::new(*start, self.windows.size)));
         }
     }
 
-    fn values(&self, key: &[u8], see: See<'_, Window, V>) {
+    fn values(&self, key: &[u8], visit: See<'_, Window, V>) {
         for (start, slots) in &self.open {
             if let Some((value, time)) = slots.get(key) {
-                see(Window::new(*start, self.pace.size), Some(value), time);
+                visit(Window::new(*start, self.windows.size), Some(value), time);
             }
         }
     }

@@ -75,7 +75,7 @@ fn a_record_that_makes_its_state_too_large_fails_and_changes_nothing() {
 }
 
 #[test]
-fn a_due_result_that_is_refused_is_given_up_in_place_of_the_next_record() {
+fn a_refused_due_result_is_dead_lettered_instead_of_the_next_record() {
     for (then, letters) in [(Then::DeadLetter, 1), (Then::Skip, 0)] {
         let mut harness = harness(then);
         for (time, key, size) in [(1, "a", 900_000), (2, "b", 1), (70, "c", 2), (130, "d", 3)] {

@@ -19,12 +19,12 @@ pub(crate) struct InstanceAddress {
 impl InstanceAddress {
     /// The address of this process, whose HTTP port is bound to `bound`.
     pub(crate) fn of(settings: &Settings, bound: SocketAddr) -> Self {
-        let sharing = settings.http_state();
-        let address = || match sharing {
+        let access = settings.http_state();
+        let address = || match access {
             StateAccess::On(Some(address)) => address.clone(),
             _ => reachable(settings, bound).to_string(),
         };
-        Self { host: config::host_name(), address: sharing.is_open(bound).then(address) }
+        Self { host: config::host_name(), address: access.is_open(bound).then(address) }
     }
 
     /// The address to use from the machine `host`. The error is a phrase that explains why the instance is unreachable.

@@ -19,10 +19,10 @@ use crate::engine::group::handle::GroupHandle;
 use crate::streams::sub_topology::State;
 
 /// How long a query waits for a task, which may be busy with a record.
-const PATIENCE: Duration = Duration::from_secs(5);
+const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How long the partition count of a topic is cached. Services also pick up new partitions within seconds.
-const REMEMBERED: Duration = Duration::from_secs(5);
+const METADATA_MAX_AGE: Duration = Duration::from_secs(5);
 
 /// The state stores of a sub-topology, independent of the partition.
 #[derive(Clone, Debug)]
@@ -52,7 +52,7 @@ pub(crate) struct Queries {
     /// Cached partition counts, and when they were fetched.
     counts: Mutex<BTreeMap<&'static str, (i32, Instant)>>,
     /// The channel of each task, by sub-topology and partition.
-    lines: Mutex<BTreeMap<(usize, i32), UnboundedSender<PendingQuery>>>,
+    channels: Mutex<BTreeMap<(usize, i32), UnboundedSender<PendingQuery>>>,
 }
 
 /// A query that waits for its answer.
@@ -84,19 +84,19 @@ impl PendingQuery {
 
 impl Queries {
     /// Registers the stores of each sub-topology, and the address of this instance.
-    pub(crate) fn begin(&self, parts: Vec<StoreCatalog>, place: InstanceAddress) {
-        self.begun.set((parts, place)).ok();
+    pub(crate) fn begin(&self, parts: Vec<StoreCatalog>, address: InstanceAddress) {
+        self.begun.set((parts, address)).ok();
     }
 
     /// The stores of each sub-topology, and the address of this instance; `None` until the processor has started.
     pub(crate) fn begun(&self) -> Option<(&[StoreCatalog], &InstanceAddress)> {
-        self.begun.get().map(|(parts, place)| (parts.as_slice(), place))
+        self.begun.get().map(|(parts, address)| (parts.as_slice(), address))
     }
 
     /// The partition count of a topic. Blocks unless it is cached.
     pub(crate) fn partitions(&self, members: &GroupHandle, topic: &'static str) -> Result<i32, KafkaError> {
         let known = self.counts.lock().unwrap_or_else(PoisonError::into_inner).get(topic).copied();
-        if let Some((count, _)) = known.filter(|(_, since)| since.elapsed() < REMEMBERED) {
+        if let Some((count, _)) = known.filter(|(_, since)| since.elapsed() < METADATA_MAX_AGE) {
             return Ok(count);
         }
         let count = members.partitions(topic)?;
@@ -106,30 +106,30 @@ impl Queries {
 
     /// Registers the task of a partition, and returns the channel of its queries.
     pub(crate) fn open(&self, part: usize, partition: i32) -> UnboundedReceiver<PendingQuery> {
-        let (line, asked) = unbounded_channel();
-        self.lines.lock().unwrap_or_else(PoisonError::into_inner).insert((part, partition), line);
+        let (sender, asked) = unbounded_channel();
+        self.channels.lock().unwrap_or_else(PoisonError::into_inner).insert((part, partition), sender);
         asked
     }
 
     /// The local partitions whose tasks accept queries.
     pub(crate) fn open_partitions(&self, part: usize) -> Vec<i32> {
-        let lines = self.lines.lock().unwrap_or_else(PoisonError::into_inner);
-        let of_part = lines.iter().filter(|((of, _), line)| *of == part && !line.is_closed());
+        let channels = self.channels.lock().unwrap_or_else(PoisonError::into_inner);
+        let of_part = channels.iter().filter(|((of, _), sender)| *of == part && !sender.is_closed());
         of_part.map(|((_, partition), _)| *partition).collect()
     }
 
     /// Queries the tasks of local partitions. Blocks. The result omits tasks that have ended or that time out.
     pub(crate) fn ask(&self, part: usize, partitions: &[i32], wanted: Option<&QueryFilter>) -> Vec<PartitionAnswer> {
         let (answers, answered) = channel();
-        let lines = self.lines.lock().unwrap_or_else(PoisonError::into_inner);
+        let channels = self.channels.lock().unwrap_or_else(PoisonError::into_inner);
         for partition in partitions {
-            if let Some(line) = lines.get(&(part, *partition)) {
+            if let Some(sender) = channels.get(&(part, *partition)) {
                 let asked = PendingQuery { wanted: wanted.cloned(), answers: answers.clone(), partition: *partition };
-                line.send(asked).ok();
+                sender.send(asked).ok();
             }
         }
-        drop((answers, lines));
-        let deadline = Instant::now() + PATIENCE;
+        drop((answers, channels));
+        let deadline = Instant::now() + QUERY_TIMEOUT;
         let next = || answered.recv_timeout(deadline.saturating_duration_since(Instant::now())).ok();
         std::iter::from_fn(next).collect()
     }

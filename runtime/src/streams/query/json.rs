@@ -177,7 +177,7 @@ impl JsonReader {
                 let mut track = serde_path_to_error::Track::new();
                 let tracked = serde_path_to_error::Deserializer::new(written, &mut track);
                 let message = prost_reflect::DynamicMessage::deserialize(message.clone(), tracked);
-                let message = message.map_err(|error| misfit(&track.path(), written, &error))?;
+                let message = message.map_err(|error| describe_mismatch(&track.path(), written, &error))?;
                 Ok(prost_reflect::prost::Message::encode_to_vec(&message))
             }
             Self::None => {
@@ -189,7 +189,7 @@ impl JsonReader {
 
 /// Describes a mismatch with its path, and with the offending value if that is a scalar.
 #[cfg(feature = "protobuf")]
-fn misfit(path: &serde_path_to_error::Path, written: &Value, error: &serde_json::Error) -> String {
+fn describe_mismatch(path: &serde_path_to_error::Path, written: &Value, error: &serde_json::Error) -> String {
     use serde_path_to_error::Segment;
 
     let found = path.iter().try_fold(written, |value, segment| match segment {

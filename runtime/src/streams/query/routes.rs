@@ -28,19 +28,19 @@ use crate::librdkafka::partitions::partition_of;
 use crate::service::readiness::Readiness;
 use crate::service::settings::{StateAccess, near};
 use parameters::Parameters;
-use results::{QueryResults, shown, sized};
+use results::{QueryResults, shown, size_line};
 
 /// The parameter that restricts a request to the partitions of the receiving instance.
 pub(crate) const HERE: &str = "here";
 
 /// The help text of transient errors.
-pub(crate) const SOON: &str = "retry in a moment";
+pub(crate) const RETRY_HELP: &str = "retry in a moment";
 
 /// Serves the interactive queries of a processor.
 pub(crate) struct QueryServer {
     pub(crate) service: &'static str,
     /// Which clients may query the state.
-    pub(crate) sharing: StateAccess,
+    pub(crate) access: StateAccess,
     /// Where the port is bound.
     pub(crate) bound: SocketAddr,
     pub(crate) queries: Arc<Queries>,
@@ -61,7 +61,7 @@ impl HttpError {
     }
 
     /// 400 Bad Request.
-    pub(crate) fn wrong(error: impl Into<String>, help: impl Into<String>) -> Self {
+    pub(crate) fn bad_request(error: impl Into<String>, help: impl Into<String>) -> Self {
         Self::new(StatusCode::BAD_REQUEST, error, help)
     }
 
@@ -70,15 +70,15 @@ impl HttpError {
     }
 
     /// 503 Service Unavailable: a transient error.
-    pub(crate) fn not_now(error: impl Into<String>) -> Self {
-        Self::new(StatusCode::SERVICE_UNAVAILABLE, error, SOON)
+    pub(crate) fn unavailable(error: impl Into<String>) -> Self {
+        Self::new(StatusCode::SERVICE_UNAVAILABLE, error, RETRY_HELP)
     }
 }
 
 /// A query of one sub-topology.
 struct StateRequest<'a> {
     part: usize,
-    kept: &'a StoreCatalog,
+    catalog: &'a StoreCatalog,
     /// The filter and row types of one stage; `None` to get the sizes of all stages.
     wanted: Option<(QueryFilter, Rows)>,
     /// The path of the same request to another instance.
@@ -86,25 +86,25 @@ struct StateRequest<'a> {
 }
 
 /// The routes.
-pub(crate) fn router(front: Arc<QueryServer>) -> Router {
-    Router::new().route("/state", get(stages)).route("/state/{stage}", get(rows)).with_state(front)
+pub(crate) fn router(server: Arc<QueryServer>) -> Router {
+    Router::new().route("/state", get(stages)).route("/state/{stage}", get(rows)).with_state(server)
 }
 
-async fn stages(State(front): State<Arc<QueryServer>>, headers: HeaderMap, uri: Uri) -> Response {
-    answered(move || front.check(&headers).and_then(|()| front.stages(&uri))).await
+async fn stages(State(server): State<Arc<QueryServer>>, headers: HeaderMap, uri: Uri) -> Response {
+    respond(move || server.check(&headers).and_then(|()| server.stages(&uri))).await
 }
 
 async fn rows(
-    State(front): State<Arc<QueryServer>>,
+    State(server): State<Arc<QueryServer>>,
     Path(stage): Path<String>,
     headers: HeaderMap,
     uri: Uri,
 ) -> Response {
-    answered(move || front.check(&headers).and_then(|()| front.rows(&stage, &uri))).await
+    respond(move || server.check(&headers).and_then(|()| server.rows(&stage, &uri))).await
 }
 
 /// Runs `answer` on a blocking thread, because it waits for tasks and other instances.
-async fn answered(answer: impl FnOnce() -> Result<String, HttpError> + Send + 'static) -> Response {
+async fn respond(answer: impl FnOnce() -> Result<String, HttpError> + Send + 'static) -> Response {
     let answer = tokio::task::spawn_blocking(answer).await.unwrap_or_else(|error| {
         Err(HttpError::new(StatusCode::INTERNAL_SERVER_ERROR, error.to_string(), "see the log of the service"))
     });
@@ -120,15 +120,15 @@ impl QueryServer {
     fn stages(&self, uri: &Uri) -> Result<String, HttpError> {
         let parameters = Parameters::of(uri, &[HERE])?;
         if let Some(stage) = parameters.get(HERE) {
-            let (part, kept, _) = self.stage(stage)?;
-            return self.told(&StateRequest { part, kept, wanted: None, path: String::new() });
+            let (part, catalog, _) = self.stage(stage)?;
+            return self.peer_response(&StateRequest { part, catalog, wanted: None, path: String::new() });
         }
         let mut items = Vec::new();
-        for (part, kept) in self.begun()?.0.iter().enumerate() {
-            let Some(stage) = kept.stages.first() else { continue };
-            let question = StateRequest { part, kept, wanted: None, path: format!("/state?{HERE}={}", stage.name) };
-            let all: Vec<i32> = (0..self.partitions(kept)?).collect();
-            items.push(self.everywhere(&question, &all)?.items(usize::MAX).0);
+        for (part, catalog) in self.begun()?.0.iter().enumerate() {
+            let Some(stage) = catalog.stages.first() else { continue };
+            let request = StateRequest { part, catalog, wanted: None, path: format!("/state?{HERE}={}", stage.name) };
+            let all: Vec<i32> = (0..self.partitions(catalog)?).collect();
+            items.push(self.query_all(&request, &all)?.items(usize::MAX).0);
         }
         items.retain(|items| !items.is_empty());
         Ok(format!(r#"{{"service":{},"stages":[{}]}}"#, json!(self.service), items.join(",")))
@@ -137,25 +137,28 @@ impl QueryServer {
     /// The rows of a stage for one key, or for its first keys.
     fn rows(&self, stage: &str, uri: &Uri) -> Result<String, HttpError> {
         let parameters = Parameters::of(uri, &["key", "prefix", "limit", "since", "until", HERE])?;
-        let (part, kept, stage) = self.stage(stage)?;
+        let (part, catalog, stage) = self.stage(stage)?;
         let shapes = stage.rows.ok_or_else(|| {
             let error = format!("stage `{}` only buffers records, and has no rows to query", stage.name);
-            HttpError::wrong(error, "`/state` shows the size of its buffer; query a downstream stage for the results")
+            HttpError::bad_request(
+                error,
+                "`/state` shows the size of its buffer; query a downstream stage for the results",
+            )
         })?;
-        let wanted = parameters.wanted(stage.name, shapes, kept)?;
+        let wanted = parameters.wanted(stage.name, shapes, catalog)?;
         let keys = wanted.keys.clone();
         let path = format!("{}?{}&{HERE}", uri.path(), uri.query().unwrap_or_default());
-        let question = StateRequest { part, kept, wanted: Some((wanted, shapes)), path };
+        let request = StateRequest { part, catalog, wanted: Some((wanted, shapes)), path };
         if parameters.get(HERE).is_some() {
-            return self.told(&question);
+            return self.peer_response(&request);
         }
-        let count = self.partitions(kept)?;
+        let count = self.partitions(catalog)?;
         let all: Vec<i32> = (0..count).collect();
         let (found, limit) = match keys {
-            Keys::One(key) => (self.find(&question, partition_of(&key, count), &all)?, usize::MAX),
-            Keys::Like(..) => (self.everywhere(&question, &all)?, usize::MAX),
+            Keys::One(key) => (self.find(&request, partition_of(&key, count), &all)?, usize::MAX),
+            Keys::Like(..) => (self.query_all(&request, &all)?, usize::MAX),
             // The limit includes one extra key, which shows whether there are more.
-            Keys::First { limit, .. } => (self.everywhere(&question, &all)?, limit - 1),
+            Keys::First { limit, .. } => (self.query_all(&request, &all)?, limit - 1),
         };
         let partitions = json!(found.partitions);
         let (items, has_more) = found.items(limit);
@@ -166,20 +169,20 @@ impl QueryServer {
     }
 
     /// The response to another instance.
-    fn told(&self, question: &StateRequest<'_>) -> Result<String, HttpError> {
-        let found = self.here(question, &self.queries.open_partitions(question.part))?;
-        Ok(found.told(self.service, &self.readiness.report().reasons))
+    fn peer_response(&self, request: &StateRequest<'_>) -> Result<String, HttpError> {
+        let found = self.query_local(request, &self.queries.open_partitions(request.part))?;
+        Ok(found.peer_response(self.service, &self.readiness.report().reasons))
     }
 
     /// Checks that the client may access the state.
     pub(crate) fn check(&self, headers: &HeaderMap) -> Result<(), HttpError> {
         let help = "set TOPOLOGY_HTTP_STATE=on to allow every client that can reach the port";
-        if !self.sharing.is_open(self.bound) {
+        if !self.access.is_open(self.bound) {
             let error = "state queries are disabled: the port is open to other machines, or `/state` is turned off";
             return Err(HttpError::new(StatusCode::FORBIDDEN, error, help));
         }
         let host = headers.get(header::HOST).and_then(|host| host.to_str().ok()).unwrap_or_default();
-        if self.sharing == StateAccess::Local && !is_of_this_machine(host) {
+        if self.access == StateAccess::Local && !is_local_host(host) {
             let error =
                 format!("state queries are allowed only from this machine, but the request is for host `{host}`");
             return Err(HttpError::new(StatusCode::FORBIDDEN, error, help));
@@ -190,14 +193,18 @@ impl QueryServer {
     /// The stores of each sub-topology, and the address of this instance.
     pub(crate) fn begun(&self) -> Result<(&[StoreCatalog], &InstanceAddress), HttpError> {
         self.queries.begun().ok_or_else(|| {
-            HttpError::not_now(format!("the service is still starting: {}", self.readiness.report().reasons.join("; ")))
+            HttpError::unavailable(format!(
+                "the service is still starting: {}",
+                self.readiness.report().reasons.join("; ")
+            ))
         })
     }
 
     /// Finds a stateful stage and its sub-topology.
     fn stage(&self, name: &str) -> Result<(usize, &StoreCatalog, &QueryableStage), HttpError> {
         let parts = self.begun()?.0.iter().enumerate();
-        let mut stages = parts.flat_map(|(part, kept)| kept.stages.iter().map(move |stage| (part, kept, stage)));
+        let mut stages =
+            parts.flat_map(|(part, catalog)| catalog.stages.iter().map(move |stage| (part, catalog, stage)));
         let names: Vec<&str> = stages.clone().map(|(.., stage)| stage.name).collect();
         stages.find(|(.., stage)| stage.name == name).ok_or_else(|| {
             let help = match near::nearest(name, &names) {
@@ -211,17 +218,17 @@ impl QueryServer {
 
     /// Looks up a key in the partition of the default partitioner, then in all partitions, in case a producer used
     /// another.
-    fn find(&self, question: &StateRequest<'_>, expected: i32, all: &[i32]) -> Result<QueryResults, HttpError> {
-        let found = self.everywhere(question, &[expected])?;
-        if found.lines.is_empty() { self.everywhere(question, all) } else { Ok(found) }
+    fn find(&self, request: &StateRequest<'_>, expected: i32, all: &[i32]) -> Result<QueryResults, HttpError> {
+        let found = self.query_all(request, &[expected])?;
+        if found.lines.is_empty() { self.query_all(request, all) } else { Ok(found) }
     }
 
     /// Queries the tasks of this instance.
-    fn here(&self, question: &StateRequest<'_>, partitions: &[i32]) -> Result<QueryResults, HttpError> {
+    fn query_local(&self, request: &StateRequest<'_>, partitions: &[i32]) -> Result<QueryResults, HttpError> {
         let (_, place) = self.begun()?;
         let mut found = QueryResults::default();
-        let wanted = question.wanted.as_ref().map(|(wanted, _)| wanted);
-        for PartitionAnswer { partition, found: answer } in self.queries.ask(question.part, partitions, wanted) {
+        let wanted = request.wanted.as_ref().map(|(wanted, _)| wanted);
+        for PartitionAnswer { partition, found: answer } in self.queries.ask(request.part, partitions, wanted) {
             let (stages, rows) = answer.map_err(|panic| {
                 let error = format!("the expression that computes the value of the stage {panic}");
                 HttpError::new(
@@ -231,11 +238,11 @@ impl QueryServer {
                 )
             })?;
             found.partitions.insert(partition);
-            match &question.wanted {
-                Some((_, shapes)) => found.lines.extend(shown(&rows, *shapes, question.kept, partition)),
+            match &request.wanted {
+                Some((_, shapes)) => found.lines.extend(shown(&rows, *shapes, request.catalog, partition)),
                 None => {
                     let stages = stages.iter().enumerate();
-                    found.lines.extend(stages.map(|(number, stage)| sized(stage, number, partition, place)));
+                    found.lines.extend(stages.map(|(number, stage)| size_line(stage, number, partition, place)));
                 }
             }
         }
@@ -244,7 +251,7 @@ impl QueryServer {
 }
 
 /// Guards against DNS rebinding: a web page could point its own host name at this machine, and read the responses.
-fn is_of_this_machine(host: &str) -> bool {
+fn is_local_host(host: &str) -> bool {
     let name = host.rsplit_once(':').filter(|(_, port)| !port.ends_with(']')).map_or(host, |(name, _)| name);
     name == "localhost" || name.trim_matches(['[', ']']).parse::<IpAddr>().is_ok()
 }
@@ -254,7 +261,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_of_somebody_else_is_none_of_this_machine() {
+    fn a_foreign_host_name_is_not_local() {
         let hosts = [
             "localhost:80",
             "127.0.0.1:80",
@@ -265,6 +272,6 @@ mod tests {
             "localhost.example",
             "",
         ];
-        assert_eq!(hosts.map(is_of_this_machine), [true, true, true, true, true, false, false, false]);
+        assert_eq!(hosts.map(is_local_host), [true, true, true, true, true, false, false, false]);
     }
 }

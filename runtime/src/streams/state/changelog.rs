@@ -45,13 +45,13 @@ impl MemoryChangelogs {
     pub(crate) fn each<E>(
         &self,
         partition: i32,
-        mut see: impl FnMut(&str, &[u8], Option<&[u8]>, i64) -> Result<(), E>,
+        mut visit: impl FnMut(&str, &[u8], Option<&[u8]>, i64) -> Result<(), E>,
     ) -> Result<(), E> {
         let kept = self.changes.lock().unwrap_or_else(PoisonError::into_inner);
         let of_partition = kept.iter().filter(|((_, of, _), _)| *of == partition);
         of_partition
             .into_iter()
-            .try_for_each(|((topic, _, key), (value, time))| see(topic, key, value.as_deref(), *time))
+            .try_for_each(|((topic, _, key), (value, time))| visit(topic, key, value.as_deref(), *time))
     }
 
     /// All changes as changelog records.

@@ -10,13 +10,13 @@ use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 use tokio::task::spawn_blocking;
 
-use super::restore::{PATIENCE, QuietContext, StandaloneConsumer, ids};
+use super::restore::{QuietContext, REQUEST_TIMEOUT, StandaloneConsumer, ids};
 use super::store::ChangeSink;
 use crate::librdkafka::{PartitionQueue, TopicId};
 use crate::streams::operator::global_table::follow::ended;
 
 /// How many changes are read in one batch.
-const TAKEN: usize = 1000;
+const BATCH_SIZE: usize = 1000;
 
 /// A boxed future, which keeps the traits below dyn-compatible.
 pub(crate) type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
@@ -47,9 +47,9 @@ pub(crate) struct LogExtent {
 
 /// The records of one partition of a changelog.
 pub(crate) trait ChangelogStream: Send + Sync {
-    /// Passes the available committed changes to `see`: key, value and timestamp. Returns the next offset, or `None` if
+    /// Passes the available committed changes to `visit`: key, value and timestamp. Returns the next offset, or `None` if
     /// nothing was available.
-    fn take(&mut self, see: ChangeSink<'_>) -> Option<i64>;
+    fn take(&mut self, visit: ChangeSink<'_>) -> Option<i64>;
 
     /// Resolves when there may be more.
     fn filled(&self) -> BoxFuture<'_, ()>;
@@ -69,7 +69,7 @@ impl ChangelogSource for KafkaChangelogs {
             let client = StandaloneConsumer::from_config_and_context(&config, QuietContext)?;
             let ids = ids(&client, &topics)?;
             let extent = |topic: &'static str| {
-                let (first, end) = client.fetch_watermarks(topic, partition, PATIENCE)?;
+                let (first, end) = client.fetch_watermarks(topic, partition, REQUEST_TIMEOUT)?;
                 Ok(LogExtent { topic, id: ids.get(topic).copied(), first, end })
             };
             topics.into_iter().map(extent).collect()
@@ -105,13 +105,13 @@ struct FetchedChangelog {
 }
 
 impl ChangelogStream for FetchedChangelog {
-    fn take(&mut self, see: ChangeSink<'_>) -> Option<i64> {
+    fn take(&mut self, visit: ChangeSink<'_>) -> Option<i64> {
         self.client.poll(Duration::ZERO);
-        let (batch, mut next) = (self.queue.take(TAKEN), None);
+        let (batch, mut next) = (self.queue.take(BATCH_SIZE), None);
         for record in (0..batch.len()).filter_map(|index| batch.get(index)) {
             match record.error() {
                 None => {
-                    see(record.key().unwrap_or_default(), record.value(), record.timestamp().unwrap_or_default());
+                    visit(record.key().unwrap_or_default(), record.value(), record.timestamp().unwrap_or_default());
                     next = Some(record.offset() + 1);
                 }
                 // The last stable offset: the end of the partition, excluding open transactions.

@@ -20,22 +20,22 @@ use super::entry::{self, StateEntry, beside};
 use super::tag::{Tags, hash};
 
 /// How many bytes are buffered before a write.
-const GATHERED: usize = 1 << 20;
+const WRITE_BUFFER_SIZE: usize = 1 << 20;
 /// The size of the first read of a record. Most records are shorter.
-const READ: usize = 256;
+const FIRST_READ_SIZE: usize = 256;
 
 /// A key-value store on disk.
 pub(crate) struct Disk {
     path: PathBuf,
     files: BTreeMap<u32, Segment>,
     /// The bytes that are appended to the last file, but not yet written.
-    gathered: Vec<u8>,
+    write_buffer: Vec<u8>,
     index: HashTable<DiskLocation>,
     tags: Tags,
     record: Vec<u8>,
     fault: Option<io::Error>,
     /// The maximum size of a file in bytes.
-    most: usize,
+    max_file_size: usize,
 }
 
 /// One file.
@@ -61,12 +61,12 @@ impl Disk {
         Self {
             path,
             files: BTreeMap::new(),
-            gathered: Vec::new(),
+            write_buffer: Vec::new(),
             index: HashTable::new(),
             tags: Tags::default(),
             record: Vec::new(),
             fault: None,
-            most: 64 << 20,
+            max_file_size: 64 << 20,
         }
     }
 
@@ -89,8 +89,8 @@ impl Disk {
     /// Inserts or replaces the record of a key.
     pub(crate) fn put(&mut self, record: StateEntry<'_>) {
         let before = self.find(record.key);
-        if let Some(spot) = self.append(record) {
-            self.replace(before, Some(spot));
+        if let Some(location) = self.append(record) {
+            self.replace(before, Some(location));
         }
     }
 
@@ -110,18 +110,18 @@ impl Disk {
         self.replace(before, None);
     }
 
-    /// Passes the record of a key to `see`, without needing mutable access.
-    pub(crate) fn show(&self, key: &[u8], see: impl FnMut(StateEntry<'_>)) -> io::Result<()> {
+    /// Passes the record of a key to `visit`, without needing mutable access.
+    pub(crate) fn show(&self, key: &[u8], visit: impl FnMut(StateEntry<'_>)) -> io::Result<()> {
         let mut record = Vec::new();
         if self.look(key, &mut record)?.is_some() {
-            StateEntry::of(&record).into_iter().for_each(see);
+            StateEntry::of(&record).into_iter().for_each(visit);
         }
         Ok(())
     }
 
     /// Visits every live record.
-    pub(crate) fn each(&self, mut see: impl FnMut(StateEntry<'_>)) -> io::Result<()> {
-        self.files.keys().try_for_each(|number| self.each_of(*number, |_, record| see(record)))
+    pub(crate) fn each(&self, mut visit: impl FnMut(StateEntry<'_>)) -> io::Result<()> {
+        self.files.keys().try_for_each(|number| self.each_of(*number, |_, record| visit(record)))
     }
 
     /// Flushes the write buffer, and compacts one file if more than half of it is obsolete.
@@ -133,22 +133,22 @@ impl Disk {
         let is_outdated =
             |(number, segment): &(&u32, &Segment)| Some(**number) != last && segment.outdated * 2 > segment.len;
         if let Some(number) = self.files.iter().find(is_outdated).map(|(number, _)| *number) {
-            self.free(number);
+            self.compact(number);
         }
     }
 
     /// Appends the live records of a file again, and deletes the file.
-    fn free(&mut self, number: u32) {
+    fn compact(&mut self, number: u32) {
         let mut kept = Vec::new();
-        let read = self.each_of(number, |spot, record| {
-            kept.push((spot, record.key.to_vec(), record.value.to_vec(), record.time));
+        let read = self.each_of(number, |location, record| {
+            kept.push((location, record.key.to_vec(), record.value.to_vec(), record.time));
         });
         if let Err(error) = read {
             return self.fail(error);
         }
         for (before, key, value, time) in kept {
             match self.append(StateEntry { key: &key, value: &value, time }) {
-                Some(spot) => self.replace(Some(before), Some(spot)),
+                Some(location) => self.replace(Some(before), Some(location)),
                 None => return,
             }
         }
@@ -159,20 +159,20 @@ impl Disk {
     }
 
     /// Visits the live records of a file.
-    fn each_of(&self, number: u32, mut see: impl FnMut(DiskLocation, StateEntry<'_>)) -> io::Result<()> {
+    fn each_of(&self, number: u32, mut visit: impl FnMut(DiskLocation, StateEntry<'_>)) -> io::Result<()> {
         let Some(segment) = self.files.get(&number) else { return Ok(()) };
         let mut bytes = Vec::with_capacity(segment.len);
         let mut file = &segment.file;
         file.seek(SeekFrom::Start(0))?;
         file.read_to_end(&mut bytes)?;
         if self.is_last(number) {
-            bytes.extend_from_slice(&self.gathered);
+            bytes.extend_from_slice(&self.write_buffer);
         }
         let mut offset = 0;
         while let Some(record) = StateEntry::of(&bytes[offset..]) {
-            let spot = DiskLocation { tag: self.tags.of(record.key), file: number, offset: place(offset) };
-            if self.index.find(hash(spot.tag), |other| *other == spot).is_some() {
-                see(spot, record);
+            let location = DiskLocation { tag: self.tags.of(record.key), file: number, offset: place(offset) };
+            if self.index.find(hash(location.tag), |other| *other == location).is_some() {
+                visit(location, record);
             }
             offset += record.len();
         }
@@ -196,9 +196,9 @@ impl Disk {
 
     fn look(&self, key: &[u8], record: &mut Vec<u8>) -> io::Result<Option<DiskLocation>> {
         let (tag, mut fault) = (self.tags.of(key), None);
-        let found = self.index.find(hash(tag), |spot| {
-            spot.tag == tag
-                && match self.read(*spot, record) {
+        let found = self.index.find(hash(tag), |location| {
+            location.tag == tag
+                && match self.read(*location, record) {
                     Ok(()) => StateEntry::of(record).is_some_and(|record| record.key == key),
                     Err(error) => {
                         fault = Some(error);
@@ -210,19 +210,20 @@ impl Disk {
     }
 
     /// Reads the record at a location.
-    fn read(&self, spot: DiskLocation, record: &mut Vec<u8>) -> io::Result<()> {
-        let segment = self.files.get(&spot.file).ok_or(io::ErrorKind::NotFound)?;
-        let (offset, gathered) = (spot.offset as usize, if self.is_last(spot.file) { self.gathered.len() } else { 0 });
-        let written = segment.len - gathered;
+    fn read(&self, location: DiskLocation, record: &mut Vec<u8>) -> io::Result<()> {
+        let segment = self.files.get(&location.file).ok_or(io::ErrorKind::NotFound)?;
+        let (offset, write_buffer) =
+            (location.offset as usize, if self.is_last(location.file) { self.write_buffer.len() } else { 0 });
+        let written = segment.len - write_buffer;
         record.clear();
         if offset >= written {
-            let bytes = &self.gathered[offset - written..];
+            let bytes = &self.write_buffer[offset - written..];
             record.extend_from_slice(&bytes[..entry::length(bytes)]);
             return Ok(());
         }
         let mut file = &segment.file;
-        file.seek(SeekFrom::Start(u64::from(spot.offset)))?;
-        record.resize(READ.min(written - offset), 0);
+        file.seek(SeekFrom::Start(u64::from(location.offset)))?;
+        record.resize(FIRST_READ_SIZE.min(written - offset), 0);
         file.read_exact(record)?;
         let (whole, read) = (entry::length(record), record.len());
         record.resize(whole, 0);
@@ -231,22 +232,22 @@ impl Disk {
 
     /// Appends a record to the last file.
     fn append(&mut self, record: StateEntry<'_>) -> Option<DiskLocation> {
-        if let Err(error) = self.make_room() {
+        if let Err(error) = self.roll_if_full() {
             self.fail(error);
             return None;
         }
         let tag = self.tags.of(record.key);
-        let before = self.gathered.len();
-        if let Err(error) = record.write(&mut self.gathered) {
-            self.gathered.truncate(before);
+        let before = self.write_buffer.len();
+        if let Err(error) = record.write(&mut self.write_buffer) {
+            self.write_buffer.truncate(before);
             self.fail(error);
             return None;
         }
         let mut last = self.files.last_entry()?;
         let (file, segment) = (*last.key(), last.get_mut());
         let offset = place(segment.len);
-        segment.len += self.gathered.len() - before;
-        if self.gathered.len() > GATHERED
+        segment.len += self.write_buffer.len() - before;
+        if self.write_buffer.len() > WRITE_BUFFER_SIZE
             && let Err(error) = self.flush()
         {
             self.fail(error);
@@ -255,9 +256,9 @@ impl Disk {
     }
 
     /// Starts a new file if there is none or the last one is full.
-    fn make_room(&mut self) -> io::Result<()> {
+    fn roll_if_full(&mut self) -> io::Result<()> {
         let last = self.files.last_key_value();
-        if last.is_some_and(|(_, segment)| segment.len < self.most) {
+        if last.is_some_and(|(_, segment)| segment.len < self.max_file_size) {
             return Ok(());
         }
         let number = last.map_or(0, |(number, _)| number + 1);
@@ -271,9 +272,9 @@ impl Disk {
     fn flush(&mut self) -> io::Result<()> {
         let Some((_, segment)) = self.files.last_key_value() else { return Ok(()) };
         let mut file = &segment.file;
-        file.seek(SeekFrom::Start((segment.len - self.gathered.len()) as u64))?;
-        file.write_all(&self.gathered)?;
-        self.gathered.clear();
+        file.seek(SeekFrom::Start((segment.len - self.write_buffer.len()) as u64))?;
+        file.write_all(&self.write_buffer)?;
+        self.write_buffer.clear();
         Ok(())
     }
 
@@ -283,12 +284,12 @@ impl Disk {
             if let Some(segment) = self.files.get_mut(&before.file) {
                 segment.outdated += self.record.len();
             }
-            if let Ok(entry) = self.index.find_entry(hash(before.tag), |spot| *spot == before) {
+            if let Ok(entry) = self.index.find_entry(hash(before.tag), |location| *location == before) {
                 entry.remove();
             }
         }
         if let Some(now) = now {
-            self.index.insert_unique(hash(now.tag), now, |spot| hash(spot.tag));
+            self.index.insert_unique(hash(now.tag), now, |location| hash(location.tag));
         }
     }
 

@@ -10,9 +10,9 @@ pub(crate) type KeyId = u32;
 /// The interned keys, with reference counts.
 #[derive(Default)]
 pub(crate) struct KeyInterner {
-    names: Vec<InternedKey>,
+    keys: Vec<InternedKey>,
     free: Vec<KeyId>,
-    numbers: HashTable<KeyId>,
+    ids: HashTable<KeyId>,
     hasher: DefaultHashBuilder,
 }
 
@@ -25,27 +25,27 @@ struct InternedKey {
 impl KeyInterner {
     pub(crate) fn find(&self, key: &[u8]) -> Option<KeyId> {
         let hash = self.hasher.hash_one(key);
-        self.numbers.find(hash, |number| *self.names[*number as usize].key == *key).copied()
+        self.ids.find(hash, |number| *self.keys[*number as usize].key == *key).copied()
     }
 
     pub(crate) fn key(&self, number: KeyId) -> &[u8] {
-        &self.names[number as usize].key
+        &self.keys[number as usize].key
     }
 
     /// Returns the id of a key, and increments its reference count.
     pub(crate) fn take(&mut self, key: &[u8]) -> KeyId {
         let number = self.find(key).unwrap_or_else(|| self.add(key));
-        self.names[number as usize].uses += 1;
+        self.keys[number as usize].uses += 1;
         number
     }
 
     /// Decrements the reference count. The id is freed when it reaches zero.
-    pub(crate) fn give_back(&mut self, number: KeyId) {
-        let name = &mut self.names[number as usize];
+    pub(crate) fn release(&mut self, number: KeyId) {
+        let name = &mut self.keys[number as usize];
         name.uses -= 1;
         if name.uses == 0 {
             let hash = self.hasher.hash_one(&*std::mem::take(&mut name.key));
-            if let Ok(entry) = self.numbers.find_entry(hash, |found| *found == number) {
+            if let Ok(entry) = self.ids.find_entry(hash, |found| *found == number) {
                 entry.remove();
             }
             self.free.push(number);
@@ -54,13 +54,13 @@ impl KeyInterner {
 
     fn add(&mut self, key: &[u8]) -> KeyId {
         let number = self.free.pop().unwrap_or_else(|| {
-            self.names.push(InternedKey::default());
-            KeyId::try_from(self.names.len() - 1).expect("a partition has fewer than 4 billion keys")
+            self.keys.push(InternedKey::default());
+            KeyId::try_from(self.keys.len() - 1).expect("a partition has fewer than 4 billion keys")
         });
-        self.names[number as usize].key = key.into();
-        let (names, hasher) = (&self.names, &self.hasher);
+        self.keys[number as usize].key = key.into();
+        let (keys, hasher) = (&self.keys, &self.hasher);
         let hash = hasher.hash_one(key);
-        self.numbers.insert_unique(hash, number, |number| hasher.hash_one(&*names[*number as usize].key));
+        self.ids.insert_unique(hash, number, |number| hasher.hash_one(&*keys[*number as usize].key));
         number
     }
 }
@@ -71,12 +71,12 @@ mod tests {
 
     #[test]
     fn a_number_is_free_when_its_last_use_ends() {
-        let mut names = KeyInterner::default();
-        let (a, b) = (names.take(b"a"), names.take(b"b"));
-        assert_eq!((names.take(b"a"), names.find(b"b"), names.key(b)), (a, Some(b), &b"b"[..]));
-        names.give_back(a);
-        assert_eq!(names.find(b"a"), Some(a));
-        names.give_back(a);
-        assert_eq!((names.find(b"a"), names.take(b"c")), (None, a));
+        let mut keys = KeyInterner::default();
+        let (a, b) = (keys.take(b"a"), keys.take(b"b"));
+        assert_eq!((keys.take(b"a"), keys.find(b"b"), keys.key(b)), (a, Some(b), &b"b"[..]));
+        keys.release(a);
+        assert_eq!(keys.find(b"a"), Some(a));
+        keys.release(a);
+        assert_eq!((keys.find(b"a"), keys.take(b"c")), (None, a));
     }
 }

@@ -21,17 +21,17 @@ pub(crate) struct KeyValueStore<V> {
     slots: Vec<Slot<V>>,
     free: Vec<SlotIndex>,
     /// The hash index: the tag and the slot of each key.
-    places: HashTable<(u32, SlotIndex)>,
+    by_tag: HashTable<(u32, SlotIndex)>,
     tags: Tags,
     /// The slots that changed since the last write to the changelog, without duplicates.
     changed: Vec<SlotIndex>,
     /// How many of them had changed before the record in flight.
     changed_before: usize,
     /// The undo log of the record in flight, oldest change first.
-    before: Vec<(SlotIndex, Option<V>, i64)>,
+    undo_log: Vec<(SlotIndex, Option<V>, i64)>,
     /// How many keys have a value.
     len: usize,
-    /// The clock hand: the slot at which `cool` continues.
+    /// The clock hand: the slot at which `evict` continues.
     next: usize,
 }
 
@@ -42,7 +42,7 @@ struct Slot<V> {
     is_changed: bool,
     /// Whether the changelog has a value for the key.
     is_logged: bool,
-    /// Whether it was accessed since `cool` last visited it.
+    /// Whether it was accessed since `evict` last visited it.
     is_used: bool,
 }
 
@@ -51,11 +51,11 @@ impl<V> Default for KeyValueStore<V> {
         Self {
             slots: Vec::new(),
             free: Vec::new(),
-            places: HashTable::new(),
+            by_tag: HashTable::new(),
             tags: Tags::default(),
             changed: Vec::new(),
             changed_before: 0,
-            before: Vec::new(),
+            undo_log: Vec::new(),
             len: 0,
             next: 0,
         }
@@ -73,7 +73,7 @@ impl<V: Clone> KeyValueStore<V> {
     }
 
     /// The number of slots, including free ones.
-    pub(crate) fn places(&self) -> usize {
+    pub(crate) fn slot_count(&self) -> usize {
         self.slots.len()
     }
 
@@ -85,7 +85,7 @@ impl<V: Clone> KeyValueStore<V> {
 
     /// Every key with its value.
     pub(crate) fn all(&self) -> impl Iterator<Item = (&[u8], &V, i64)> {
-        (0..self.places()).filter_map(|place| self.at(place))
+        (0..self.slot_count()).filter_map(|place| self.at(place))
     }
 
     /// The keys that the changelog has a value for.
@@ -109,7 +109,7 @@ impl<V: Clone> KeyValueStore<V> {
         self.len += usize::from(old.is_none());
         // The time of a deletion does not carry over to a new value.
         let last = if old.is_some() { slot.time } else { i64::MIN };
-        self.before.push((place, old, slot.time));
+        self.undo_log.push((place, old, slot.time));
         slot.time = last.max(time);
         let value = slot.value.get_or_insert_with(first);
         change(value);
@@ -128,25 +128,25 @@ impl<V: Clone> KeyValueStore<V> {
         self.len += usize::from(value.is_some());
         let old = std::mem::replace(&mut slot.value, value);
         self.len -= usize::from(old.is_some());
-        let before = (place, old, slot.time);
+        let undo_log = (place, old, slot.time);
         slot.time = time;
-        self.before.push_mut(before).1.as_ref()
+        self.undo_log.push_mut(undo_log).1.as_ref()
     }
 
     /// The value that the latest change of the current record replaced.
     pub(crate) fn previous(&self) -> Option<&V> {
-        self.before.last()?.1.as_ref()
+        self.undo_log.last()?.1.as_ref()
     }
 
     /// Commits the changes of the record in flight.
     pub(crate) fn keep(&mut self) {
-        self.before.clear();
+        self.undo_log.clear();
         self.changed_before = self.changed.len();
     }
 
     /// Rolls back the changes of the record in flight.
     pub(crate) fn undo(&mut self) {
-        while let Some((place, value, time)) = self.before.pop() {
+        while let Some((place, value, time)) = self.undo_log.pop() {
             let slot = &mut self.slots[place as usize];
             self.len += usize::from(value.is_some());
             self.len -= usize::from(slot.value.is_some());
@@ -162,31 +162,31 @@ impl<V: Clone> KeyValueStore<V> {
     }
 
     /// Emits the values that the record in flight has set.
-    pub(crate) fn uncommitted(&self, mut tell: impl FnMut(&[u8], Option<&V>, i64)) {
-        let values = self.before.iter().filter_map(|(place, ..)| self.at(*place as usize));
-        values.for_each(|(key, value, time)| tell(key, Some(value), time));
+    pub(crate) fn uncommitted(&self, mut sink: impl FnMut(&[u8], Option<&V>, i64)) {
+        let values = self.undo_log.iter().filter_map(|(place, ..)| self.at(*place as usize));
+        values.for_each(|(key, value, time)| sink(key, Some(value), time));
     }
 
     /// Emits the current value of every key that changed since the last call. Frees the slots of deleted keys.
-    pub(crate) fn changes(&mut self, mut tell: impl FnMut(&[u8], Option<&V>, i64)) {
-        debug_assert!(self.before.is_empty(), "a record is still in flight");
+    pub(crate) fn changes(&mut self, mut sink: impl FnMut(&[u8], Option<&V>, i64)) {
+        debug_assert!(self.undo_log.is_empty(), "a record is still in flight");
         self.changed_before = 0;
         for place in std::mem::take(&mut self.changed) {
             let slot = &mut self.slots[place as usize];
             slot.is_changed = false;
             if slot.value.is_some() || slot.is_logged {
-                tell(&slot.key, slot.value.as_ref(), slot.time);
+                sink(&slot.key, slot.value.as_ref(), slot.time);
             }
             slot.is_logged = slot.value.is_some();
             if slot.value.is_none() {
-                self.forget(place);
+                self.free_slot(place);
             }
         }
     }
 
     /// Emits every key that has a value.
-    pub(crate) fn tell_all(&self, mut tell: impl FnMut(&[u8], Option<&V>, i64)) {
-        self.all().for_each(|(key, value, time)| tell(key, Some(value), time));
+    pub(crate) fn emit_all(&self, mut sink: impl FnMut(&[u8], Option<&V>, i64)) {
+        self.all().for_each(|(key, value, time)| sink(key, Some(value), time));
     }
 
     /// Whether a key has a slot, with or without a value.
@@ -195,7 +195,7 @@ impl<V: Clone> KeyValueStore<V> {
     }
 
     /// As [`has`](Self::has), and marks the key as recently used, so that it is not evicted next.
-    pub(crate) fn knows(&mut self, key: &[u8]) -> bool {
+    pub(crate) fn mark_used(&mut self, key: &[u8]) -> bool {
         let place = self.find(key);
         if let Some(place) = place {
             self.slots[place as usize].is_used = true;
@@ -203,15 +203,15 @@ impl<V: Clone> KeyValueStore<V> {
         place.is_some()
     }
 
-    /// Evicts values that were not used recently, until at most `most` remain. All must be in the changelog already.
-    pub(crate) fn cool(&mut self, most: usize) {
-        while self.len > most {
+    /// Evicts values that were not used recently, until at most `max_values` remain. All must be in the changelog already.
+    pub(crate) fn evict(&mut self, max_values: usize) {
+        while self.len > max_values {
             self.next = (self.next + 1) % self.slots.len();
             let slot = &mut self.slots[self.next];
             if slot.value.is_some() && !std::mem::take(&mut slot.is_used) {
                 slot.value = None;
                 self.len -= 1;
-                self.forget(numbered(self.next));
+                self.free_slot(slot_index(self.next));
             }
         }
     }
@@ -219,7 +219,7 @@ impl<V: Clone> KeyValueStore<V> {
     /// Reserves capacity for this many more keys.
     pub(crate) fn expect(&mut self, keys: usize) {
         self.slots.reserve(keys);
-        self.places.reserve(keys, |(tag, _)| hash(*tag));
+        self.by_tag.reserve(keys, |(tag, _)| hash(*tag));
     }
 
     /// Applies a changelog record.
@@ -227,7 +227,7 @@ impl<V: Clone> KeyValueStore<V> {
         let Some(value) = value else {
             if let Some(place) = self.find(key) {
                 self.len -= usize::from(self.slots[place as usize].value.take().is_some());
-                self.forget(place);
+                self.free_slot(place);
             }
             return;
         };
@@ -250,19 +250,19 @@ impl<V: Clone> KeyValueStore<V> {
     /// Keys that are close together in the index are inserted together. In arrival order, each insert would be a cache
     /// miss.
     pub(crate) fn index(&mut self) {
-        let first = self.places.len() + self.free.len();
+        let first = self.by_tag.len() + self.free.len();
         let count = self.slots.len() - first;
-        self.places.reserve(count, |(tag, _)| hash(*tag));
+        self.by_tag.reserve(count, |(tag, _)| hash(*tag));
         // The hash table starts probing at the bucket that the lowest bits select.
-        let shift = self.places.capacity().next_power_of_two().ilog2().saturating_sub(REGIONS.ilog2());
+        let shift = self.by_tag.capacity().next_power_of_two().ilog2().saturating_sub(REGIONS.ilog2());
         let room = count / REGIONS + count / REGIONS / 8;
         let mut regions: Vec<_> = std::iter::repeat_with(|| Vec::with_capacity(room)).take(REGIONS).collect();
         for (place, slot) in self.slots.iter().enumerate().skip(first) {
             let tag = self.tags.of(&slot.key);
-            regions[(tag >> shift) as usize % REGIONS].push((tag, numbered(place)));
+            regions[(tag >> shift) as usize % REGIONS].push((tag, slot_index(place)));
         }
         for (tag, place) in regions.into_iter().flatten() {
-            self.places.insert_unique(hash(tag), (tag, place), |(tag, _)| hash(*tag));
+            self.by_tag.insert_unique(hash(tag), (tag, place), |(tag, _)| hash(*tag));
         }
     }
 
@@ -272,7 +272,7 @@ impl<V: Clone> KeyValueStore<V> {
 
     fn find_tagged(&self, tag: u32, key: &[u8]) -> Option<SlotIndex> {
         let is_it = |(other, place): &(u32, SlotIndex)| *other == tag && *self.slots[*place as usize].key == *key;
-        self.places.find(hash(tag), is_it).map(|(_, place)| *place)
+        self.by_tag.find(hash(tag), is_it).map(|(_, place)| *place)
     }
 
     /// The slot of a key, which is allocated if necessary.
@@ -290,10 +290,10 @@ impl<V: Clone> KeyValueStore<V> {
             }
             None => {
                 self.slots.push(slot);
-                numbered(self.slots.len() - 1)
+                slot_index(self.slots.len() - 1)
             }
         };
-        self.places.insert_unique(hash(tag), (tag, place), |(tag, _)| hash(*tag));
+        self.by_tag.insert_unique(hash(tag), (tag, place), |(tag, _)| hash(*tag));
         place
     }
 
@@ -305,19 +305,19 @@ impl<V: Clone> KeyValueStore<V> {
         }
     }
 
-    fn forget(&mut self, place: SlotIndex) {
+    fn free_slot(&mut self, place: SlotIndex) {
         let slot = &mut self.slots[place as usize];
         slot.is_logged = false;
         let key = std::mem::take(&mut slot.key);
         let tag = self.tags.of(&key);
-        if let Ok(entry) = self.places.find_entry(hash(tag), |found| *found == (tag, place)) {
+        if let Ok(entry) = self.by_tag.find_entry(hash(tag), |found| *found == (tag, place)) {
             entry.remove();
         }
         self.free.push(place);
     }
 }
 
-fn numbered(place: usize) -> SlotIndex {
+fn slot_index(place: usize) -> SlotIndex {
     SlotIndex::try_from(place).expect("a partition has fewer than 4 billion keys")
 }
 
@@ -346,7 +346,7 @@ mod tests {
     }
 
     #[test]
-    fn tells_the_last_value_of_each_key_once() {
+    fn emits_the_last_value_of_each_key_once() {
         let mut slots = KeyValueStore::default();
         assert_eq!([1, 2, 3].map(|amount| add(&mut slots, "a", 10 - amount, amount)), [1, 3, 6]);
         add(&mut slots, "b", 5, 1);
@@ -373,7 +373,7 @@ mod tests {
     }
 
     #[test]
-    fn tells_of_a_removal_only_where_the_changelog_has_the_key() {
+    fn emits_a_tombstone_only_if_the_changelog_has_the_key() {
         let mut slots = KeyValueStore::default();
         add(&mut slots, "a", 1, 1);
         slots.replace(b"a", 2, None);
@@ -387,7 +387,7 @@ mod tests {
     }
 
     #[test]
-    fn places_are_used_again() {
+    fn slots_are_reused() {
         let mut slots = KeyValueStore::default();
         for round in 0..100 {
             add(&mut slots, &round.to_string(), round, 1);
@@ -410,7 +410,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_file_had_is_found_changed_and_forgotten_like_anything_else() {
+    fn keys_from_a_snapshot_behave_like_any_others() {
         for seed in 0..40 {
             let (mut slots, mut map, mut dice) = (KeyValueStore::default(), BTreeMap::new(), dice(seed));
             let count = [0, 1, 7, 300, 5000][usize::try_from(dice(5)).unwrap()];

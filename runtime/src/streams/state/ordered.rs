@@ -20,29 +20,29 @@ impl<P, T> Default for OrderedEntries<P, T> {
 
 impl<P: Copy + Ord, T> OrderedEntries<P, T> {
     pub(crate) fn get(&self, (key, place): (KeyId, P)) -> Option<&T> {
-        let things = self.keys.get(key as usize)?;
-        things.get(things.binary_search_by_key(&place, |(place, _)| *place).ok()?).map(|(_, thing)| thing)
+        let entries = self.keys.get(key as usize)?;
+        entries.get(entries.binary_search_by_key(&place, |(place, _)| *place).ok()?).map(|(_, value)| value)
     }
 
     pub(crate) fn get_mut(&mut self, (key, place): (KeyId, P)) -> Option<&mut T> {
-        let things = self.keys.get_mut(key as usize)?;
-        let at = things.binary_search_by_key(&place, |(place, _)| *place).ok()?;
-        things.get_mut(at).map(|(_, thing)| thing)
+        let entries = self.keys.get_mut(key as usize)?;
+        let at = entries.binary_search_by_key(&place, |(place, _)| *place).ok()?;
+        entries.get_mut(at).map(|(_, value)| value)
     }
 
     /// Every entry with its key id and sort key.
     pub(crate) fn all(&self) -> impl Iterator<Item = (KeyId, P, &T)> {
         let keys = (0..).zip(&self.keys);
-        keys.flat_map(|(key, things)| things.iter().map(move |(place, thing)| (key, *place, thing)))
+        keys.flat_map(|(key, entries)| entries.iter().map(move |(place, value)| (key, *place, value)))
     }
 
     /// The entries of a key in a range of sort keys, in order.
     pub(crate) fn range(&self, key: KeyId, places: RangeInclusive<P>) -> impl DoubleEndedIterator<Item = (P, &T)> {
         let (first, last) = places.into_inner();
-        self.keys.get(key as usize).into_iter().flat_map(move |things| {
-            let from = things.partition_point(|(place, _)| *place < first);
-            let to = things.partition_point(|(place, _)| *place <= last);
-            things.range(from..to.max(from)).map(|(place, thing)| (*place, thing))
+        self.keys.get(key as usize).into_iter().flat_map(move |entries| {
+            let from = entries.partition_point(|(place, _)| *place < first);
+            let to = entries.partition_point(|(place, _)| *place <= last);
+            entries.range(from..to.max(from)).map(|(place, value)| (*place, value))
         })
     }
 
@@ -52,23 +52,23 @@ impl<P: Copy + Ord, T> OrderedEntries<P, T> {
         if self.keys.len() <= key {
             self.keys.resize_with(key + 1, VecDeque::new);
         }
-        let things = &mut self.keys[key];
-        let found = things.binary_search_by_key(&place, |(place, _)| *place);
+        let entries = &mut self.keys[key];
+        let found = entries.binary_search_by_key(&place, |(place, _)| *place);
         let (Ok(at) | Err(at)) = found;
         if found.is_err() {
-            things.insert(at, (place, make()));
+            entries.insert(at, (place, make()));
         }
-        (&mut things[at].1, found.is_err())
+        (&mut entries[at].1, found.is_err())
     }
 
     pub(crate) fn remove(&mut self, (key, place): (KeyId, P)) {
-        let Some(things) = self.keys.get_mut(key as usize) else { return };
-        if let Ok(at) = things.binary_search_by_key(&place, |(place, _)| *place) {
-            things.remove(at);
+        let Some(entries) = self.keys.get_mut(key as usize) else { return };
+        if let Ok(at) = entries.binary_search_by_key(&place, |(place, _)| *place) {
+            entries.remove(at);
         }
-        if things.is_empty() {
+        if entries.is_empty() {
             // The key may never recur, so release its memory.
-            *things = VecDeque::new();
+            *entries = VecDeque::new();
         }
     }
 }
@@ -78,7 +78,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn places_stand_in_order_whenever_they_came() {
+    fn entries_are_sorted_whatever_their_arrival_order() {
         let mut places = OrderedEntries::default();
         for place in [5, 1, 9, 3] {
             assert_eq!(places.entry((7, place), || place * 10), (&mut (place * 10), true));

@@ -36,13 +36,13 @@ use crate::streams::sub_topology::State;
 use crate::streams::watermark::checkpoint::Checkpointed;
 
 /// How many partitions are restored concurrently. Each has its own client.
-const AT_A_TIME: usize = 4;
+const MAX_CONCURRENT_PARTITIONS: usize = 4;
 /// How many records of a snapshot are loaded in one batch.
-const TAKEN: usize = 1000;
+const BATCH_SIZE: usize = 1000;
 /// The timeout of one request to the cluster.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(10);
+pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// How often progress is reported.
-const REPORTS: Duration = Duration::from_secs(1);
+const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The offset up to which a state contains each changelog. A changelog whose position is unknown has no entry.
 pub(crate) type RestorePositions = Vec<(&'static str, ChangelogPosition)>;
@@ -59,7 +59,7 @@ pub(crate) struct Restored {
 pub(crate) struct ClusterChangelogs {
     /// `None` for a simulated cluster.
     config: Option<ClientConfig>,
-    origin: Box<dyn ChangelogSource>,
+    source: Box<dyn ChangelogSource>,
     pub(crate) snapshots: Option<Arc<Snapshots>>,
     /// The shutdown signal of the service, if it maintains standby replicas.
     pub(crate) stands_by: Option<Shutdown>,
@@ -72,18 +72,18 @@ pub(crate) struct ClusterChangelogs {
 
 impl ClusterChangelogs {
     pub(crate) fn new(config: ClientConfig, snapshots: Option<Arc<Snapshots>>, readiness: Arc<Readiness>) -> Self {
-        let origin = KafkaChangelogs { config: config.clone() };
-        Self { config: Some(config), ..Self::of(Box::new(origin), snapshots, readiness) }
+        let source = KafkaChangelogs { config: config.clone() };
+        Self { config: Some(config), ..Self::of(Box::new(source), snapshots, readiness) }
     }
 
-    /// Reads changelogs from `origin`.
+    /// Reads changelogs from `source`.
     pub(crate) fn of(
-        origin: Box<dyn ChangelogSource>,
+        source: Box<dyn ChangelogSource>,
         snapshots: Option<Arc<Snapshots>>,
         readiness: Arc<Readiness>,
     ) -> Self {
-        let (config, permits, waiting) = (None, Semaphore::new(AT_A_TIME), AtomicUsize::new(0));
-        Self { config, origin, snapshots, stands_by: None, guard: None, permits, readiness, waiting }
+        let (config, permits, waiting) = (None, Semaphore::new(MAX_CONCURRENT_PARTITIONS), AtomicUsize::new(0));
+        Self { config, source, snapshots, stands_by: None, guard: None, permits, readiness, waiting }
     }
 
     /// Maintains standby replicas until the service shuts down.
@@ -149,7 +149,7 @@ impl Drop for RestoreInProgress {
 /// standby replica, if there is one. Returns the changelog positions that the state then contains.
 pub(crate) async fn restore<S: State>(
     changelogs: &Changelogs,
-    copy: Option<Replica<Checkpointed<S>>>,
+    replica: Option<Replica<Checkpointed<S>>>,
     state: &mut Checkpointed<S>,
     partition_state: &PartitionState,
     task_context: &TaskContext,
@@ -172,8 +172,8 @@ pub(crate) async fn restore<S: State>(
     };
     let (mut backoff, mut snapshots, mut contained) =
         (Backoff::startup(), cluster.snapshots.clone(), RestorePositions::new());
-    match copy {
-        Some(copy) => (*state, contained) = (copy.state, copy.marks),
+    match replica {
+        Some(replica) => (*state, contained) = (replica.state, replica.marks),
         None => settle(state, cluster, partition_state.partition())?,
     }
     while !partition_state.is_halted() {
@@ -255,7 +255,7 @@ struct Reading {
     /// The result once all changelogs are read.
     restored: Restored,
     /// Whether the state starts from a standby replica. `is_outdated` is set if that replica does not match the topics.
-    has_copy: bool,
+    has_replica: bool,
     is_outdated: bool,
 }
 
@@ -269,7 +269,7 @@ struct ChangelogRead {
     end: i64,
     next: i64,
     /// The keys whose latest values are incompatible with the store. A later record may still replace them.
-    foreign: HashSet<Vec<u8>>,
+    incompatible: HashSet<Vec<u8>>,
 }
 
 impl Reading {
@@ -280,7 +280,7 @@ impl Reading {
         (snapshots, contained): (Option<Arc<Snapshots>>, RestorePositions),
     ) -> Result<Self, KafkaError> {
         let (mut logs, mut restored, mut is_outdated) = (Vec::new(), Restored::default(), false);
-        for LogExtent { topic, id, first, end } in cluster.origin.extents(topics, partition).await? {
+        for LogExtent { topic, id, first, end } in cluster.source.extents(topics, partition).await? {
             restored.logs.push(LogIdentity { topic: id, start: first });
             restored.marks.extend(id.map(|id| (topic, ChangelogPosition { topic: id, next: end })));
             let copied = contained.iter().find(|(of, _)| *of == topic).map(|(_, mark)| mark);
@@ -294,15 +294,15 @@ impl Reading {
             let snapshot = snapshot.filter(|snapshot| (first..=end).contains(&snapshot.next));
             let next = snapshot.as_ref().map(|snapshot| snapshot.next).or(copied.map(|copied| copied.next));
             let next = next.unwrap_or(first);
-            logs.push(ChangelogRead { topic, snapshot, changes: None, end, next, foreign: HashSet::new() });
+            logs.push(ChangelogRead { topic, snapshot, changes: None, end, next, incompatible: HashSet::new() });
         }
         let mut unread: Vec<&mut ChangelogRead> = logs.iter_mut().filter(|log| log.next < log.end).collect();
         if !unread.is_empty() {
             let from = unread.iter().map(|log| (log.topic, log.next)).collect();
-            let opened = cluster.origin.open(from, partition).await?;
+            let opened = cluster.source.open(from, partition).await?;
             unread.iter_mut().zip(opened).for_each(|(log, changes)| log.changes = Some(changes));
         }
-        Ok(Self { logs, restored, has_copy: !contained.is_empty(), is_outdated })
+        Ok(Self { logs, restored, has_replica: !contained.is_empty(), is_outdated })
     }
 
     /// The inner error means that a snapshot or standby replica is unusable, and that the state must be discarded.
@@ -330,13 +330,13 @@ impl Reading {
         }
         // A snapshot or replica would hide the loss of changelog records, until an instance without one gets the
         // partition.
-        if (found > 0 || self.has_copy) && !TaskCheckpoint::is_current(state, &self.restored.logs) {
+        if (found > 0 || self.has_replica) && !TaskCheckpoint::is_current(state, &self.restored.logs) {
             return Ok(Err(io::Error::other("changelog records were deleted after it was saved")));
         }
-        if found + read > 0 || self.has_copy {
+        if found + read > 0 || self.has_replica {
             let (partition, took) = (partition_state.partition(), began.elapsed());
             let before = match found {
-                0 if self.has_copy => "a standby replica and ".to_owned(),
+                0 if self.has_replica => "a standby replica and ".to_owned(),
                 0 => String::new(),
                 found => format!("{found} keys from snapshots and "),
             };
@@ -360,7 +360,7 @@ async fn load<S: State>(
     })?;
     while matches!(outcome, Ok(true)) && !partition_state.is_halted() {
         of_store(state, topic, |store| {
-            for _ in 0..TAKEN {
+            for _ in 0..BATCH_SIZE {
                 match snapshot.next() {
                     Ok(Some(entry)) => {
                         if store.load(entry.key, entry.value, entry.time).is_err() {
@@ -398,7 +398,7 @@ impl ChangelogRead {
         while self.next < self.end && !partition_state.is_halted() {
             let before = self.next;
             records += self.take(state)?;
-            if reported.elapsed() > REPORTS {
+            if reported.elapsed() > REPORT_INTERVAL {
                 reported = Instant::now();
                 let Self { topic, next, end, .. } = self;
                 task_context.readiness.waits(Need::State, format!("restoring `{topic}`: at offset {next} of {end}"));
@@ -409,11 +409,11 @@ impl ChangelogRead {
             } else if let Some(changes) = &self.changes {
                 tokio::select! {
                     () = partition_state.halted() => {}
-                    _ = timeout(REPORTS, changes.filled()) => {}
+                    _ = timeout(REPORT_INTERVAL, changes.filled()) => {}
                 }
             }
         }
-        if self.foreign.is_empty() || partition_state.is_halted() {
+        if self.incompatible.is_empty() || partition_state.is_halted() {
             return Ok(records);
         }
         Err(ServiceError::Foreign { topic: self.topic.to_owned() })
@@ -421,15 +421,15 @@ impl ChangelogRead {
 
     /// Applies the records that are available.
     fn take<S: State>(&mut self, state: &mut S) -> Result<u64, ServiceError> {
-        let Self { topic, changes: Some(changes), next, foreign, .. } = self else { return Ok(0) };
+        let Self { topic, changes: Some(changes), next, incompatible, .. } = self else { return Ok(0) };
         let mut records = 0;
         of_store(state, topic, |store| {
             let come = changes.take(&mut |key, value, time| {
                 records += 1;
                 if store.restore(key, value, time).is_err() {
-                    foreign.insert(key.to_vec());
-                } else if !foreign.is_empty() {
-                    foreign.remove(key);
+                    incompatible.insert(key.to_vec());
+                } else if !incompatible.is_empty() {
+                    incompatible.remove(key);
                 }
             });
             *next = come.map_or(*next, |come| come.max(*next));
@@ -441,7 +441,7 @@ impl ChangelogRead {
 
 /// Fetches the ids of topics. Older clusters have no topic ids.
 pub(crate) fn ids(client: &StandaloneConsumer, topics: &[&str]) -> Result<HashMap<String, TopicId>, KafkaError> {
-    let described = TopicIds::fetch(client.client(), topics, PATIENCE);
+    let described = TopicIds::fetch(client.client(), topics, REQUEST_TIMEOUT);
     if described.len() < topics.len() {
         return Err(KafkaError::MetadataFetch(RDKafkaErrorCode::OperationTimedOut));
     }

@@ -15,9 +15,9 @@ use crate::service::Service;
 use crate::streams::operator::global_table::follow::{count, ended};
 
 /// How many records are read in one batch.
-const TAKEN: usize = 1000;
+const BATCH_SIZE: usize = 1000;
 /// How long to wait for records before the client is polled again.
-const IDLE: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Reads partitions one after the other, while the next ones are prefetched.
 pub(crate) struct TopicScanner {
@@ -54,9 +54,9 @@ impl TopicScanner {
         while !service.ending().is_set() {
             self.client.poll(Duration::ZERO);
             let queue = self.queues.last()?;
-            let batch = queue.take(TAKEN);
+            let batch = queue.take(BATCH_SIZE);
             if batch.len() == 0 {
-                timeout(IDLE, queue.filled()).await.ok();
+                timeout(POLL_INTERVAL, queue.filled()).await.ok();
                 continue;
             }
             let ends = |error| error == Some(RDKafkaErrorCode::PartitionEOF);

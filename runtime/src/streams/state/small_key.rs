@@ -3,30 +3,30 @@
 use std::ops::Deref;
 
 /// The maximum length of an inline key, chosen so that a [`SmallKey`] is 24 bytes.
-const SHORT: usize = 22;
+const MAX_INLINE: usize = 22;
 
 /// An immutable byte string.
 #[derive(Clone)]
 pub(crate) enum SmallKey {
-    Short { length: u8, bytes: [u8; SHORT] },
+    Short { length: u8, bytes: [u8; MAX_INLINE] },
     Long(Box<[u8]>),
 }
 
 impl Default for SmallKey {
     fn default() -> Self {
-        Self::Short { length: 0, bytes: [0; SHORT] }
+        Self::Short { length: 0, bytes: [0; MAX_INLINE] }
     }
 }
 
 impl From<&[u8]> for SmallKey {
-    fn from(word: &[u8]) -> Self {
-        let mut bytes = [0; SHORT];
-        match (bytes.get_mut(..word.len()), u8::try_from(word.len())) {
+    fn from(key: &[u8]) -> Self {
+        let mut bytes = [0; MAX_INLINE];
+        match (bytes.get_mut(..key.len()), u8::try_from(key.len())) {
             (Some(place), Ok(length)) => {
-                place.copy_from_slice(word);
+                place.copy_from_slice(key);
                 Self::Short { length, bytes }
             }
-            _ => Self::Long(word.into()),
+            _ => Self::Long(key.into()),
         }
     }
 }
@@ -37,7 +37,7 @@ impl Deref for SmallKey {
     fn deref(&self) -> &[u8] {
         match self {
             Self::Short { length, bytes } => &bytes[..usize::from(*length)],
-            Self::Long(word) => word,
+            Self::Long(key) => key,
         }
     }
 }
@@ -49,9 +49,9 @@ mod tests {
     #[test]
     fn is_what_it_was_made_of() {
         assert_eq!(size_of::<SmallKey>(), 24);
-        for length in [0, 1, SHORT, SHORT + 1, 300] {
-            let word: Vec<u8> = (0..=255).cycle().take(length).collect();
-            assert_eq!(*SmallKey::from(word.as_slice()), *word);
+        for length in [0, 1, MAX_INLINE, MAX_INLINE + 1, 300] {
+            let key: Vec<u8> = (0..=255).cycle().take(length).collect();
+            assert_eq!(*SmallKey::from(key.as_slice()), *key);
         }
     }
 }

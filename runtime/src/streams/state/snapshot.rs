@@ -22,12 +22,12 @@ use crate::librdkafka::TopicId;
 use crate::streams::sub_topology::State;
 
 /// The start of every file: a magic string and the format version.
-const WORD: [u8; 12] = *b"topology\0\0\0\x01";
+const MAGIC: [u8; 12] = *b"topology\0\0\0\x01";
 /// The maximum age of a snapshot. Compaction eventually removes the tombstones of keys that were deleted after it was
 /// written, by default after a day.
-pub(crate) const LASTS: Duration = Duration::from_hours(20);
+pub(crate) const MAX_SNAPSHOT_AGE: Duration = Duration::from_hours(20);
 /// The buffer size for reads and writes, in bytes.
-const BLOCK: usize = 1 << 18;
+const BLOCK_SIZE: usize = 1 << 18;
 
 /// The snapshots in a state directory.
 #[derive(Debug)]
@@ -132,8 +132,8 @@ fn write(path: &Path, mark: ChangelogPosition, store: &mut dyn Store) -> io::Res
 fn fill(file: File, mark: ChangelogPosition, store: &mut dyn Store) -> io::Result<()> {
     // A process that was killed while writing has left data here.
     file.set_len(0)?;
-    let mut out = BufWriter::with_capacity(BLOCK, Summed::new(file));
-    out.write_all(&WORD)?;
+    let mut out = BufWriter::with_capacity(BLOCK_SIZE, Checksummed::new(file));
+    out.write_all(&MAGIC)?;
     let keys = i64::try_from(store.len()).unwrap_or(i64::MAX);
     for number in [mark.topic.0, mark.topic.1, mark.next, millis(SystemTime::now()), keys] {
         out.write_all(&number.to_le_bytes())?;
@@ -149,7 +149,7 @@ fn fill(file: File, mark: ChangelogPosition, store: &mut dyn Store) -> io::Resul
     if let Some(fault) = store.take_fault() {
         return Err(fault);
     }
-    let Summed { mut inner, sum } = out.into_inner()?;
+    let Checksummed { mut inner, sum } = out.into_inner()?;
     inner.write_all(&sum.finish().to_le_bytes())?;
     // A file that survives a power failure must be complete.
     inner.sync_all()
@@ -157,7 +157,7 @@ fn fill(file: File, mark: ChangelogPosition, store: &mut dyn Store) -> io::Resul
 
 /// A snapshot that is being read.
 pub(crate) struct Snapshot {
-    file: Summed<io::Take<File>>,
+    file: Checksummed<io::Take<File>>,
     /// The read buffer. Its first `done` bytes are consumed.
     block: Vec<u8>,
     done: usize,
@@ -170,10 +170,10 @@ pub(crate) struct Snapshot {
 impl Snapshot {
     fn open(path: &Path, topic: TopicId) -> io::Result<Self> {
         let file = File::open(path)?;
-        let body = file.metadata()?.len().checked_sub(8).ok_or_else(torn)?;
-        let file = Summed::new(file.take(body));
+        let body = file.metadata()?.len().checked_sub(8).ok_or_else(damaged)?;
+        let file = Checksummed::new(file.take(body));
         let mut snapshot = Self { file, block: Vec::new(), done: 0, next: 0, keys: 0 };
-        if *snapshot.take(WORD.len())? != WORD {
+        if *snapshot.take(MAGIC.len())? != MAGIC {
             return Err(io::Error::other("it was written in another format version"));
         }
         let mut numbers = [0; 5];
@@ -185,8 +185,8 @@ impl Snapshot {
             return Err(io::Error::other("its changelog topic was recreated, or is on another cluster"));
         }
         let age = millis(SystemTime::now()).saturating_sub(written);
-        if u128::from(age.unsigned_abs()) > LASTS.as_millis() {
-            return Err(io::Error::other(format!("it is older than {} hours", LASTS.as_secs() / 3600)));
+        if u128::from(age.unsigned_abs()) > MAX_SNAPSHOT_AGE.as_millis() {
+            return Err(io::Error::other(format!("it is older than {} hours", MAX_SNAPSHOT_AGE.as_secs() / 3600)));
         }
         // A corrupt count must not allocate more than the file could hold.
         let most = usize::try_from(body).unwrap_or(usize::MAX) / HEAD;
@@ -201,7 +201,7 @@ impl Snapshot {
             return self.end().map(|()| None);
         }
         let length = entry::length(self.peek(HEAD)?);
-        StateEntry::of(self.take(length)?).map(Some).ok_or_else(torn)
+        StateEntry::of(self.take(length)?).map(Some).ok_or_else(damaged)
     }
 
     /// The number of buffered bytes that are not consumed yet.
@@ -218,7 +218,7 @@ impl Snapshot {
     /// The next bytes.
     fn peek(&mut self, length: usize) -> io::Result<&[u8]> {
         if self.left() < length && !self.read(length)? {
-            return Err(torn());
+            return Err(damaged());
         }
         Ok(&self.block[self.done..self.done + length])
     }
@@ -227,21 +227,21 @@ impl Snapshot {
     /// from a damaged file is never used to allocate in advance.
     fn read(&mut self, length: usize) -> io::Result<bool> {
         self.block.drain(..std::mem::take(&mut self.done));
-        let missing = length.saturating_sub(self.block.len()).max(BLOCK);
+        let missing = length.saturating_sub(self.block.len()).max(BLOCK_SIZE);
         self.file.by_ref().take(missing as u64).read_to_end(&mut self.block)?;
         Ok(self.left() >= length)
     }
 
     /// Verifies the checksum that follows the last entry.
     fn end(&mut self) -> io::Result<()> {
-        let Summed { inner, sum } = &mut self.file;
+        let Checksummed { inner, sum } = &mut self.file;
         let mut written = [0; 8];
         inner.get_mut().read_exact(&mut written)?;
-        if u64::from_le_bytes(written) == sum.finish() { Ok(()) } else { Err(torn()) }
+        if u64::from_le_bytes(written) == sum.finish() { Ok(()) } else { Err(damaged()) }
     }
 }
 
-fn torn() -> io::Error {
+fn damaged() -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, "it is damaged")
 }
 
@@ -252,18 +252,18 @@ fn millis(time: SystemTime) -> i64 {
 
 /// Computes a checksum of the bytes that pass through it. Another Rust version may hash differently; its snapshots are
 /// then ignored.
-struct Summed<T> {
+struct Checksummed<T> {
     inner: T,
     sum: DefaultHasher,
 }
 
-impl<T> Summed<T> {
+impl<T> Checksummed<T> {
     fn new(inner: T) -> Self {
         Self { inner, sum: DefaultHasher::new() }
     }
 }
 
-impl<T: Write> Write for Summed<T> {
+impl<T: Write> Write for Checksummed<T> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let written = self.inner.write(bytes)?;
         self.sum.write(&bytes[..written]);
@@ -275,7 +275,7 @@ impl<T: Write> Write for Summed<T> {
     }
 }
 
-impl<T: Read> Read for Summed<T> {
+impl<T: Read> Read for Checksummed<T> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let read = self.inner.read(buffer)?;
         self.sum.write(&buffer[..read]);

@@ -15,7 +15,7 @@ use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use rdkafka::topic_partition_list::{Offset, TopicPartitionList};
 
 use super::restore::{ClusterChangelogs, QuietContext, RestorePositions, StandaloneConsumer, ids, of_store, settle};
-use super::snapshot::{ChangelogPosition, LASTS};
+use super::snapshot::{ChangelogPosition, MAX_SNAPSHOT_AGE};
 use crate::librdkafka::{Batch, PartitionQueue, TopicId};
 use crate::service::backoff::Backoff;
 use crate::service::{ServiceError, Shutdown};
@@ -23,33 +23,33 @@ use crate::streams::operator::global_table::follow::count;
 use crate::streams::sub_topology::State;
 
 /// How many records are read in one batch.
-const TAKEN: usize = 1000;
+const BATCH_SIZE: usize = 1000;
 /// The pause between polls while no changes arrive.
-const TICK: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// How often the partition count is refreshed.
-const WIDENED: Duration = Duration::from_secs(30);
+const METADATA_INTERVAL: Duration = Duration::from_secs(30);
 
 /// The standby replicas of a sub-topology.
 pub(crate) struct StandbyReplicas<S> {
     cluster: Arc<ClusterChangelogs>,
     ending: Shutdown,
-    places: Mutex<ReplicaSlots<S>>,
+    slots: Mutex<ReplicaSlots<S>>,
 }
 
 /// Whether each partition is active here or a standby.
 struct ReplicaSlots<S> {
     of: HashMap<i32, ReplicaSlot<S>>,
     /// Incremented whenever that changes.
-    turns: u64,
+    generation: u64,
     /// When the cluster last responded.
-    heard: Instant,
+    last_response: Instant,
 }
 
 enum ReplicaSlot<S> {
     /// Active in this instance, since this generation.
-    Here(u64),
+    Active(u64),
     /// Assigned to another instance, or to none.
-    Elsewhere(Replica<S>),
+    Standby(Replica<S>),
 }
 
 /// The state of a partition, and the changelog positions that it contains.
@@ -60,40 +60,40 @@ pub(crate) struct Replica<S> {
 
 /// Marks a partition as active in this instance until it is dropped.
 pub(crate) struct ActivePartition<S> {
-    copies: Arc<StandbyReplicas<S>>,
+    replicas: Arc<StandbyReplicas<S>>,
     partition: i32,
-    turn: u64,
+    generation: u64,
 }
 
 impl<S> StandbyReplicas<S> {
-    fn places(&self) -> MutexGuard<'_, ReplicaSlots<S>> {
-        self.places.lock().unwrap_or_else(PoisonError::into_inner)
+    fn slots(&self) -> MutexGuard<'_, ReplicaSlots<S>> {
+        self.slots.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Marks a partition as active, and takes its replica.
     pub(crate) fn take(self: &Arc<Self>, partition: i32) -> (ActivePartition<S>, Option<Replica<S>>) {
-        let mut places = self.places();
-        places.turns += 1;
-        let turn = places.turns;
-        let copy = match places.of.insert(partition, ReplicaSlot::Here(turn)) {
-            Some(ReplicaSlot::Elsewhere(copy)) => Some(copy),
+        let mut slots = self.slots();
+        slots.generation += 1;
+        let generation = slots.generation;
+        let replica = match slots.of.insert(partition, ReplicaSlot::Active(generation)) {
+            Some(ReplicaSlot::Standby(replica)) => Some(replica),
             _ => None,
         };
-        (ActivePartition { copies: Arc::clone(self), partition, turn }, copy)
+        (ActivePartition { replicas: Arc::clone(self), partition, generation }, replica)
     }
 }
 
 impl<S> ActivePartition<S> {
     /// Turns the state of a revoked partition into a standby replica. Returns it instead if the service is shutting
     /// down.
-    pub(crate) fn leave(self, copy: Replica<S>) -> Option<Replica<S>> {
-        if self.copies.ending.is_set() {
-            return Some(copy);
+    pub(crate) fn leave(self, replica: Replica<S>) -> Option<Replica<S>> {
+        if self.replicas.ending.is_set() {
+            return Some(replica);
         }
         // After an interrupted restore the positions are unknown. The state would look empty, and a snapshot would be
         // loaded on top of it.
-        if !copy.marks.is_empty() {
-            self.copies.places().of.insert(self.partition, ReplicaSlot::Elsewhere(copy));
+        if !replica.marks.is_empty() {
+            self.replicas.slots().of.insert(self.partition, ReplicaSlot::Standby(replica));
         }
         None
     }
@@ -101,10 +101,11 @@ impl<S> ActivePartition<S> {
 
 impl<S> Drop for ActivePartition<S> {
     fn drop(&mut self) {
-        let mut places = self.copies.places();
-        places.turns += 1;
-        if matches!(places.of.get(&self.partition), Some(ReplicaSlot::Here(turn)) if *turn == self.turn) {
-            places.of.remove(&self.partition);
+        let mut slots = self.replicas.slots();
+        slots.generation += 1;
+        if matches!(slots.of.get(&self.partition), Some(ReplicaSlot::Active(generation)) if *generation == self.generation)
+        {
+            slots.of.remove(&self.partition);
         }
     }
 }
@@ -112,15 +113,15 @@ impl<S> Drop for ActivePartition<S> {
 impl<S: State> StandbyReplicas<S> {
     /// Starts the thread that maintains the replicas until the service shuts down.
     pub(crate) fn begin(cluster: &Arc<ClusterChangelogs>, ending: &Shutdown) -> Arc<Self> {
-        let places = Mutex::new(ReplicaSlots { of: HashMap::new(), turns: 0, heard: Instant::now() });
-        let copies = Arc::new(Self { cluster: Arc::clone(cluster), ending: ending.clone(), places });
-        let Some(config) = cluster.config().cloned() else { return copies };
-        let follower = Arc::clone(&copies);
+        let slots = Mutex::new(ReplicaSlots { of: HashMap::new(), generation: 0, last_response: Instant::now() });
+        let replicas = Arc::new(Self { cluster: Arc::clone(cluster), ending: ending.clone(), slots });
+        let Some(config) = cluster.config().cloned() else { return replicas };
+        let follower = Arc::clone(&replicas);
         // The client sometimes blocks, which must not delay active partitions.
         if let Err(error) = thread::Builder::new().name("copies".to_owned()).spawn(move || follower.follow(&config)) {
             tracing::warn!("cannot start standby replicas, so state will be restored on assignment: {error}");
         }
-        copies
+        replicas
     }
 
     fn follow(&self, config: &ClientConfig) {
@@ -132,7 +133,7 @@ impl<S: State> StandbyReplicas<S> {
                 Ok(follower) => match follower.run(self) {
                     Ok(()) => backoff = Backoff::startup(),
                     Err(error) => {
-                        self.places().forget();
+                        self.slots().drop_replicas();
                         return tracing::warn!(
                             "stopped standby replicas, so state will be restored on assignment: {error}"
                         );
@@ -149,17 +150,17 @@ impl<S: State> StandbyReplicas<S> {
 
 impl<S> ReplicaSlots<S> {
     /// Records that the cluster has responded.
-    fn hear(&mut self) {
-        if replace(&mut self.heard, Instant::now()).elapsed() > LASTS {
+    fn record_response(&mut self) {
+        if replace(&mut self.last_response, Instant::now()).elapsed() > MAX_SNAPSHOT_AGE {
             // The tombstones of keys that were deleted meanwhile may have been compacted away.
-            self.forget();
+            self.drop_replicas();
         }
     }
 
     /// Drops all replicas.
-    fn forget(&mut self) {
-        self.of.retain(|_, place| matches!(place, ReplicaSlot::Here(_)));
-        self.turns += 1;
+    fn drop_replicas(&mut self) {
+        self.of.retain(|_, place| matches!(place, ReplicaSlot::Active(_)));
+        self.generation += 1;
     }
 }
 
@@ -171,7 +172,7 @@ struct StandbyFollower {
     /// The partition count.
     count: i32,
     /// The generation of the slots that it was created for.
-    turn: u64,
+    generation: u64,
 }
 
 struct FollowedLog {
@@ -183,7 +184,7 @@ struct FollowedLog {
 
 impl StandbyFollower {
     fn begin<S: State>(
-        copies: &StandbyReplicas<S>,
+        replicas: &StandbyReplicas<S>,
         config: &ClientConfig,
         topics: &[&'static str],
     ) -> Result<Self, KafkaError> {
@@ -191,58 +192,58 @@ impl StandbyFollower {
         let count = count(&client, topics[0])?;
         let ids = ids(&client, topics)?;
         let (mut logs, mut all) = (Vec::new(), TopicPartitionList::new());
-        let mut places = copies.places();
-        places.hear();
-        let turn = places.turns;
+        let mut slots = replicas.slots();
+        slots.record_response();
+        let generation = slots.generation;
         for partition in 0..count {
             let elsewhere = || {
                 let mut state = S::new();
                 // Without a state directory, the service fails as soon as it is assigned a partition.
-                settle(&mut state, &copies.cluster, partition).ok();
-                ReplicaSlot::Elsewhere(Replica { state, marks: RestorePositions::new() })
+                settle(&mut state, &replicas.cluster, partition).ok();
+                ReplicaSlot::Standby(Replica { state, marks: RestorePositions::new() })
             };
-            let ReplicaSlot::Elsewhere(copy) = places.of.entry(partition).or_insert_with(elsewhere) else { continue };
+            let ReplicaSlot::Standby(replica) = slots.of.entry(partition).or_insert_with(elsewhere) else { continue };
             for topic in topics {
-                let mark = copy.marks.iter().find(|(of, _)| of == topic);
+                let mark = replica.marks.iter().find(|(of, _)| of == topic);
                 let next = mark.map_or(Offset::Beginning, |(_, mark)| Offset::Offset(mark.next));
                 all.add_partition_offset(topic, partition, next)?;
                 let Some(queue) = PartitionQueue::open(&client, topic, partition) else { continue };
                 logs.push(FollowedLog { topic, id: ids.get(*topic).copied().unwrap_or_default(), partition, queue });
             }
         }
-        drop(places);
+        drop(slots);
         client.assign(&all)?;
-        Ok(Self { client, logs, count, turn })
+        Ok(Self { client, logs, count, generation })
     }
 
     /// Returns when the set of standby partitions changes.
-    fn run<S: State>(self, copies: &StandbyReplicas<S>) -> Result<(), ServiceError> {
+    fn run<S: State>(self, replicas: &StandbyReplicas<S>) -> Result<(), ServiceError> {
         let mut asked = Instant::now();
-        while !copies.ending.is_set() && copies.places().turns == self.turn {
+        while !replicas.ending.is_set() && replicas.slots().generation == self.generation {
             self.client.poll(Duration::ZERO);
             let mut has_come = false;
             for log in &self.logs {
-                let batch = log.queue.take(TAKEN);
+                let batch = log.queue.take(BATCH_SIZE);
                 if batch.len() == 0 {
                     continue;
                 }
                 has_come = true;
-                let mut places = copies.places();
-                if places.turns != self.turn {
+                let mut slots = replicas.slots();
+                if slots.generation != self.generation {
                     return Ok(());
                 }
-                if let Some(ReplicaSlot::Elsewhere(copy)) = places.of.get_mut(&log.partition) {
-                    copy.put(log, &batch)?;
+                if let Some(ReplicaSlot::Standby(replica)) = slots.of.get_mut(&log.partition) {
+                    replica.put(log, &batch)?;
                 }
             }
             if has_come {
                 continue;
             }
-            thread::sleep(TICK);
-            if asked.elapsed() > WIDENED && !self.logs.is_empty() {
+            thread::sleep(POLL_INTERVAL);
+            if asked.elapsed() > METADATA_INTERVAL && !self.logs.is_empty() {
                 asked = Instant::now();
                 if let Ok(count) = count(&self.client, self.logs[0].topic) {
-                    copies.places().hear();
+                    replicas.slots().record_response();
                     if count != self.count {
                         return Ok(());
                     }
@@ -286,14 +287,14 @@ mod tests {
     /// The replica of a partition that is assigned again, after it was revoked with these positions.
     fn left_with(marks: RestorePositions) -> Option<&'static str> {
         let cluster = Arc::new(ClusterChangelogs::new(ClientConfig::new(), None, Arc::new(Readiness::new())));
-        let places = Mutex::new(ReplicaSlots { of: HashMap::new(), turns: 0, heard: Instant::now() });
-        let copies = Arc::new(StandbyReplicas { cluster, ending: Shutdown::new(), places });
-        assert!(copies.take(0).0.leave(Replica { state: "counts", marks }).is_none());
-        copies.take(0).1.map(|copy| copy.state)
+        let slots = Mutex::new(ReplicaSlots { of: HashMap::new(), generation: 0, last_response: Instant::now() });
+        let replicas = Arc::new(StandbyReplicas { cluster, ending: Shutdown::new(), slots });
+        assert!(replicas.take(0).0.leave(Replica { state: "counts", marks }).is_none());
+        replicas.take(0).1.map(|replica| replica.state)
     }
 
     #[test]
-    fn state_is_a_copy_only_if_it_says_what_it_contains() {
+    fn state_becomes_a_replica_only_if_its_positions_are_known() {
         assert_eq!(left_with(vec![("counts-changelog", ChangelogPosition { topic: (1, 1), next: 7 })]), Some("counts"));
         assert_eq!(left_with(RestorePositions::new()), None);
     }

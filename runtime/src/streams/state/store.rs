@@ -23,7 +23,7 @@ pub trait Store: Send + Sync + fmt::Debug {
 
     /// Emits every key that changed since the last call, with its value (or a tombstone) and its timestamp.
     #[doc(hidden)]
-    fn changes(&mut self, tell: ChangeSink<'_>);
+    fn changes(&mut self, sink: ChangeSink<'_>);
 
     /// Emits the values that the record in flight has set, as [`changes`](Self::changes) would, without changing the
     /// store.
@@ -33,7 +33,7 @@ pub trait Store: Send + Sync + fmt::Debug {
     /// Emits every key that has a value, as [`changes`](Self::changes) does, and a tombstone if one is needed to carry
     /// the stream time. No record may be in flight.
     #[doc(hidden)]
-    fn all(&mut self, tell: ChangeSink<'_>);
+    fn all(&mut self, sink: ChangeSink<'_>);
 
     /// Applies a changelog record.
     #[doc(hidden)]
@@ -130,11 +130,11 @@ pub trait Readable: Store {
 
     /// Visits the bytes of each key, once for each of its values.
     #[doc(hidden)]
-    fn keys(&self, see: &mut dyn FnMut(&[u8], Self::Span));
+    fn keys(&self, visit: &mut dyn FnMut(&[u8], Self::Span));
 
     /// Visits the values of a key in order, each with its timestamp. A stored tombstone is `None`.
     #[doc(hidden)]
-    fn values(&self, key: &[u8], see: See<'_, Self::Span, Self::Kept>);
+    fn values(&self, key: &[u8], visit: See<'_, Self::Span, Self::Kept>);
 }
 
 /// Receives a span, its value (or `None` for a tombstone) and its timestamp.
@@ -189,17 +189,17 @@ const RETRACTING: u32 = 1 << 31;
 
 impl StateFingerprint {
     /// Adapts a sink of bytes to receive typed values.
-    pub(crate) fn told<'a, V: Encode>(
+    pub(crate) fn encoding<'a, V: Encode>(
         self,
         buffer: &'a mut Vec<u8>,
-        tell: ChangeSink<'a>,
+        sink: ChangeSink<'a>,
     ) -> impl FnMut(&[u8], Option<&V>, i64) + 'a {
         move |key, value, time| {
             let value = value.map(|value| {
                 self.write(value, buffer);
                 buffer.as_slice()
             });
-            tell(key, value, time);
+            sink(key, value, time);
         }
     }
 
@@ -210,8 +210,11 @@ impl StateFingerprint {
     }
 
     pub(crate) fn read<V: Decode>(self, bytes: &[u8]) -> Result<V, IncompatibleState> {
-        let forms = [self.0, self.0 ^ RETRACTING];
-        let body = forms.iter().find_map(|form| bytes.strip_prefix(&form.to_be_bytes())).ok_or(IncompatibleState)?;
+        let fingerprints = [self.0, self.0 ^ RETRACTING];
+        let body = fingerprints
+            .iter()
+            .find_map(|fingerprint| bytes.strip_prefix(&fingerprint.to_be_bytes()))
+            .ok_or(IncompatibleState)?;
         let mut cursor = Cursor::new(body);
         let value = V::decode(&mut cursor).map_err(|_| IncompatibleState)?;
         cursor.finish().map_err(|_| IncompatibleState)?;

@@ -74,7 +74,7 @@ impl SortKey for (i64, u32) {
 
 /// Values by key and sort key.
 pub(crate) struct TimeIndexedStore<P, V> {
-    names: KeyInterner,
+    interner: KeyInterner,
     entries: OrderedEntries<P, Entry<V>>,
     /// Computes when a value is due from its sort key and timestamp. That time must never decrease while the value is
     /// stored.
@@ -92,7 +92,7 @@ pub(crate) struct TimeIndexedStore<P, V> {
     clock: Clock,
     /// The latest time that was written to the changelog.
     logged: i64,
-    form: StateFingerprint,
+    fingerprint: StateFingerprint,
     /// Reusable buffers for the key and value of a changelog record.
     key: Vec<u8>,
     value: Vec<u8>,
@@ -114,7 +114,7 @@ struct Before<P, V> {
 
 impl<V> Entry<V> {
     /// Marks the entry for the next write to the changelog.
-    fn note<P>(&mut self, place: (KeyId, P), changed: &mut Vec<(KeyId, P)>) {
+    fn mark_changed<P>(&mut self, place: (KeyId, P), changed: &mut Vec<(KeyId, P)>) {
         if !std::mem::replace(&mut self.is_changed, true) {
             changed.push(place);
         }
@@ -124,15 +124,15 @@ impl<V> Entry<V> {
 /// The entry of a key at a sort key, which is created if necessary.
 fn entry<'e, P: SortKey, V>(
     entries: &'e mut OrderedEntries<P, Entry<V>>,
-    names: &mut KeyInterner,
+    interner: &mut KeyInterner,
     key: &[u8],
     place: P,
 ) -> ((KeyId, P), &'e mut Entry<V>) {
-    let place = (names.take(key), place);
+    let place = (interner.take(key), place);
     let new = || Entry { value: None, time: i64::MIN, is_changed: false, is_logged: false };
     let (entry, is_new) = entries.entry(place, new);
     if !is_new {
-        names.give_back(place.0);
+        interner.release(place.0);
     }
     (place, entry)
 }
@@ -158,9 +158,9 @@ pub(crate) struct Due<'a, P, V> {
 }
 
 impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
-    pub(crate) fn new(form: u32, due: fn(P, i64) -> i64) -> Self {
+    pub(crate) fn new(fingerprint: u32, due: fn(P, i64) -> i64) -> Self {
         Self {
-            names: KeyInterner::default(),
+            interner: KeyInterner::default(),
             entries: OrderedEntries::default(),
             due,
             order: BTreeSet::new(),
@@ -170,7 +170,7 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
             len: 0,
             clock: Clock::default(),
             logged: i64::MIN,
-            form: StateFingerprint(form),
+            fingerprint: StateFingerprint(fingerprint),
             key: Vec::new(),
             value: Vec::new(),
         }
@@ -222,13 +222,13 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
     }
 
     pub(crate) fn get(&self, key: &[u8], place: P) -> Option<(&V, i64)> {
-        let entry = self.entries.get((self.names.find(key)?, place))?;
+        let entry = self.entries.get((self.interner.find(key)?, place))?;
         entry.value.as_ref().map(|value| (value, entry.time))
     }
 
     /// The values of a key in a range of sort keys, in order, each with its timestamp.
     pub(crate) fn range(&self, key: &[u8], places: RangeInclusive<P>) -> impl DoubleEndedIterator<Item = (P, &V, i64)> {
-        let range = self.names.find(key).map(|number| {
+        let range = self.interner.find(key).map(|number| {
             let entries = self.entries.range(number, places);
             entries.filter_map(|(place, entry)| Some((place, entry.value.as_ref()?, entry.time)))
         });
@@ -238,7 +238,8 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
     /// Every value with its key, sort key and timestamp.
     pub(crate) fn all(&self) -> impl Iterator<Item = (&[u8], P, &V, i64)> {
         let entries = self.entries.all();
-        entries.filter_map(|(key, place, entry)| Some((self.names.key(key), place, entry.value.as_ref()?, entry.time)))
+        entries
+            .filter_map(|(key, place, entry)| Some((self.interner.key(key), place, entry.value.as_ref()?, entry.time)))
     }
 
     /// Updates a value; `first` creates a missing one. Its timestamp becomes the later of the old and the new.
@@ -250,8 +251,8 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         first: impl FnOnce() -> V,
         change: impl FnOnce(&mut V),
     ) -> (&V, i64) {
-        let (place, entry) = entry(&mut self.entries, &mut self.names, key, place);
-        entry.note(place, &mut self.changed);
+        let (place, entry) = entry(&mut self.entries, &mut self.interner, key, place);
+        entry.mark_changed(place, &mut self.changed);
         self.before.push(Before { place, value: entry.value.clone(), time: entry.time });
         if entry.value.is_none() {
             entry.time = time;
@@ -269,8 +270,8 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
         if value.is_none() && self.get(key, place).is_none() {
             return;
         }
-        let (place, entry) = entry(&mut self.entries, &mut self.names, key, place);
-        entry.note(place, &mut self.changed);
+        let (place, entry) = entry(&mut self.entries, &mut self.interner, key, place);
+        entry.mark_changed(place, &mut self.changed);
         self.len += usize::from(value.is_some());
         self.len -= usize::from(entry.value.is_some());
         if value.is_some() {
@@ -294,7 +295,7 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
                 self.order.insert((later, number, place));
                 continue;
             }
-            entry.note((number, place), &mut self.changed);
+            entry.mark_changed((number, place), &mut self.changed);
             self.before.push(Before { place: (number, place), value: entry.value.take(), time });
             entry.time = self.clock.now();
             self.len -= 1;
@@ -303,7 +304,7 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
                 .last()
                 .and_then(|before| before.value.as_ref())
                 .expect("the value was just pushed to the undo log");
-            return Some(Due { number, key: self.names.key(number), place, value, time });
+            return Some(Due { number, key: self.interner.key(number), place, value, time });
         }
         None
     }
@@ -332,7 +333,7 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
     }
 
     /// Emits the current value of every entry that changed since the last call.
-    pub(crate) fn changes(&mut self, tell: ChangeSink<'_>) {
+    pub(crate) fn changes(&mut self, sink: ChangeSink<'_>) {
         debug_assert!(self.before.is_empty(), "a record is still in flight");
         self.changed_before = 0;
         for place in std::mem::take(&mut self.changed) {
@@ -343,39 +344,39 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
             // stream time.
             if entry.value.is_some() || entry.is_logged || self.clock.now() > self.logged {
                 self.key.clear();
-                self.key.extend_from_slice(self.names.key(place.0));
+                self.key.extend_from_slice(self.interner.key(place.0));
                 place.1.write(&mut self.key);
                 let now = self.clock.now().max(entry.time);
                 let value = entry.value.as_ref().map(|value| {
-                    self.form.write(&Dated(now - entry.time, value), &mut self.value);
+                    self.fingerprint.write(&Dated(now - entry.time, value), &mut self.value);
                     self.value.as_slice()
                 });
-                tell(&self.key, value, now);
+                sink(&self.key, value, now);
                 self.logged = self.logged.max(now);
             }
             entry.is_logged = entry.value.is_some();
             if entry.value.is_none() {
                 self.entries.remove(place);
-                self.names.give_back(place.0);
+                self.interner.release(place.0);
             }
         }
     }
 
     /// Emits every entry that has a value, or a tombstone with the stream time if there is none.
-    pub(crate) fn tell_all(&mut self, tell: ChangeSink<'_>) {
+    pub(crate) fn emit_all(&mut self, sink: ChangeSink<'_>) {
         if self.len == 0 && self.clock.now() > i64::MIN {
             self.key.clear();
             P::NOWHERE.write(&mut self.key);
-            return tell(&self.key, None, self.clock.now());
+            return sink(&self.key, None, self.clock.now());
         }
         for (number, place, entry) in self.entries.all() {
             let Some(value) = &entry.value else { continue };
             self.key.clear();
-            self.key.extend_from_slice(self.names.key(number));
+            self.key.extend_from_slice(self.interner.key(number));
             place.write(&mut self.key);
             let now = self.clock.now().max(entry.time);
-            self.form.write(&Dated(now - entry.time, value), &mut self.value);
-            tell(&self.key, Some(&self.value), now);
+            self.fingerprint.write(&Dated(now - entry.time, value), &mut self.value);
+            sink(&self.key, Some(&self.value), now);
         }
     }
 
@@ -383,16 +384,16 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
     pub(crate) fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {
         let (key, place) = P::split(key).ok_or(IncompatibleState)?;
         self.restore_clock(time);
-        let value: Option<(i64, V)> = value.map(|value| self.form.read(value)).transpose()?;
+        let value: Option<(i64, V)> = value.map(|value| self.fingerprint.read(value)).transpose()?;
         if let Some((older, value)) = value {
-            let (place, entry) = entry(&mut self.entries, &mut self.names, key, place);
+            let (place, entry) = entry(&mut self.entries, &mut self.interner, key, place);
             entry.is_logged = true;
             self.put(place, time.saturating_sub(older), Some(value));
         } else if self.get(key, place).is_some() {
-            let (place, _) = entry(&mut self.entries, &mut self.names, key, place);
+            let (place, _) = entry(&mut self.entries, &mut self.interner, key, place);
             self.put(place, time, None);
             self.entries.remove(place);
-            self.names.give_back(place.0);
+            self.interner.release(place.0);
         }
         Ok(())
     }
@@ -417,11 +418,11 @@ impl<P: SortKey, V: Encode + Decode + Clone> TimeIndexedStore<P, V> {
 impl<V: Encode + Decode + Clone> TimeIndexedStore<i64, V> {
     /// Emits the stream time if the last changes did not carry it: a record can advance the clock without changing any
     /// value.
-    pub(crate) fn tell_clock(&mut self, tell: ChangeSink<'_>) {
+    pub(crate) fn emit_clock(&mut self, sink: ChangeSink<'_>) {
         let now = self.clock.now();
         if now > self.logged {
             self.logged = now;
-            tell(&i64::NOWHERE.to_be_bytes(), None, now);
+            sink(&i64::NOWHERE.to_be_bytes(), None, now);
         }
     }
 
@@ -431,7 +432,7 @@ impl<V: Encode + Decode + Clone> TimeIndexedStore<i64, V> {
         let range = self.order.range((time, number, i64::MIN)..(horizon.max(time), 0, i64::MIN));
         range.filter_map(|(_, number, place)| {
             let entry = self.entries.get((*number, *place))?;
-            let (key, value) = (self.names.key(*number), entry.value.as_ref()?);
+            let (key, value) = (self.interner.key(*number), entry.value.as_ref()?);
             Some(Due { number: *number, key, place: *place, value, time: entry.time })
         })
     }
@@ -441,14 +442,14 @@ impl<V: Encode + Decode + Clone> TimeIndexedStore<i64, V> {
 impl<V: Encode + Decode + Clone> TimeIndexedStore<i64, V> {
     /// Schedules the version at `place` to expire at `due`.
     pub(crate) fn remind(&mut self, key: &[u8], place: i64, due: i64) {
-        if let Some(number) = self.names.find(key) {
+        if let Some(number) = self.interner.find(key) {
             self.order.insert((due, number, place));
         }
     }
 
     /// Removes the next version that was superseded by `horizon`, or that is the latest and not needed. Returns whether
     /// there was one.
-    pub(crate) fn forget_past(&mut self, horizon: i64, is_needed: fn(&V) -> bool) -> bool {
+    pub(crate) fn expire_version(&mut self, horizon: i64, is_needed: fn(&V) -> bool) -> bool {
         while let Some((_, number, place)) = self.order.first().copied().filter(|(due, ..)| *due <= horizon) {
             self.order.pop_first();
             let Some(value) = self.entries.get((number, place)).and_then(|entry| entry.value.as_ref()) else {
@@ -463,7 +464,7 @@ impl<V: Encode + Decode + Clone> TimeIndexedStore<i64, V> {
                 _ => {
                     let now = self.clock.now();
                     let entry = self.entries.get_mut((number, place)).expect("the entry was found above");
-                    entry.note((number, place), &mut self.changed);
+                    entry.mark_changed((number, place), &mut self.changed);
                     self.before.push(Before { place: (number, place), value: entry.value.take(), time: entry.time });
                     entry.time = now;
                     self.len -= 1;
@@ -514,7 +515,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_due_goes_once_and_comes_back_if_the_record_fails() {
+    fn due_values_are_removed_once_and_return_on_rollback() {
         let mut series = series();
         for place in [1, 2, 3] {
             series.update(b"a", place, place, || 0, |value| *value += 1);
@@ -528,11 +529,11 @@ mod tests {
         assert_eq!(due(&mut series, 8), [2, 3, 1]);
         series.keep();
         assert_eq!((due(&mut series, 100), series.len(), told(&mut series)), (vec![], 0, 0));
-        assert_eq!((series.names.find(b"a"), series.order.len()), (None, 0));
+        assert_eq!((series.interner.find(b"a"), series.order.len()), (None, 0));
     }
 
     #[test]
-    fn what_the_changelog_says_comes_back_with_the_time() {
+    fn values_and_stream_time_are_restored() {
         let (mut series, mut other) = (series(), series());
         series.pass(9);
         series.update(b"a", 1, 4, || 0, |value| *value += 1);

@@ -37,12 +37,12 @@ impl<S: State> Lifecycle for StreamTask<S> {
         task_context: &TaskContext,
     ) -> Result<(), ServiceError> {
         let (partition, sizes) = (partition_state.partition(), &mut task_state.sizes);
-        let (here, copy) = self.copies.as_ref().map(|copies| copies.take(partition)).unzip();
-        task_state.here = here;
+        let (active, replica) = self.replicas.as_ref().map(|replicas| replicas.take(partition)).unzip();
+        task_state.active = active;
         task_state.output.attach(task_context, partition);
         let restored = restore::restore(
             &self.resources.changelogs,
-            copy.flatten(),
+            replica.flatten(),
             &mut task_state.stores,
             partition_state,
             task_context,
@@ -66,7 +66,7 @@ impl<S: State> Lifecycle for StreamTask<S> {
         for (topic, _) in &task_state.marks {
             self.written(topic, partition);
         }
-        task_state.stores.state.each(&mut |topic, store| sizes.tell(topic, partition, store.len()));
+        task_state.stores.state.each(&mut |topic, store| sizes.report(topic, partition, store.len()));
         if !partition_state.is_halted() {
             task_state.queries = Some(self.resources.queries.open(self.part, partition));
         }
@@ -122,7 +122,7 @@ impl<S: State> Lifecycle for StreamTask<S> {
         let (mut topics, sizes, mut fault) = (Vec::new(), &mut task_state.sizes, None);
         task_state.stores.state.each(&mut |topic, store| {
             topics.push(topic);
-            sizes.tell(topic, partition, store.len());
+            sizes.report(topic, partition, store.len());
             // A store has no time before its first watermark, and Kafka rejects negative timestamps.
             store.changes(&mut |key, value, time| changes.push(topics.len() - 1, key, value, time.max(0)));
             fault = fault.take().or_else(|| store.take_fault());
@@ -164,12 +164,12 @@ impl<S: State> Lifecycle for StreamTask<S> {
         for (topic, mark) in &mut marks {
             mark.next = mark.next.max(self.written(topic, partition));
         }
-        let copy = Replica { state: task_state.stores, marks };
-        let copy = match task_state.here {
-            Some(here) => here.leave(copy),
-            None => Some(copy),
+        let replica = Replica { state: task_state.stores, marks };
+        let replica = match task_state.active {
+            Some(active) => active.leave(replica),
+            None => Some(replica),
         };
-        if let (Some(Replica { state, marks }), Some(snapshots)) = (copy, &cluster.snapshots) {
+        if let (Some(Replica { state, marks }), Some(snapshots)) = (replica, &cluster.snapshots) {
             snapshots.write(state, partition, marks);
         }
     }

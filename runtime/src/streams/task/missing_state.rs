@@ -17,11 +17,11 @@ use crate::librdkafka::PartitionQueue;
 use crate::record::headers::VERSION;
 use crate::service::ServiceError;
 use crate::streams::operator::global_table::follow::ended;
-use crate::streams::state::restore::{ClusterChangelogs, PATIENCE, QuietContext, StandaloneConsumer};
+use crate::streams::state::restore::{ClusterChangelogs, QuietContext, REQUEST_TIMEOUT, StandaloneConsumer};
 use crate::streams::sub_topology::State;
 
 /// How many events are read in one batch.
-const TAKEN: usize = 100;
+const BATCH_SIZE: usize = 100;
 
 /// Fails if the restored state is empty although aggregates have written to this partition of `events`. The check is
 /// skipped if the service may not read that topic.
@@ -50,7 +50,7 @@ pub(super) async fn check<S: State>(
 /// Whether the partition has a committed event with a version. Events of other producers have none. Blocks.
 fn has_history(config: &ClientConfig, events: &str, partition: i32) -> KafkaResult<bool> {
     let client = Arc::new(StandaloneConsumer::from_config_and_context(config, QuietContext)?);
-    let (first, end) = client.fetch_watermarks(events, partition, PATIENCE)?;
+    let (first, end) = client.fetch_watermarks(events, partition, REQUEST_TIMEOUT)?;
     let Some(queue) = PartitionQueue::open(&client, events, partition).filter(|_| first < end) else {
         return Ok(false);
     };
@@ -58,8 +58,8 @@ fn has_history(config: &ClientConfig, events: &str, partition: i32) -> KafkaResu
     read.add_partition_offset(events, partition, Offset::Offset(first))?;
     client.assign(&read)?;
     let began = Instant::now();
-    while began.elapsed() < PATIENCE {
-        let batch = queue.take(TAKEN);
+    while began.elapsed() < REQUEST_TIMEOUT {
+        let batch = queue.take(BATCH_SIZE);
         for event in (0..batch.len()).filter_map(|index| batch.get(index)) {
             // The end of the partition, or a missing ACL.
             if event.error().is_some() {
@@ -70,7 +70,7 @@ fn has_history(config: &ClientConfig, events: &str, partition: i32) -> KafkaResu
             }
         }
         if batch.len() == 0 {
-            client.poll(PATIENCE / 1000);
+            client.poll(REQUEST_TIMEOUT / 1000);
         }
     }
     Ok(false)

@@ -14,11 +14,11 @@ use crate::streams::sub_topology::State;
 
 impl<S: State> Requests for StreamTask<S> {
     async fn query_arrived(&self, task_state: &mut StreamTaskState<S>) {
-        let Some(queries) = task_state.queries.as_mut().filter(|_| task_state.asked.is_none()) else {
+        let Some(queries) = task_state.queries.as_mut().filter(|_| task_state.next_query.is_none()) else {
             return pending().await;
         };
-        task_state.asked = queries.recv().await;
-        if task_state.asked.is_none() {
+        task_state.next_query = queries.recv().await;
+        if task_state.next_query.is_none() {
             // Another task has taken over the partition.
             task_state.queries = None;
             pending().await
@@ -27,11 +27,11 @@ impl<S: State> Requests for StreamTask<S> {
 
     fn answer_queries(&self, task_state: &mut StreamTaskState<S>) {
         let Some(queries) = &mut task_state.queries else { return };
-        while let Some(asked) = task_state.asked.take().or_else(|| queries.try_recv().ok()) {
-            let mut query = Query::new(asked.wanted());
+        while let Some(next_query) = task_state.next_query.take().or_else(|| queries.try_recv().ok()) {
+            let mut query = Query::new(next_query.wanted());
             // The results of a stage are computed by expressions of the flow, which can panic.
             let shown = catch_unwind(AssertUnwindSafe(|| task_state.stores.state.show(&mut query)));
-            asked.answer(shown.map(|()| query.into_answer()).map_err(|payload| panics::message(&*payload)));
+            next_query.answer(shown.map(|()| query.into_answer()).map_err(|payload| panics::message(&*payload)));
         }
     }
 

@@ -4,12 +4,12 @@
 //! |---|---|---|
 //! | 1 | a tumbling window accepts records until its end and its grace have passed | `a_window_is_open_until_its_grace_has_passed` |
 //! | 2 | a sliding window includes its end | `sliding::a_sliding_window_takes_a_record_until_its_end_is_before_the_grace` |
-//! | 3 | stream time is per operator | `records_that_are_left_out_before_a_store_do_not_move_its_time` |
+//! | 3 | stream time is per operator | `records_dropped_upstream_do_not_advance_the_time_of_a_store` |
 //! | 4 | each hopping window is late by itself | `a_late_record_counts_in_the_windows_that_are_open` |
 //! | 5 | no window begins before 1970 | `window::no_window_begins_before_1970`, `sliding::records_before_the_end_of_the_first_window_share_it` |
 //! | 6 | a session is open for its gap too | `sessions::a_late_record_counts_if_it_makes_an_open_session_longer` |
 //! | 7, 8 | merged sessions are retracted, merged in order, and then added to | `sessions::a_record_between_sessions_makes_them_one_the_earliest_first_and_is_added_last` |
-//! | 9, 10 | an outer join emits an unmatched record once, in order, when its grace period ends | `stream_join::what_nothing_came_for_is_told_once_when_its_grace_is_over_in_order_of_time` |
+//! | 9, 10 | an outer join emits an unmatched record once, in order, when its grace period ends | `stream_join::unmatched_records_are_emitted_once_in_order_after_the_grace_period` |
 //! | 11 | a join includes both ends of its window, which are mirrored for the other side | `stream_join::both_ends_of_the_window_are_in_it_and_change_places_for_the_other_side` |
 //! | 12 | records of the same key and time all count | `stream_join::records_of_the_same_key_and_time_all_count` |
 //! | 13 | a result has the latest time of its inputs | `stream_join::a_pair_has_the_later_time`, `counts_on_after_every_restart` |
@@ -17,38 +17,38 @@
 //! | 15 | records of co-partitioned topics are processed in event-time order | `engine::queue::merged::records_that_are_there_come_in_the_order_of_their_times` |
 //! | 16 | the last row to come counts; in a versioned table the latest | `the_last_row_to_come_is_the_row`, `versioned_table::the_times_of_rows_decide_which_one_is_valid` |
 //! | 17 | a null removes a row, and is an error where a value is needed | `live::tests`, the tests of `examples/warehouse` |
-//! | 18 | a row that never existed emits nothing | `change::a_join_says_nothing_where_nothing_was_and_is` |
-//! | 19 | a row that no longer passes a filter is deleted | `change::a_row_that_no_longer_passes_is_gone_and_one_that_never_did_says_nothing` |
+//! | 18 | a row that never existed emits nothing | `change::a_join_emits_nothing_without_an_old_or_new_row` |
+//! | 19 | a row that no longer passes a filter is deleted | `change::a_filter_deletes_only_rows_that_passed_before` |
 //! | 20 | a row leaves its old group before it comes to the new one | `change::a_row_that_changes_its_group_leaves_one_before_it_comes_to_the_other` |
-//! | 21 | a stale foreign-key response is dropped | `foreign_key_join::an_answer_to_an_older_version_is_late` |
-//! | 22 | a final value is emitted once, after a restart too | `a_window_tells_its_value_once_when_its_grace_is_over` |
-//! | 23 | suppressed updates need stream time to advance, by records or by `idle` | `suppress::nothing_is_told_while_time_stands_still`, `the_last_window_ends_without_a_record_only_with_idle` |
-//! | 24 | the size of a commit changes no final value | `key_value::tells_the_last_value_of_each_key_once`, and every comparison of `streams` |
+//! | 21 | a stale foreign-key response is dropped | `foreign_key_join::a_response_to_an_older_version_is_stale` |
+//! | 22 | a final value is emitted once, after a restart too | `a_window_emits_its_value_once_when_it_closes` |
+//! | 23 | suppressed updates need stream time to advance, by records or by `idle` | `suppress::nothing_is_emitted_while_stream_time_stands_still`, `the_last_window_ends_without_a_record_only_with_idle` |
+//! | 24 | the size of a commit changes no final value | `key_value::emits_the_last_value_of_each_key_once`, and every comparison of `streams` |
 //! | 25 | a key finds its partition as Java's does | `librdkafka::partitions::a_key_has_the_partition_that_java_gives_it` |
-//! | 26 | the committed offset follows the last record read, despite gaps in the offsets | `simulation::what_passes_a_topic_of_the_flow_is_counted_once` |
-//! | 27 | stream time is restored with the state | `what_was_late_is_late_after_a_restart`, `time_comes_back_that_records_have_left_nothing_of` |
-//! | 28, 29 | state is restored up to the end of its changelog, with all that is committed and nothing else | `faults::state_comes_back_with_what_was_committed_and_nothing_that_was_left_open` |
+//! | 26 | the committed offset follows the last record read, despite gaps in the offsets | `simulation::repartitioned_records_are_counted_once` |
+//! | 27 | stream time is restored with the state | `what_was_late_is_late_after_a_restart`, `stream_time_is_restored_even_if_no_value_carries_it` |
+//! | 28, 29 | state is restored up to the end of its changelog, with all that is committed and nothing else | `faults::restored_state_has_only_committed_changes` |
 //! | 30 | a record that fails leaves no trace | `a_record_that_fails_changes_nothing`, `faults::a_transaction_that_is_aborted_leaves_nothing_in_the_state` |
-//! | 31, 33 | an instance that has lost a partition commits nothing of it | `faults::an_instance_that_was_taken_for_dead_commits_nothing`, `services::a_copier_that_was_frozen_while_another_took_over_doubles_nothing` |
-//! | 32 | an instance commits everything before it releases a partition | `faults::an_instance_that_gives_up_one_partition_commits_what_all_have_led_to` |
-//! | 34 | a reassigned partition resumes at its committed offset | `services::a_copier_that_has_lost_its_partitions_goes_on_at_once`, `faults::a_partition_that_comes_back_to_its_copy_goes_on_from_the_last_commit` |
-//! | 35 | a timer fires once; one that is set again catches up in order | `timers::timers_ring_once_in_order_before_a_record_that_is_as_late`, `timers::a_timer_that_is_set_again_catches_up_among_the_others` |
-//! | 36 | closed windows are deleted from the changelog | `windows_that_are_over_are_gone_from_the_changelog` |
+//! | 31, 33 | an instance that has lost a partition commits nothing of it | `faults::an_evicted_instance_commits_nothing`, `services::a_copier_that_was_frozen_while_another_took_over_doubles_nothing` |
+//! | 32 | an instance commits everything before it releases a partition | `faults::revoking_one_partition_commits_the_output_of_all` |
+//! | 34 | a reassigned partition resumes at its committed offset | `services::a_copier_that_has_lost_its_partitions_goes_on_at_once`, `faults::a_partition_resumes_from_its_replica_at_the_last_commit` |
+//! | 35 | a timer fires once; one that is set again catches up in order | `timers::timers_fire_once_in_order_before_the_record_that_reaches_them`, `timers::a_timer_that_is_set_again_catches_up_among_the_others` |
+//! | 36 | closed windows are deleted from the changelog | `closed_windows_are_deleted_from_the_changelog` |
 //! | 37 | an instance with a slow record stays in the group | `services::a_handler_that_hangs_is_named_until_it_comes_back` |
-//! | 38 | a duplicate is detected after a restart too | `dedupe::a_record_that_failed_has_not_come` |
-//! | 39 | a dead letter is committed with the offset of its record | `simulation::a_record_that_is_given_up_is_among_the_dead_letters_once` |
+//! | 38 | a duplicate is detected after a restart too | `dedupe::a_failed_record_is_not_recorded_as_seen` |
+//! | 39 | a dead letter is committed with the offset of its record | `simulation::a_failed_record_is_dead_lettered_once` |
 //! | 40 | the topics of a flow keep the times of records, whatever the cluster does by default | the rule `flow::append-time`, `provision::plan::risks::what_is_stricter_than_what_holds_is_a_risk` |
 //! | 41 | a transaction with a lost record is never committed | `faults::nothing_is_committed_of_which_a_record_was_lost`, `services::a_record_above_the_limit_is_given_up_in_a_transaction` |
-//! | 42 | idle offsets are recommitted, which never moves them back | `faults::a_position_that_is_committed_again_does_not_move_back`, `services::an_instance_takes_back_nothing_in_partitions_that_it_has_given_up` |
+//! | 42 | idle offsets are recommitted, which never moves them back | `faults::a_recommitted_offset_does_not_move_back`, `services::an_instance_takes_back_nothing_in_partitions_that_it_has_given_up` |
 //!
 //! Bad input, beside what `lint` and `plan` find:
 //!
 //! | what | tests |
 //! |---|---|
 //! | a record from 1970, or from next year | `a_record_from_1970_is_late_and_changes_nothing`, `simulation::a_record_from_next_year_ends_no_window` |
-//! | 100,000 open windows | `a_hundred_thousand_windows_are_open_at_once_and_come_back` |
+//! | 100,000 open windows | `a_hundred_thousand_open_windows_are_restored` |
 //! | state of an older flow | `simulation::state_of_another_flow_stops_the_service_and_stays` |
-//! | a full disk | `disk::tells_of_a_full_disk_and_keeps_what_it_has`, [`simulation`] |
+//! | a full disk | `disk::reports_a_full_disk_and_loses_nothing`, [`simulation`] |
 //! | a changelog that was deleted | `plan`: `state_that_begins_with_nothing_behind_what_was_read_is_a_risk`; of an aggregate: `services::accounts_do_not_begin_anew_when_their_changelog_is_lost` |
 //!
 //! [`simulation`]: super::simulation
@@ -93,7 +93,7 @@ fn a_late_record_counts_in_the_windows_that_are_open() {
 }
 
 #[test]
-fn records_that_are_left_out_before_a_store_do_not_move_its_time() {
+fn records_dropped_upstream_do_not_advance_the_time_of_a_store() {
     let pace = TimeWindows { size: 10, every: 10, grace: 0 };
     let (mut all, mut some) = (Counts::new(1, pace), Counts::new(1, pace));
     for (time, passes) in [(5, true), (50, false)] {
@@ -146,7 +146,7 @@ fn what_was_late_is_late_after_a_restart() {
 }
 
 #[test]
-fn time_comes_back_that_records_have_left_nothing_of() {
+fn stream_time_is_restored_even_if_no_value_carries_it() {
     // One between two windows,
     let pace = TimeWindows { size: 10, every: 100, grace: 0 };
     let (mut windows, mut back) = (Counts::new(1, pace), Counts::new(1, pace));
@@ -187,7 +187,7 @@ fn a_record_from_1970_is_late_and_changes_nothing() {
 }
 
 #[test]
-fn a_hundred_thousand_windows_are_open_at_once_and_come_back() {
+fn a_hundred_thousand_open_windows_are_restored() {
     let pace = TimeWindows { size: 100_000, every: 1, grace: 0 };
     let mut windows = Counts::new(1, pace);
     assert_eq!(taken(&mut windows, 200_000).len(), 100_000);
@@ -202,7 +202,7 @@ fn a_hundred_thousand_windows_are_open_at_once_and_come_back() {
 }
 
 #[test]
-fn windows_that_are_over_are_gone_from_the_changelog() {
+fn closed_windows_are_deleted_from_the_changelog() {
     let mut windows = Counts::new(1, TimeWindows { size: 10, every: 10, grace: 0 });
     let mut changelog = std::collections::BTreeMap::new();
     for time in 0..1000 {

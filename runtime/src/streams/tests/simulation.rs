@@ -357,7 +357,7 @@ fn add_up(key: &str, come: &Subtotal<i64, Revenue>, kept: &mut Sizes, output: &m
 }
 
 #[test]
-fn what_passes_a_topic_of_the_flow_is_counted_once() {
+fn repartitioned_records_are_counted_once() {
     with_seeds(SEEDS, |seed| {
         let service = || {
             let sizes = SubTopology::new().input(BY_SIZE.with_subtotals::<Revenue>(), add_up);
@@ -426,7 +426,7 @@ fn picky(key: &str, value: &i64, kept: &mut Kept, output: &mut Output) -> Result
 }
 
 #[test]
-fn a_record_that_is_given_up_is_among_the_dead_letters_once() {
+fn a_failed_record_is_dead_lettered_once() {
     with_seeds(SEEDS, |seed| {
         let service = || {
             let on_error = OnError { then: Then::DeadLetter, ..OnError::default() };

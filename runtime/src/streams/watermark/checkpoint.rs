@@ -156,14 +156,14 @@ impl Store for WithCheckpoint<'_> {
         self.store.undo();
     }
 
-    fn changes(&mut self, tell: ChangeSink<'_>) {
-        self.store.changes(tell);
+    fn changes(&mut self, sink: ChangeSink<'_>) {
+        self.store.changes(sink);
     }
 
-    fn all(&mut self, tell: ChangeSink<'_>) {
-        self.store.all(tell);
-        self.checkpoint.iter().for_each(|checkpoint| tell(KEY, Some(&checkpoint.to_bytes()), 0));
-        self.offsets.iter().for_each(|offsets| tell(STORE_KEY, Some(offsets), 0));
+    fn all(&mut self, sink: ChangeSink<'_>) {
+        self.store.all(sink);
+        self.checkpoint.iter().for_each(|checkpoint| sink(KEY, Some(&checkpoint.to_bytes()), 0));
+        self.offsets.iter().for_each(|offsets| sink(STORE_KEY, Some(offsets), 0));
     }
 
     fn restore(&mut self, key: &[u8], value: Option<&[u8]>, time: i64) -> Result<(), IncompatibleState> {

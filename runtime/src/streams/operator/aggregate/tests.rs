@@ -91,7 +91,7 @@ fn distinct_values_of_earlier_releases_are_recognized_and_their_null_is_dropped(
 }
 
 #[test]
-fn what_was_added_can_be_taken_out_again() {
+fn added_values_can_be_retracted() {
     let (mut count, mut sum, mut average) = (Count::default(), Sum::<i64>::default(), Average::default());
     let mut all = Collect::<i64>::default();
     for value in [4, 9, 5] {
@@ -109,7 +109,7 @@ fn what_was_added_can_be_taken_out_again() {
 }
 
 #[test]
-fn parts_that_are_merged_come_to_the_whole() {
+fn merged_partial_aggregates_equal_the_whole() {
     let (mut one, mut other) = (Max::<i64>::default(), Max::<i64>::default());
     one.merge(other.clone());
     other.add(3);
@@ -132,7 +132,7 @@ fn first_and_last_go_by_time() {
 }
 
 #[test]
-fn what_has_no_order_is_neither_least_nor_most() {
+fn nan_is_neither_minimum_nor_maximum() {
     let (mut least, mut most) = (Min::<f64>::default(), Max::<f64>::default());
     for value in [2.0, f64::NAN, 1.0, 3.0] {
         least.add(value);
@@ -152,7 +152,7 @@ fn different_values_are_counted_once() {
 }
 
 #[test]
-fn a_fold_goes_on_from_what_it_has_made() {
+fn a_fold_continues_from_its_previous_result() {
     let mut fold = Fold::<i64>::default();
     for value in [5, 3, 8] {
         fold.add(|before| before.unwrap_or(100) - value);
@@ -161,7 +161,7 @@ fn a_fold_goes_on_from_what_it_has_made() {
 }
 
 #[test]
-fn a_fold_forgets_and_merges_as_it_is_told() {
+fn a_fold_retracts_and_merges_with_its_expressions() {
     let mut fold = Fold::<String>::default();
     // Retracting a value that was never added has no effect.
     fold.remove(|before| before + "x");

@@ -22,16 +22,16 @@ use crate::service::{Service, Shutdown};
 use crate::streams::state::restore::{QuietContext, StandaloneConsumer};
 
 /// How many records are read in one batch.
-const TAKEN: usize = 1000;
+const BATCH_SIZE: usize = 1000;
 /// The timeout of one request to the cluster.
-const PATIENCE: Duration = Duration::from_secs(10);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long the lookup of an unknown schema id is retried: a new schema reaches the followers of a registry after its
 /// leader.
-const NEWS: Duration = Duration::from_secs(5);
+const UNKNOWN_SCHEMA_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long to wait for records before the client is polled again.
-const IDLE: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How often the partition count is refreshed.
-const WIDENED: Duration = Duration::from_secs(30);
+const METADATA_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Follows one table.
 #[derive(Clone)]
@@ -73,7 +73,7 @@ impl Globals {
             };
             service.waits_quietly(Need::State, &format!("reading the global table `{topic}`"));
             follower.reading = None;
-            tokio::spawn(follower.widen(begun));
+            tokio::spawn(follower.watch_partitions(begun));
         }
         drop(reading);
         tokio::select! {
@@ -112,9 +112,9 @@ impl GlobalTableFollower {
     }
 
     /// Watches for new partitions until the service shuts down.
-    async fn widen(self, (client, mut partitions): (Arc<StandaloneConsumer>, i32)) {
+    async fn watch_partitions(self, (client, mut partitions): (Arc<StandaloneConsumer>, i32)) {
         let topic = self.table().schemas.topic;
-        while timeout(WIDENED, self.ending.wait()).await.is_err() {
+        while timeout(METADATA_INTERVAL, self.ending.wait()).await.is_err() {
             let asked = Arc::clone(&client);
             let now = ended(tokio::task::spawn_blocking(move || count(&asked, topic))).await;
             if now.is_ok_and(|now| now > partitions)
@@ -128,7 +128,7 @@ impl GlobalTableFollower {
     async fn partition(mut self, client: Arc<StandaloneConsumer>, queue: PartitionQueue) {
         while !self.ending.is_set() {
             client.poll(Duration::ZERO);
-            let batch = queue.take(TAKEN);
+            let batch = queue.take(BATCH_SIZE);
             for record in (0..batch.len()).filter_map(|index| batch.get(index)) {
                 match record.error() {
                     None => self.put(&RawRecord::fetched(record)).await,
@@ -137,7 +137,7 @@ impl GlobalTableFollower {
                 }
             }
             if batch.len() == 0 {
-                timeout(IDLE, queue.filled()).await.ok();
+                timeout(POLL_INTERVAL, queue.filled()).await.ok();
             }
         }
     }
@@ -148,7 +148,7 @@ impl GlobalTableFollower {
                 Ok(()) => return,
                 Err(Failure::UnknownSchema { schemas, id }) => {
                     let mut learning = std::pin::pin!(learn(&self.registry, &self.ending, &schemas, id));
-                    if timeout(IDLE, &mut learning).await.is_err() {
+                    if timeout(POLL_INTERVAL, &mut learning).await.is_err() {
                         let _stall = self.readiness.stall(format!("waiting for the registry to return schema id {id}"));
                         learning.await;
                     }
@@ -172,7 +172,7 @@ pub(crate) async fn learn(registry: &Registry, ending: &Shutdown, schemas: &Side
     while !ending.is_set() {
         match registry.schema(id).await {
             Ok(writer) => return schemas.learn(id, Reading::of(schemas, &writer)),
-            Err(RegistryError::NotFound { .. }) if began.elapsed() > NEWS => {
+            Err(RegistryError::NotFound { .. }) if began.elapsed() > UNKNOWN_SCHEMA_TIMEOUT => {
                 return schemas.learn(id, Reading::unregistered());
             }
             Err(error) => tracing::warn!(id, "waiting for the registry to return a schema: {error}"),
@@ -183,7 +183,7 @@ pub(crate) async fn learn(registry: &Registry, ending: &Shutdown, schemas: &Side
 
 /// The partition count of a topic.
 pub(crate) fn count(client: &StandaloneConsumer, topic: &str) -> Result<i32, KafkaError> {
-    let metadata = client.fetch_metadata(Some(topic), PATIENCE)?;
+    let metadata = client.fetch_metadata(Some(topic), REQUEST_TIMEOUT)?;
     match metadata.topics().first().map_or(0, |topic| topic.partitions().len()) {
         0 => Err(KafkaError::MetadataFetch(RDKafkaErrorCode::UnknownTopicOrPartition)),
         count => Ok(i32::try_from(count).unwrap_or(i32::MAX)),

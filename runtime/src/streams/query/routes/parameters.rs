@@ -13,8 +13,8 @@ use crate::streams::query::dispatch::StoreCatalog;
 use crate::streams::query::{Keys, QueryFilter, Rows};
 
 /// The default number of keys in a response.
-const LIMIT: usize = 20;
-const MOST: usize = 10_000;
+const DEFAULT_LIMIT: usize = 20;
+const MAX_LIMIT: usize = 10_000;
 
 /// Parameters by their names.
 pub(crate) struct Parameters(BTreeMap<String, String>);
@@ -28,7 +28,7 @@ impl Parameters {
             if !known.contains(&name.as_str()) {
                 let error = format!("unknown parameter `{name}`");
                 let known = known.iter().filter(|name| **name != HERE).copied().collect::<Vec<_>>().join(", ");
-                return Err(HttpError::wrong(
+                return Err(HttpError::bad_request(
                     error,
                     if known.is_empty() {
                         "this route takes no parameters".to_owned()
@@ -51,36 +51,37 @@ impl Parameters {
         &self,
         stage: &'static str,
         rows: Rows,
-        kept: &StoreCatalog,
+        catalog: &StoreCatalog,
     ) -> Result<QueryFilter, HttpError> {
         let keys = match (self.get("key"), self.get("prefix"), self.get("limit")) {
             (Some(key), None, None) => {
-                let wrong = |expected| {
+                let bad_request = |expected| {
                     let error = format!("cannot parse `{key}` as a key of stage `{stage}`");
-                    HttpError::wrong(error, format!("the key must be {expected}"))
+                    HttpError::bad_request(error, format!("the key must be {expected}"))
                 };
                 if rows.key.has_place() {
-                    Keys::One(rows.key.parse(key).map_err(wrong)?)
+                    Keys::One(rows.key.parse(key).map_err(bad_request)?)
                 } else {
                     let like = "JSON, because it has a schema; query without `key` to see examples";
-                    let like = serde_json::from_str(key).map_err(|_| wrong(like))?;
-                    Keys::Like(like, Arc::new(rows.key.printer(&kept.described)))
+                    let like = serde_json::from_str(key).map_err(|_| bad_request(like))?;
+                    Keys::Like(like, Arc::new(rows.key.printer(&catalog.described)))
                 }
             }
             (Some(_), ..) => {
-                return Err(HttpError::wrong(
+                return Err(HttpError::bad_request(
                     "`key` cannot be combined with `prefix` or `limit`",
                     "remove either `key` or the other parameters",
                 ));
             }
             (None, prefix, limit) => {
-                let wrong = |why| HttpError::wrong(format!("stage `{stage}` cannot be queried by prefix"), why);
-                let prefix = prefix.map(|prefix| rows.key.prefix(prefix)).transpose().map_err(wrong)?;
-                let limit = limit.map_or(Some(LIMIT), |limit| limit.parse().ok());
-                let limit = limit.filter(|limit| (1..=MOST).contains(limit)).ok_or_else(|| {
-                    HttpError::wrong(
+                let bad_request =
+                    |why| HttpError::bad_request(format!("stage `{stage}` cannot be queried by prefix"), why);
+                let prefix = prefix.map(|prefix| rows.key.prefix(prefix)).transpose().map_err(bad_request)?;
+                let limit = limit.map_or(Some(DEFAULT_LIMIT), |limit| limit.parse().ok());
+                let limit = limit.filter(|limit| (1..=MAX_LIMIT).contains(limit)).ok_or_else(|| {
+                    HttpError::bad_request(
                         "`limit` is out of range or not a number",
-                        format!("pass a number from 1 to {MOST}"),
+                        format!("pass a number from 1 to {MAX_LIMIT}"),
                     )
                 })?;
                 Keys::First { prefix: prefix.unwrap_or_default(), limit: limit + 1 }
@@ -89,7 +90,7 @@ impl Parameters {
         let time = (self.moment("since")?, self.moment("until")?);
         if !rows.has_windows && time != (None, None) {
             let error = format!("stage `{stage}` has no windows");
-            return Err(HttpError::wrong(error, "`since` and `until` apply only to windowed stages"));
+            return Err(HttpError::bad_request(error, "`since` and `until` apply only to windowed stages"));
         }
         Ok(QueryFilter { stage, keys, time: (time.0.unwrap_or(i64::MIN), time.1.unwrap_or(i64::MAX)) })
     }
@@ -104,7 +105,7 @@ impl Parameters {
         let moment = ago().or_else(|| text.parse().ok()).or_else(|| format!("{text}T00:00:00Z").parse().ok());
         moment.map(|moment| Some(moment.0)).ok_or_else(|| {
             let help = "pass a timestamp such as `2026-03-01T09:30:00Z`, or a duration before now such as `2h`";
-            HttpError::wrong(format!("cannot parse `{name}` as a time: `{text}`"), help)
+            HttpError::bad_request(format!("cannot parse `{name}` as a time: `{text}`"), help)
         })
     }
 }
@@ -131,7 +132,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn escapes_are_taken_out_and_what_is_none_stays() {
+    fn decodes_escapes_and_leaves_malformed_ones() {
         let texts = ["caf%C3%A9+%2B1", "100%", "%zz", "a%2"];
         assert_eq!(texts.map(decoded), ["café +1", "100%", "%zz", "a%2"]);
     }

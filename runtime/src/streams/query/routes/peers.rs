@@ -11,35 +11,35 @@ use serde_json::Value;
 use ureq::Agent;
 
 use super::results::QueryResults;
-use super::{HttpError, QueryServer, SOON, StateRequest};
+use super::{HttpError, QueryServer, RETRY_HELP, StateRequest};
 use crate::engine::group::handle::GroupHandle;
 use crate::streams::checkpoint::ChangelogIds;
 use crate::streams::query::address::InstanceAddress;
 use crate::streams::query::dispatch::StoreCatalog;
 
 /// The timeout of a request to another instance. The timeout for its tasks is shorter.
-const PATIENCE: Duration = Duration::from_secs(8);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// Why a partition cannot be queried, if no other reason is known.
-const NOBODY: &str = "it has no owner while the group rebalances";
+const NO_OWNER: &str = "it has no owner while the group rebalances";
 
 /// The reason if the task is local, but does not answer in time.
-const AT_WORK: &str = "its task is busy with a record";
+const TASK_BUSY: &str = "its task is busy with a record";
 
 /// The help text if another instance does not accept queries from this one.
-const SETTINGS: &str = "on every instance, set TOPOLOGY_HTTP_LISTEN to an address that the others can reach, and set \
+const REMOTE_ACCESS_HELP: &str = "on every instance, set TOPOLOGY_HTTP_LISTEN to an address that the others can reach, and set \
      TOPOLOGY_HTTP_STATE=on";
 
 impl QueryServer {
     /// The partition count of the inputs of a sub-topology.
-    pub(super) fn partitions(&self, kept: &StoreCatalog) -> Result<i32, HttpError> {
-        self.partitions_of(kept.topics.first().copied().unwrap_or_default())
+    pub(super) fn partitions(&self, catalog: &StoreCatalog) -> Result<i32, HttpError> {
+        self.partitions_of(catalog.topics.first().copied().unwrap_or_default())
     }
 
     /// The partition count of a topic.
     pub(crate) fn partitions_of(&self, topic: &'static str) -> Result<i32, HttpError> {
         let count = self.queries.partitions(self.members()?, topic);
-        count.map_err(|error| HttpError::not_now(format!("cannot fetch the partition count of `{topic}`: {error}")))
+        count.map_err(|error| HttpError::unavailable(format!("cannot fetch the partition count of `{topic}`: {error}")))
     }
 
     fn members(&self) -> Result<&GroupHandle, HttpError> {
@@ -47,16 +47,12 @@ impl QueryServer {
         self.queries
             .group
             .get()
-            .ok_or_else(|| HttpError::not_now(format!("the service is still starting: {}", reasons())))
+            .ok_or_else(|| HttpError::unavailable(format!("the service is still starting: {}", reasons())))
     }
 
     /// Queries these partitions, on whichever instances own them.
-    pub(super) fn everywhere(
-        &self,
-        question: &StateRequest<'_>,
-        partitions: &[i32],
-    ) -> Result<QueryResults, HttpError> {
-        let mut found = self.here(question, partitions)?;
+    pub(super) fn query_all(&self, request: &StateRequest<'_>, partitions: &[i32]) -> Result<QueryResults, HttpError> {
+        let mut found = self.query_local(request, partitions)?;
         let missing = |found: &QueryResults, partitions: &mut dyn Iterator<Item = &i32>| -> BTreeSet<i32> {
             partitions.filter(|partition| !found.partitions.contains(partition)).copied().collect()
         };
@@ -66,26 +62,26 @@ impl QueryServer {
         }
         let (_, own) = self.begun()?;
         let mut reasons: BTreeMap<i32, (String, &str)> = BTreeMap::new();
-        for (note, of_place) in self.notes(question.kept, &wanted)? {
-            let of_place = missing(&found, &mut of_place.iter());
-            if of_place.is_empty() {
+        for (note, owned) in self.owners(request.catalog, &wanted)? {
+            let owned = missing(&found, &mut owned.iter());
+            if owned.is_empty() {
                 continue;
             }
-            let why = match self.ask(own, &note, &question.path) {
-                Ok((told, waiting)) => {
-                    found.take(told, &of_place);
-                    (if waiting.is_empty() { NOBODY.to_owned() } else { waiting.join("; ") }, SOON)
+            let why = match self.ask(own, &note, &request.path) {
+                Ok((peer_response, waiting)) => {
+                    found.take(peer_response, &owned);
+                    (if waiting.is_empty() { NO_OWNER.to_owned() } else { waiting.join("; ") }, RETRY_HELP)
                 }
                 Err(why) => why,
             };
-            reasons.extend(of_place.into_iter().map(|partition| (partition, why.clone())));
+            reasons.extend(owned.into_iter().map(|partition| (partition, why.clone())));
         }
         match reasons.into_iter().find(|(partition, _)| !found.partitions.contains(partition)) {
             None => Ok(found),
             Some((partition, (why, help))) => {
-                let stages: Vec<&str> = question.kept.stages.iter().map(|stage| stage.name).collect();
+                let stages: Vec<&str> = request.catalog.stages.iter().map(|stage| stage.name).collect();
                 let stage =
-                    question.wanted.as_ref().map_or_else(|| stages.join("`, `"), |(wanted, _)| wanted.stage.to_owned());
+                    request.wanted.as_ref().map_or_else(|| stages.join("`, `"), |(wanted, _)| wanted.stage.to_owned());
                 let error = format!("cannot query partition {partition} of `{stage}`: {why}");
                 Err(HttpError::new(StatusCode::SERVICE_UNAVAILABLE, error, help))
             }
@@ -94,24 +90,24 @@ impl QueryServer {
 
     /// Groups these partitions by the address in their offset metadata. A partition without a committed offset has no
     /// state.
-    pub(crate) fn notes(
+    pub(crate) fn owners(
         &self,
-        kept: &StoreCatalog,
+        catalog: &StoreCatalog,
         partitions: &BTreeSet<i32>,
     ) -> Result<BTreeMap<String, BTreeSet<i32>>, HttpError> {
-        let topics = kept.topics.iter();
+        let topics = catalog.topics.iter();
         let asked: Vec<_> = topics.flat_map(|topic| partitions.iter().map(|partition| (*topic, *partition))).collect();
-        let notes = self
+        let owners = self
             .members()?
             .offset_metadata(&asked)
-            .map_err(|error| HttpError::not_now(format!("cannot look up the owners of the partitions: {error}")))?;
-        let mut places: BTreeMap<String, BTreeSet<i32>> = BTreeMap::new();
-        for ((_, partition), note) in asked.iter().zip(notes) {
+            .map_err(|error| HttpError::unavailable(format!("cannot look up the owners of the partitions: {error}")))?;
+        let mut by_owner: BTreeMap<String, BTreeSet<i32>> = BTreeMap::new();
+        for ((_, partition), note) in asked.iter().zip(owners) {
             if let Some(note) = note {
-                places.entry(ChangelogIds::split(&note).0.to_owned()).or_default().insert(*partition);
+                by_owner.entry(ChangelogIds::split(&note).0.to_owned()).or_default().insert(*partition);
             }
         }
-        Ok(places)
+        Ok(by_owner)
     }
 
     /// Queries the instance named in offset metadata. Returns its results and the reasons why it is not ready. The
@@ -122,26 +118,28 @@ impl QueryServer {
         note: &str,
         path: &str,
     ) -> Result<(QueryResults, Vec<String>), (String, &'static str)> {
-        let place: InstanceAddress = note.parse().map_err(|()| (NOBODY.to_owned(), SOON))?;
-        if place == *own {
+        let owner: InstanceAddress = note.parse().map_err(|()| (NO_OWNER.to_owned(), RETRY_HELP))?;
+        if owner == *own {
             let reasons = self.readiness.report().reasons;
-            return Err((if reasons.is_empty() { AT_WORK.to_owned() } else { reasons.join("; ") }, SOON));
+            return Err((if reasons.is_empty() { TASK_BUSY.to_owned() } else { reasons.join("; ") }, RETRY_HELP));
         }
-        let address = place.from(&own.host).map_err(|why| (why, SETTINGS))?;
-        self.ask_at(address, path).map_err(|why| (why, SOON))
+        let address = owner.from(&own.host).map_err(|why| (why, REMOTE_ACCESS_HELP))?;
+        self.query_address(address, path).map_err(|why| (why, RETRY_HELP))
     }
 
-    fn ask_at(&self, address: &str, path: &str) -> Result<(QueryResults, Vec<String>), String> {
-        let gone = |error: ureq::Error| format!("its last known owner at {address} does not respond ({error})");
-        let config = Agent::config_builder().timeout_global(Some(PATIENCE)).http_status_as_error(false).proxy(None);
-        let mut answer = Agent::from(config.build()).get(format!("http://{address}{path}")).call().map_err(gone)?;
-        let text = answer.body_mut().with_config().limit(u64::MAX).read_to_string().map_err(gone)?;
+    fn query_address(&self, address: &str, path: &str) -> Result<(QueryResults, Vec<String>), String> {
+        let unreachable = |error: ureq::Error| format!("its last known owner at {address} does not respond ({error})");
+        let config =
+            Agent::config_builder().timeout_global(Some(REQUEST_TIMEOUT)).http_status_as_error(false).proxy(None);
+        let mut answer =
+            Agent::from(config.build()).get(format!("http://{address}{path}")).call().map_err(unreachable)?;
+        let text = answer.body_mut().with_config().limit(u64::MAX).read_to_string().map_err(unreachable)?;
         if answer.status().as_u16() == StatusCode::OK.as_u16() {
             return QueryResults::read(&text, self.service)
                 .ok_or_else(|| format!("another program is listening at {address}"));
         }
-        let told: Value = serde_json::from_str(&text).unwrap_or_default();
-        let why = told["error"].as_str().map(str::to_owned);
+        let peer_response: Value = serde_json::from_str(&text).unwrap_or_default();
+        let why = peer_response["error"].as_str().map(str::to_owned);
         Err(why.unwrap_or_else(|| format!("{address} responded with status {}", answer.status())))
     }
 }

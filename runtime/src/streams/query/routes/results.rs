@@ -29,19 +29,20 @@ pub(super) struct ResultLine {
 
 impl QueryResults {
     /// Serializes the results for another instance, with the reasons why this one is not ready.
-    pub(super) fn told(&self, service: &str, waiting: &[String]) -> String {
-        let mut told = json!({ "service": service, "partitions": self.partitions, "waiting": waiting }).to_string();
+    pub(super) fn peer_response(&self, service: &str, waiting: &[String]) -> String {
+        let mut peer_response =
+            json!({ "service": service, "partitions": self.partitions, "waiting": waiting }).to_string();
         for ResultLine { order, partition, json } in &self.lines {
             // Writing to a String cannot fail.
-            write!(told, "\n{partition} {order} {json}").ok();
+            write!(peer_response, "\n{partition} {order} {json}").ok();
         }
-        told
+        peer_response
     }
 
     /// Parses the response of another instance: its results, and why it is not ready. `None` if another program
     /// responded.
-    pub(super) fn read(told: &str, service: &str) -> Option<(Self, Vec<String>)> {
-        let mut lines = told.trim_end().lines();
+    pub(super) fn read(peer_response: &str, service: &str) -> Option<(Self, Vec<String>)> {
+        let mut lines = peer_response.trim_end().lines();
         let head: Value = serde_json::from_str(lines.next()?).ok().filter(|head: &Value| head["service"] == service)?;
         let items = |member: &str| head[member].as_array().cloned().unwrap_or_default().into_iter();
         let partitions = items("partitions").filter_map(|partition| i32::try_from(partition.as_i64()?).ok()).collect();
@@ -55,10 +56,10 @@ impl QueryResults {
     }
 
     /// Adds another instance's results for these partitions, unless they have already answered.
-    pub(super) fn take(&mut self, told: Self, partitions: &BTreeSet<i32>) {
+    pub(super) fn take(&mut self, peer_response: Self, partitions: &BTreeSet<i32>) {
         let is_new = |partition: &i32| partitions.contains(partition) && !self.partitions.contains(partition);
-        let new: BTreeSet<i32> = told.partitions.into_iter().filter(is_new).collect();
-        self.lines.extend(told.lines.into_iter().filter(|line| new.contains(&line.partition)));
+        let new: BTreeSet<i32> = peer_response.partitions.into_iter().filter(is_new).collect();
+        self.lines.extend(peer_response.lines.into_iter().filter(|line| new.contains(&line.partition)));
         self.partitions.extend(new);
     }
 
@@ -76,7 +77,12 @@ impl QueryResults {
 }
 
 /// The size of a stage in a partition. `place` is the index of the stage in the flow.
-pub(super) fn sized(stage: &QueryableStage, place: usize, partition: i32, instance: &InstanceAddress) -> ResultLine {
+pub(super) fn size_line(
+    stage: &QueryableStage,
+    place: usize,
+    partition: i32,
+    instance: &InstanceAddress,
+) -> ResultLine {
     let (name, keys, instance) = (json!(stage.name), stage.keys, json!(instance.address));
     let (readable, windows) = (stage.rows.is_some(), stage.rows.is_some_and(|rows| rows.has_windows));
     let json = format!(
@@ -89,10 +95,10 @@ pub(super) fn sized(stage: &QueryableStage, place: usize, partition: i32, instan
 pub(super) fn shown(
     rows: &[Row],
     shapes: Rows,
-    kept: &StoreCatalog,
+    catalog: &StoreCatalog,
     partition: i32,
 ) -> impl Iterator<Item = ResultLine> {
-    let [keys, values] = [shapes.key, shapes.value].map(|shape| shape.printer(&kept.described));
+    let [keys, values] = [shapes.key, shapes.value].map(|shape| shape.printer(&catalog.described));
     rows.iter().map(move |row| {
         let window = row.window.map_or_else(String::new, |window| {
             format!(r#""window":{{"start":"{}","end":"{}"}},"#, window.start, window.end)
@@ -119,13 +125,15 @@ mod tests {
     }
 
     #[test]
-    fn what_another_instance_tells_is_taken_once_and_in_order() {
-        let told = found(&[(1, "d"), (1, "b"), (2, "c"), (0, "x")]).told("report", &["reading".to_owned()]);
-        let (told, waiting) = QueryResults::read(&told, "report").expect("it is an instance of the same service");
+    fn peer_results_are_merged_once_and_in_order() {
+        let peer_response =
+            found(&[(1, "d"), (1, "b"), (2, "c"), (0, "x")]).peer_response("report", &["reading".to_owned()]);
+        let (peer_response, waiting) =
+            QueryResults::read(&peer_response, "report").expect("it is an instance of the same service");
         let mut own = QueryResults { partitions: [0].into(), ..found(&[(0, "a")]) };
-        own.take(told, &[0, 1].into());
+        own.take(peer_response, &[0, 1].into());
         assert_eq!((waiting, &own.partitions), (vec!["reading".to_owned()], &[0, 1].into()));
         assert_eq!(own.items(2), (r#"{"key": "a"},{"key": "b"}"#.to_owned(), true));
-        assert!(QueryResults::read(&found(&[]).told("billing", &[]), "report").is_none());
+        assert!(QueryResults::read(&found(&[]).peer_response("billing", &[]), "report").is_none());
     }
 }

@@ -18,11 +18,11 @@ impl Dice {
 
 fn disk(test: &str) -> Disk {
     let path = std::env::temp_dir().join(format!("disk-{test}"));
-    Disk { most: 4000, ..Disk::new(path) }
+    Disk { max_file_size: 4000, ..Disk::new(path) }
 }
 
 #[test]
-fn has_what_a_map_has() {
+fn behaves_like_a_map() {
     for seed in 1..20 {
         let (mut disk, mut map, mut dice) = (disk(&seed.to_string()), BTreeMap::new(), Dice(seed));
         for time in 0..3000 {
@@ -57,7 +57,7 @@ fn has_what_a_map_has() {
 }
 
 #[test]
-fn a_copy_that_only_follows_does_not_grow() {
+fn a_standby_replica_is_compacted() {
     let mut disk = disk("copy");
     for time in 0..5000 {
         disk.restore(StateEntry { key: &(time % 10).to_string().into_bytes(), value: &[b'v'; 100], time });
@@ -68,7 +68,7 @@ fn a_copy_that_only_follows_does_not_grow() {
 
 #[cfg(target_os = "linux")]
 #[test]
-fn tells_of_a_full_disk_and_keeps_what_it_has() {
+fn reports_a_full_disk_and_loses_nothing() {
     let mut disk = disk("full");
     disk.put(StateEntry { key: b"a", value: b"1", time: 1 });
     // Every write to this device fails.
@@ -83,7 +83,7 @@ fn tells_of_a_full_disk_and_keeps_what_it_has() {
 }
 
 #[test]
-fn tells_of_a_folder_that_cannot_be_written() {
+fn reports_an_unwritable_directory() {
     let path = Path::new("/proc/none/disk").to_owned();
     let mut disk = Disk::new(path);
     disk.put(StateEntry { key: b"a", value: b"1", time: 1 });

@@ -49,10 +49,10 @@ fn read(path: &Path, store: &mut dyn Store) -> io::Result<i64> {
 }
 
 /// Asserts that a store that has seen all `TIMES` is restored unchanged.
-fn comes_back<S: Store>(name: &str, new: impl Fn() -> S, see: impl Fn(&mut S, i64, &'static str)) {
+fn comes_back<S: Store>(name: &str, new: impl Fn() -> S, visit: impl Fn(&mut S, i64, &'static str)) {
     let (path, mut store, mut again) = (path(name), new(), new());
     for (time, key) in TIMES {
-        see(&mut store, time, key);
+        visit(&mut store, time, key);
         store.keep();
     }
     write(&path, mark(7), &mut store).expect("the file can be written");
@@ -63,7 +63,7 @@ fn comes_back<S: Store>(name: &str, new: impl Fn() -> S, see: impl Fn(&mut S, i6
 }
 
 #[test]
-fn every_kind_of_store_comes_back() {
+fn every_kind_of_store_is_restored() {
     comes_back(
         "table",
         || Table::<Utf8, i64>::new(1),
@@ -135,7 +135,7 @@ fn every_kind_of_store_comes_back() {
 }
 
 #[test]
-fn a_file_says_what_time_it_is_though_it_has_nothing_else() {
+fn an_empty_snapshot_carries_the_stream_time() {
     let (path, hold) = (path("time"), SuppressConfig { wait: 10, most: 100 });
     let (mut held, mut again) = (SuppressBuffer::<Utf8, i64>::new(1, hold), SuppressBuffer::<Utf8, i64>::new(1, hold));
     held.put("a", 0, Some(1));
@@ -159,7 +159,7 @@ fn names_with_dots_do_not_get_into_each_others_way() {
 }
 
 #[test]
-fn a_file_that_is_damaged_says_so() {
+fn a_damaged_snapshot_is_detected() {
     let (path, mut table) = (path("damaged"), Table::<Utf8, i64>::new(1));
     for (time, key) in TIMES {
         table.replace(key, time, Some(time));
@@ -184,7 +184,7 @@ fn a_file_that_is_damaged_says_so() {
 }
 
 #[test]
-fn a_file_of_another_topic_or_version_is_of_no_use() {
+fn a_snapshot_of_another_topic_or_version_is_rejected() {
     let (path, mut table) = (path("foreign"), Table::<Utf8, i64>::new(1));
     write(&path, mark(7), &mut table).expect("the file can be written");
     let refusal = |topic| Snapshot::open(&path, topic).err().map(|error| error.to_string());

@@ -428,7 +428,7 @@ fn agree(flow: &Flow, found: &Passed, expected: &Passed) {
 }
 
 #[test]
-fn stages_do_what_they_are_said_to_do() {
+fn stages_equal_their_reference() {
     with_seeds(COMPARED, |seed| {
         let dice = World::new(seed);
         let (flow, input) = (Flow::draw(&dice), input(&dice));
@@ -455,13 +455,13 @@ fn check(seed: u64, world: World, service: fn() -> Processor) {
 }
 
 #[test]
-fn any_flow_comes_to_what_a_sequential_reading_gives() {
+fn any_flow_equals_a_sequential_run() {
     with_seeds(FLOWS, |seed| check(seed, World::new(seed), drawn));
 }
 
 /// Changelogs are applied to stores that have been active.
 #[test]
-fn any_flow_goes_on_from_the_copy_that_an_instance_has_left() {
+fn any_flow_resumes_from_a_standby_replica() {
     let faults = &[Fault::Revocation, Fault::Compaction];
     with_seeds(FLOWS, |seed| check(seed, World::new(seed).with_only(faults), || drawn().standby()));
 }

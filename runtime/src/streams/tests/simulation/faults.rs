@@ -45,17 +45,17 @@ fn totals_and_windows_are_those_of_a_sequential_reading() {
 }
 
 #[test]
-fn state_comes_back_with_what_was_committed_and_nothing_that_was_left_open() {
+fn restored_state_has_only_committed_changes() {
     check_with(&[Fault::Kill, Fault::Compaction], sales);
 }
 
 #[test]
-fn an_instance_that_was_taken_for_dead_commits_nothing() {
+fn an_evicted_instance_commits_nothing() {
     check_with(&[Fault::Expulsion], sales);
 }
 
 #[test]
-fn an_instance_that_gives_up_one_partition_commits_what_all_have_led_to() {
+fn revoking_one_partition_commits_the_output_of_all() {
     check_with(&[Fault::Revocation], sales);
 }
 
@@ -70,12 +70,12 @@ fn nothing_is_committed_of_which_a_record_was_lost() {
 }
 
 #[test]
-fn a_position_that_is_committed_again_does_not_move_back() {
+fn a_recommitted_offset_does_not_move_back() {
     check_with(&[Fault::Renewal, Fault::Revocation], sales);
 }
 
 #[test]
-fn a_partition_that_comes_back_to_its_copy_goes_on_from_the_last_commit() {
+fn a_partition_resumes_from_its_replica_at_the_last_commit() {
     check_with(&[Fault::Revocation], || sales().standby());
     with_seeds(FEW_SEEDS, |seed| check(Arc::new(World::new(seed)), || sales().standby()));
 }
