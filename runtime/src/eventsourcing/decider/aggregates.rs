@@ -21,7 +21,7 @@ pub struct Aggregates<K, S> {
 }
 
 impl<K: Key, S: Encode + Decode + Clone + Send + Sync> Aggregates<K, S> {
-    /// An empty store. `fingerprint` is the fingerprint of the state's schema.
+    /// An empty store. `fingerprint` identifies the state's schema.
     pub fn new(fingerprint: u32) -> Self {
         Self { table: Table::new(fingerprint), older: OlderCommands::new(StateFingerprint(fingerprint)) }
     }

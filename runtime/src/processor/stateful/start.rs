@@ -96,7 +96,7 @@ impl Processor {
 impl Endpoints {
     fn routes(self, service: &'static str) -> Routes {
         Box::new(move |HttpPort { bound, access, readiness }| {
-            let server = Arc::new(QueryServer { service, access: access, bound, queries: self.queries, readiness });
+            let server = Arc::new(QueryServer { service, access, bound, queries: self.queries, readiness });
             let commands = CommandServer { server: Arc::clone(&server), gateway: self.gateway };
             query_routes::router(server).merge(command_routes::router(commands))
         })

@@ -39,7 +39,7 @@ pub struct Deduplicate<K> {
 }
 
 impl<K: Key> Deduplicate<K> {
-    /// An empty store. `fingerprint` is the fingerprint of the key's definition. `within` is the longest time between a record
+    /// An empty store. `fingerprint` identifies the key's definition. `within` is the longest time between a record
     /// and its duplicate, in milliseconds.
     pub fn new(fingerprint: u32, within: i64) -> Self {
         Self { within, store: TimeIndexedStore::new(fingerprint, |time, _| time), key: Vec::new(), keys: PhantomData }

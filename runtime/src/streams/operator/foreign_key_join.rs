@@ -154,7 +154,7 @@ pub struct ForeignKeyIndex<F, K> {
 }
 
 impl<F: Key, K: Key> ForeignKeyIndex<F, K> {
-    /// An empty store. `fingerprint` is the fingerprint of the keys' definition.
+    /// An empty store. `fingerprint` identifies the keys' definition.
     pub fn new(fingerprint: u32) -> Self {
         Self {
             slots: KeyValueStore::default(),

@@ -67,7 +67,7 @@ pub struct Sessions<K, V> {
 }
 
 impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sessions<K, V> {
-    /// An empty store. `fingerprint` is the fingerprint of the values' definition.
+    /// An empty store. `fingerprint` identifies the values' definition.
     pub fn new(fingerprint: u32, gap: SessionWindows) -> Self {
         let store = TimeIndexedStore::new(fingerprint, |_, last| last);
         Self { gap, store, merged: Vec::new(), key: Vec::new(), keys: PhantomData }

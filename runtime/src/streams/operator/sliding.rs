@@ -82,7 +82,7 @@ struct Around {
 }
 
 impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Sliding<K, V> {
-    /// An empty store. `fingerprint` is the fingerprint of the values' definition.
+    /// An empty store. `fingerprint` identifies the values' definition.
     pub fn new(fingerprint: u32, reach: SlidingWindows) -> Self {
         let store = TimeIndexedStore::new(fingerprint, |start, _| start);
         Self { reach, store, next: None, key: Vec::new(), keys: PhantomData }

@@ -108,7 +108,7 @@ where
     L: Encode + Decode + Clone + Send + Sync,
     R: Encode + Decode + Clone + Send + Sync,
 {
-    /// An empty store. `fingerprint` is the fingerprint of the values' definition.
+    /// An empty store. `fingerprint` identifies the values' definition.
     pub fn new(fingerprint: u32, within: JoinWindow, join: Join) -> Self {
         let (left, right) = (
             TimeIndexedStore::new(fingerprint, |(time, _), _| time),

@@ -95,7 +95,7 @@ pub struct Emitted<K, V> {
 }
 
 impl<K: Key, V: Encode + Decode + Clone + Send + Sync> SuppressBuffer<K, V> {
-    /// An empty buffer. `fingerprint` is the fingerprint of the values' definition.
+    /// An empty buffer. `fingerprint` identifies the values' definition.
     pub fn new(fingerprint: u32, config: SuppressConfig) -> Self {
         Self::empty(fingerprint, config)
     }
@@ -230,11 +230,11 @@ mod tests {
 
     fn put(held: &mut SuppressBuffer<Utf8, i64>, key: &str, time: i64, value: i64) -> Vec<(String, i64, i64)> {
         held.put(key, time, Some(value));
-        let encoding = std::iter::from_fn(|| held.next_due())
-            .map(|encoding| (encoding.key, encoding.value.unwrap_or(0), encoding.time));
-        let encoding = encoding.collect();
+        let emitted = std::iter::from_fn(|| held.next_due())
+            .map(|emitted| (emitted.key, emitted.value.unwrap_or(0), emitted.time));
+        let emitted = emitted.collect();
         held.keep();
-        encoding
+        emitted
     }
 
     #[test]
@@ -287,8 +287,8 @@ mod tests {
     fn nothing_is_emitted_while_stream_time_stands_still() {
         let mut held = SuppressBuffer::new(1, SuppressConfig { wait: 10, most: 100 });
         put(&mut held, "a", 5, 1);
-        let encoding = (0..20).flat_map(|value| put(&mut held, "b", 14, value));
-        assert_eq!(encoding.count(), 0);
+        let emitted = (0..20).flat_map(|value| put(&mut held, "b", 14, value));
+        assert_eq!(emitted.count(), 0);
     }
 
     #[test]

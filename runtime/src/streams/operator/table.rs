@@ -30,7 +30,7 @@ pub struct Table<K, V> {
 }
 
 impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Table<K, V> {
-    /// An empty table. `fingerprint` is the fingerprint of the values' definition.
+    /// An empty table. `fingerprint` identifies the values' definition.
     pub fn new(fingerprint: u32) -> Self {
         Self {
             slots: KeyValueStore::default(),
@@ -312,14 +312,13 @@ mod tests {
             }
             assert_eq!(memory.row(&key), disk.row(&key), "step {step}");
             if step % 3 == 0 {
-                let [encoding, other] = [&mut memory, &mut disk].map(|table| {
-                    let mut encoding = Vec::new();
-                    table.changes(&mut |key, value, time| {
-                        encoding.push((key.to_vec(), value.map(<[u8]>::to_vec), time))
-                    });
-                    encoding
+                let [changes, other] = [&mut memory, &mut disk].map(|table| {
+                    let mut changes = Vec::new();
+                    table
+                        .changes(&mut |key, value, time| changes.push((key.to_vec(), value.map(<[u8]>::to_vec), time)));
+                    changes
                 });
-                assert_eq!((encoding, memory.len()), (other, disk.len()), "step {step}");
+                assert_eq!((changes, memory.len()), (other, disk.len()), "step {step}");
             }
         }
         assert!(disk.slots.len() <= 3 + 3 && disk.take_fault().is_none());

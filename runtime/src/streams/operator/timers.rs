@@ -121,7 +121,7 @@ pub struct Turn<V, T> {
 }
 
 impl<K: Key, V: Encode + Decode + Clone + Send + Sync> Timers<K, V> {
-    /// An empty store. `fingerprint` is the fingerprint of the values' definition.
+    /// An empty store. `fingerprint` identifies the values' definition.
     pub fn new(fingerprint: u32) -> Self {
         Self {
             slots: KeyValueStore::default(),

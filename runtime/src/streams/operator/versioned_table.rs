@@ -49,7 +49,7 @@ pub struct VersionedTable<K, V> {
 }
 
 impl<K: Key, V: Encode + Decode + Clone + Send + Sync> VersionedTable<K, V> {
-    /// An empty table. `fingerprint` is the fingerprint of the values' definition. `history` is how long a replaced row can
+    /// An empty table. `fingerprint` identifies the values' definition. `history` is how long a replaced row can
     /// still be looked up, in milliseconds.
     pub fn new(fingerprint: u32, history: i64) -> Self {
         Self { history, store: TimeIndexedStore::new(fingerprint, |from, _| from), key: Vec::new(), keys: PhantomData }

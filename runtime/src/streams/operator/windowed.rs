@@ -59,7 +59,7 @@ pub struct Final<K, V> {
 }
 
 impl<K: Key, V: Encode + Decode + Clone + Default + Send + Sync> Windows<K, V> {
-    /// An empty store. `fingerprint` is the fingerprint of the values' definition.
+    /// An empty store. `fingerprint` identifies the values' definition.
     pub fn new(fingerprint: u32, windows: TimeWindows) -> Self {
         Self {
             windows,

@@ -43,7 +43,6 @@ impl State for Stateless {
 
 impl<P> Forwarding<P> {
     /// Returns the source if it writes no shuffle.
-    #[expect(clippy::result_large_err, reason = "it is called once for each topic")]
     pub(crate) fn of(source: StatelessTask<P>, resources: StreamResources) -> Result<Self, StatelessTask<P>> {
         let (inputs, stages): (_, &[Watermark<Stateless>]) = (std::slice::from_ref(&source.schemas), &[]);
         let plan = Plan::new(&resources.ends.declared, inputs, &[], stages);

@@ -27,8 +27,8 @@ const NO_OWNER: &str = "it has no owner while the group rebalances";
 const TASK_BUSY: &str = "its task is busy with a record";
 
 /// The help text if another instance does not accept queries from this one.
-const REMOTE_ACCESS_HELP: &str = "on every instance, set TOPOLOGY_HTTP_LISTEN to an address that the others can reach, and set \
-     TOPOLOGY_HTTP_STATE=on";
+const REMOTE_ACCESS_HELP: &str = "on every instance, set TOPOLOGY_HTTP_LISTEN to an address that the others can reach, \
+    and set TOPOLOGY_HTTP_STATE=on";
 
 impl QueryServer {
     /// The partition count of the inputs of a sub-topology.
