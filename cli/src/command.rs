@@ -1,4 +1,4 @@
-//! The commands, a module each. Each is a function of its arguments that returns an exit status or a failure.
+//! The commands, one module each, and the dispatcher. A command maps its arguments to an exit status or a failure.
 
 pub(crate) mod build;
 pub(crate) mod test;
@@ -46,7 +46,7 @@ use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::terminal::Terminal;
 
-/// Everything that a command gets beside its own arguments.
+/// The global options and the terminal, which every command receives.
 #[derive(Clone, Debug)]
 pub(crate) struct Scope {
     pub(crate) global: Global,

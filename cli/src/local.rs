@@ -6,7 +6,7 @@
 //! * [`console`]: the console as another.
 //! * [`services`]: the built services as process specifications.
 //! * [`lines`]: what the processes write, on this terminal.
-//! * [`running`]: what another `up` of this project runs now; [`names`]: which of its processes somebody means.
+//! * [`running`]: what another `up` of this project runs now; [`names`]: selecting its processes by name.
 
 pub(crate) mod cluster;
 pub(crate) mod console;

@@ -1,23 +1,19 @@
-//! Words in, words out: the command line of `topology`.
+//! The `topology` command line: parses arguments, calls the libraries and prints their results.
 //!
 //! In reading order:
-//! * [`args`]: the words that it understands; [`exit`]: the exit status as a type.
-//! * [`failure`]: why a command ended without doing its work; [`terminal`]: what reaches the user.
-//! * [`project`]: the manifest that a command works on; [`disk`]: generated files;
-//!   [`runtime_source`]: the source of the runtime, as this binary carries it.
-//! * [`git`]: files of another revision.
-//! * [`render`]: findings for people and programs; [`table`]: rows and columns; [`plural`]: numbers with nouns;
-//!   [`shell`]: words of a command line.
-//! * [`interrupt`]: running futures to their end unless the user interrupts; [`cargo`]: building the services;
-//!   [`renamed`]: code of services that left the manifest or have another name.
-//! * [`connect`]: which cluster a command talks to; [`errand`]: on whose behalf; [`passwords`]: what its users get; [`local`]: the
-//!   environment on this machine.
-//! * [`target`]: how that cluster is named, and whether data may be deleted there.
+//! * [`args`]: the commands and options; [`exit`]: the exit status.
+//! * [`failure`]: the error of a command; [`terminal`]: output and prompts.
+//! * [`project`]: the loaded manifest; [`git`] and [`baseline`]: the project at another revision.
+//! * [`scaffold`]: new projects; [`generation`] and [`disk`]: generated files; [`runtime_source`]: the embedded source of
+//!   the runtime; [`renamed`]: the code of renamed and removed services; [`cargo`]: building the services.
+//! * [`render`]: diagnostics and records; [`table`], [`plural`] and [`humanize`]: text formatting.
+//! * [`interrupt`]: signal handling; [`patience`]: reporting unresponsive brokers.
+//! * [`connect`]: the connection to a cluster; [`target`]: its name, and the guard against deleting on the wrong one;
+//!   [`errand`]: the author of a run; [`passwords`]: the passwords of users; [`local`]: the local environment.
+//! * [`planning`] and [`execution`]: computing and applying plans.
 //! * [`session`]: the connection of a command that calls `operate`; [`executables`]: the built services;
 //!   [`events`] and [`reports`]: printing what `operate` returns.
-//! * [`command`]: the commands.
-//!
-//! This crate ties the others together and holds no logic of theirs.
+//! * [`command`]: the commands. No command imports another; `cargo xtask guard` checks this.
 
 mod args;
 mod exit;
@@ -29,7 +25,6 @@ mod runtime_source;
 mod render;
 mod table;
 mod plural;
-mod shell;
 mod events;
 mod patience;
 mod cargo;
@@ -52,11 +47,13 @@ mod command;
 
 use std::process::ExitCode;
 
+use export::shell;
 use operate::failure::{self, FailureKind};
 use operate::interrupt;
 use tikv_jemallocator::Jemalloc;
 
-/// Answers about thousands of topics are large. It gives their room back; the one of glibc keeps it for as long as a console runs.
+/// Metadata responses for thousands of topics are large. jemalloc returns their memory to the system; glibc's allocator
+/// would hold it for as long as a console runs.
 #[global_allocator]
 static ALLOCATOR: Jemalloc = Jemalloc;
 

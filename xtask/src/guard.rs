@@ -1,6 +1,7 @@
 //! The directions between crates that the architecture promises, checked against what cargo resolves; and that examples use the
 //! versions of public crates that the project does.
 
+mod commands;
 mod layers;
 
 use std::collections::BTreeSet;
@@ -69,6 +70,7 @@ const NETWORK: &[&str] = &["tokio", "mio", "rdkafka", "rdkafka-sys", "krafka", "
 
 pub(crate) fn run() -> Result<(), String> {
     let mut broken = layers::violations()?;
+    broken.extend(commands::violations()?);
     for (name, banned, why) in RULES {
         let arguments = ["tree", "--package", name, "--edges", "normal", "--prefix", "none", "--format", "{p}"];
         let tree = shell::output(shell::cargo().args(arguments))?;

@@ -1,4 +1,4 @@
-//! How far a build is: what cargo's own progress line says, for people who wait, and a log of it.
+//! Shows and logs the progress of a build, parsed from cargo's progress line.
 //!
 //! At a terminal it is a line that redraws itself. Elsewhere, as in CI, a line comes every now and then. Whatever cargo
 //! said is also in `.topology/build.log`, with the seconds since the build began.
@@ -65,7 +65,7 @@ impl Progress {
         (!line.is_empty()).then_some(line)
     }
 
-    /// Says how far the build is where nobody sees the bar. To be called often.
+    /// Prints a progress line periodically if the bar is hidden. Call it often.
     pub(super) fn tick(&mut self) {
         if self.told.elapsed() < INTERVAL {
             return;

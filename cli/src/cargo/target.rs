@@ -76,7 +76,7 @@ impl Workspace {
         Some(Self { root: folder("workspace_root")?, target: folder("target_directory")?, packages })
     }
 
-    /// Whether the list of an executable's sources, which every build writes anew, is without the service's own.
+    /// Whether the executable's dependency file, which every build rewrites, lists another checkout's sources.
     fn is_foreign(&self, service: &ServiceCrates, executables: &Path) -> bool {
         let list = executables.join(format!("{}.d", service.binary));
         let Ok(list) = std::fs::read_to_string(list) else { return false };

@@ -14,7 +14,7 @@ use crate::project::Project;
 /// The name of its process. A service that is called so has the name, and there is no console.
 pub(crate) const PROCESS: &str = "console";
 
-/// Its port where nobody asks for another.
+/// The default port.
 pub(crate) const PORT: u16 = 8090;
 
 /// The environment variable with the access token. An argument would be visible to every user of the machine.

@@ -85,7 +85,7 @@ impl Lines {
     }
 }
 
-/// A duration for people.
+/// A duration in seconds, with one decimal.
 pub(crate) fn seconds(duration: Duration) -> String {
     format!("{:.1} s", duration.as_secs_f64())
 }

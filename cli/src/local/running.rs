@@ -13,8 +13,8 @@ pub(crate) fn folder(project: &Project) -> StateFolder {
     StateFolder::new(&project.root)
 }
 
-/// The state that the last supervisor wrote; none if it ended in order. One that does not read counts as none: `down`
-/// finds what belongs to the project without it, and writes it anew.
+/// The state that the last supervisor wrote; `None` after a clean shutdown. A corrupt file also counts as `None`,
+/// because `down` finds the project's processes without it and rewrites it.
 pub(crate) fn last(project: &Project) -> Result<Option<State>, Failure> {
     operate::local::last_state(&folder(project))
 }

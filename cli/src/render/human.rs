@@ -1,4 +1,4 @@
-//! Findings for people: the lines of the file with the places marked, why it matters, what to do.
+//! Renders diagnostics as source excerpts with labels, a note and help.
 
 use std::fmt;
 
@@ -8,7 +8,7 @@ use topology::{Diagnostic, Severity};
 
 use super::clip::Clipped;
 
-/// More findings than this help nobody at a terminal; `--format json` has them all.
+/// The maximum number of findings to print; `--format json` has all of them.
 const SHOWN: usize = 100;
 
 /// How to draw.

@@ -1,4 +1,4 @@
-//! A record as one line for people: where it is, when, its key, its value, its headers.
+//! Renders a record as one line: position, timestamp, key, value and headers.
 
 use operate::context::Decoded;
 pub(crate) use operate::text::harmless;

@@ -138,7 +138,7 @@ fn file_name(subject: &str) -> String {
         return "%".to_owned();
     }
     if name.len() > LONGEST {
-        // Longer than file systems take: the beginning for people, the hash for being unique.
+        // Too long for a file name: keep a readable prefix, and append a hash for uniqueness.
         let hash = schema::identity::Identity::of(subject, [], None, None);
         let mut front: String = name.chars().take(LONGEST - 40).collect();
         front.push_str(&format!("%%{hash}"));
