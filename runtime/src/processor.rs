@@ -105,7 +105,7 @@ impl Processor {
         self
     }
 
-    /// Lets the flow functions call [`header`](crate::engine::header()).
+    /// Lets the flow functions call [`header`](crate::header()).
     #[must_use]
     pub fn with_headers(mut self) -> Self {
         self.application.enrich_config.has_headers = true;

@@ -95,7 +95,7 @@ impl Processor {
     }
 
     /// Reads `topic` as a global table: every instance holds all its rows, and the flow functions [look them
-    /// up](Output::look_up). Processing starts only after the topic has been read to its end.
+    /// up](crate::Output::look_up). Processing starts only after the topic has been read to its end.
     #[must_use]
     pub fn global<K: Key, V: Format>(mut self, topic: Topic<K, V>) -> Self {
         self.streams.globals.push(GlobalTable::of(topic));

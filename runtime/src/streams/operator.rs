@@ -1,6 +1,6 @@
 //! The stateful operators that generated flows are made of.
 //!
-//! * [`table`], [`versioned_table`], [`global_table`]: tables. [`change`], [`retraction`]: their updates.
+//! * [`table`], [`versioned_table`], `global_table`: tables. [`change`], [`retraction`]: their updates.
 //! * [`aggregate`]: aggregate functions. [`partial_aggregate`]: pre-aggregation before a repartition topic.
 //! * [`window`], [`windowed`]: tumbling and hopping windows. [`sessions`], [`sliding`]: the other kinds.
 //! * [`stream_join`], [`foreign_key_join`]: joins.
