@@ -2,6 +2,7 @@
 //! versions of public crates that the project does.
 
 mod commands;
+mod dependencies;
 mod layers;
 
 use std::collections::BTreeSet;
@@ -71,6 +72,7 @@ const NETWORK: &[&str] = &["tokio", "mio", "rdkafka", "rdkafka-sys", "krafka", "
 pub(crate) fn run() -> Result<(), String> {
     let mut broken = layers::violations()?;
     broken.extend(commands::violations()?);
+    broken.extend(dependencies::violations()?);
     for (name, banned, why) in RULES {
         let arguments = ["tree", "--package", name, "--edges", "normal", "--prefix", "none", "--format", "{p}"];
         let tree = shell::output(shell::cargo().args(arguments))?;
