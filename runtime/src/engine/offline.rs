@@ -37,7 +37,7 @@ pub(crate) trait OfflineTask: Send {
     /// Marks a record as consumed, whether it succeeded or not.
     fn consume(&mut self, raw: &RawRecord<'_>);
 
-    /// See [`Task::catch_up`].
+    /// See [`Punctuation::catch_up`](super::task::Punctuation::catch_up).
     fn catch_up<'a>(&'a mut self, reached: StoreWatermarks<'a>, acks: &'a mut AckTracker) -> Done<'a, Failure, bool>;
 
     /// Writes the state changes since the last call.
@@ -49,7 +49,7 @@ pub(crate) type StoreWatermarks<'a> = &'a (dyn Fn(&'static str) -> Option<i64> +
 
 type Done<'a, E, T = ()> = Pin<Box<dyn Future<Output = Result<T, E>> + Send + 'a>>;
 
-/// The [`OfflineTask`] for any [`Task`].
+/// The [`OfflineTask`] for any [`Task`](super::Task).
 pub(crate) struct OfflineRunner<H: EngineTask> {
     task: Arc<H>,
     task_state: H::State,

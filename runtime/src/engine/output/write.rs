@@ -15,7 +15,8 @@ const UNINHERITED_HEADERS: [&str; 5] = [CALL, EXPECTS, COMMAND, VERSION, STAMP];
 impl Output {
     /// Hands the collected records to the producer.
     ///
-    /// The output of a batch inherits no timestamp and no headers, unless [`Staged::follows`] names its input record.
+    /// The output of a batch inherits no timestamp and no headers, unless
+    /// [`Staged::follows`](super::Staged::follows) names its input record.
     pub(crate) async fn write(&self, raw: Option<&RawRecord<'_>>, acks: &mut AckTracker) -> Result<(), Failure> {
         let Some(producer) = &self.producer else { return Ok(()) };
         if self.checks.has_entries() {
