@@ -81,7 +81,7 @@ fn an_ephemeral_cluster_is_another_one_each_time() {
 fn a_broker_is_stopped_and_started_on_demand() {
     let user = User::new();
     let without = user.run(&["fault", "stop", "2"]).expect_code(3);
-    assert!(without.stderr.contains("no cluster runs"), "{}", without.transcript());
+    assert!(without.stderr.contains("no cluster is running"), "{}", without.transcript());
     user.run(&["up", "--detach", "--port", "0", "--ephemeral"]).expect_code(0);
     user.run(&["fault", "stop", "2"]).expect_code(0);
     assert_eq!(user.status()["cluster"]["brokers"][1]["state"], "stopped");
@@ -132,7 +132,7 @@ fn a_config_that_kafka_would_not_take_is_told_and_nothing_runs() {
         for detach in [&[][..], &["--detach"]] {
             let arguments = [&["up", "--port", "0", "--config", config], detach].concat();
             let outcome = user.run(&arguments).expect_code(3);
-            for expected in [why, "mend or leave out this `--config`"] {
+            for expected in [why, "fix or remove this `--config`"] {
                 assert!(outcome.stderr.contains(expected), "{expected}: {}", outcome.transcript());
             }
         }
@@ -161,7 +161,7 @@ fn ctrl_c_ends_a_cluster_in_the_foreground() {
     kill_process(Pid::from_child(&child), Signal::INT).expect("it runs");
     let output = child.wait_with_output().expect("it ends");
     let said = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success() && said.contains("its data was in memory and is gone"), "{said}");
+    assert!(output.status.success() && said.contains("its in-memory data is discarded"), "{said}");
 }
 
 fn path(folder: &Path) -> PathBuf {

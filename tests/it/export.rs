@@ -97,9 +97,9 @@ fn what_strimzi_cannot_say_of_access_is_told() {
     let login =
         r#"protocol: sasl_ssl, mechanism: scram-sha-512, username: "${KAFKA_USERNAME}", password: "${KAFKA_PASSWORD}""#;
     let said = told(&SECURED.replace(login, "protocol: ssl"));
-    assert!(said.contains("left out: all of `access`"), "{said}");
+    assert!(said.contains("skipped: all of `access`"), "{said}");
     let said = told(&format!("{SECURED}{QUOTAS}"));
-    assert!(said.contains("left out: the quota of client id batch") && !said.contains("user analytics"), "{said}");
+    assert!(said.contains("skipped: the quota of client id batch") && !said.contains("user analytics"), "{said}");
 }
 
 const QUOTAS: &str = "  quotas:

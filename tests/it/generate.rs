@@ -59,7 +59,7 @@ fn a_folder_where_librdkafka_does_not_compile_is_named_at_once() {
     let shop = project::shop("it-space");
     let target = shop.join("my target").to_string_lossy().into_owned();
     let outcome = binary::run_with(&shop, &["build"], &[("CARGO_TARGET_DIR", &target)]).expect_code(1);
-    for expected in ["my target", "librdkafka does not compile below a folder with a space", "CARGO_TARGET_DIR"] {
+    for expected in ["my target", "librdkafka does not compile in a path that contains a space", "CARGO_TARGET_DIR"] {
         assert!(outcome.stderr.contains(expected), "{expected}: {}", outcome.transcript());
     }
     assert!(!shop.join("my target").exists(), "nothing was built");

@@ -86,7 +86,7 @@ fn a_topic_that_gets_a_record_after_it_was_planned_stays() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime can be made");
     let report = runtime.block_on(provision::apply(&connection, &plan, Parallelism::default(), |_| {}));
     let said = report.expect("the cluster answers").to_text(false);
-    assert!(said.contains("the topic stays") && said.contains("it has 1 record"), "{said}");
+    assert!(said.contains("the topic was not deleted") && said.contains("it has 1 record"), "{said}");
     desk.says(&["plan", "--detailed-exitcode"], 0, &["No changes"]);
 }
 
@@ -102,13 +102,13 @@ fn nothing_goes_where_a_step_has_failed_or_a_group_is_hidden() {
     // The validation passes, and the creation fails.
     meets(&cluster, RequestFault::api("CreateTopics", Mishap::Delay { millis: 0 }).times(1));
     meets(&cluster, fails("CreateTopics", "POLICY_VIOLATION"));
-    desk.says(&words, 3, &["not attempted: topic/parcels/delete: an earlier step has failed"]);
+    desk.says(&words, 3, &["not attempted: topic/parcels/delete: an earlier step failed"]);
     cluster.lift_all().expect("faults can be lifted");
     meets(&cluster, fails("OffsetFetch", "GROUP_AUTHORIZATION_FAILED"));
     desk.says(
         &words,
         0,
-        &["Not deleted: parcels", "the right Describe on these groups: sorters", "topic/letters/create"],
+        &["Not deleted: parcels", "needs Describe on these groups: sorters", "topic/letters/create"],
     );
 }
 
@@ -120,9 +120,9 @@ fn a_claim_that_is_damaged_or_of_a_later_release_keeps_apply_from_changing_it() 
     desk.says(&["apply", "--yes"], 0, &[]);
     desk.declare(&NOTES.replace("string", "string, partitions: 2"));
     claim(&servers, r#"{"format_version":2}"#);
-    desk.says(&["apply", "--yes"], 1, &["a later release", "use the latest release"]);
+    desk.says(&["apply", "--yes"], 1, &["a newer version", "upgrade topology"]);
     claim(&servers, r#"{"format_version":1,"manif"#);
-    desk.says(&["apply", "--yes"], 1, &["the record of whose that is cannot be read", "topology adopt"]);
+    desk.says(&["apply", "--yes"], 1, &["whose ownership record cannot be read", "topology adopt"]);
     desk.says(&["adopt", "--yes"], 0, &[]);
     desk.says(&["apply", "--yes"], 0, &["1 of 1 steps done"]);
 
@@ -162,7 +162,7 @@ fn a_registry_that_forbids_is_named_and_the_rest_is_planned() {
     let schema = r#"{"type":"record","name":"Note","fields":[{"name":"text","type":"string"}]}"#;
     std::fs::write(desk.folder().join("note.avsc"), schema).expect("a temporary folder is writable");
     let registry = format!("http://{}", answering("HTTP/1.1 403 Forbidden\r\nContent-Length: 0\r\n\r\n"));
-    let said = ["+ topic notes", "Subjects are left alone", "the right to read them", "notes-value"];
+    let said = ["+ topic notes", "Subjects not compared", "needs read access to them", "notes-value"];
     project::edit(
         &desk.folder().join("topology.yaml"),
         "registry: none",

@@ -91,7 +91,7 @@ fn an_acl_is_not_created_if_it_has_become_the_first_since_the_review() {
 
         // As after a confirmation that took a while: nothing plans again.
         let said = applied(&plan, listeners).to_text(false);
-        assert!(said.contains("more is at stake") && said.contains("first ACL on topic `orders`"), "{said}");
+        assert!(said.contains("the risk is greater") && said.contains("first ACL on topic `orders`"), "{said}");
         shop.says("admin", "plan", 0, &["1 to add", "first ACL"]);
     });
 }

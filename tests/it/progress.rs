@@ -35,7 +35,7 @@ fn a_renamed_consumer_that_starts_with_the_next_record_would_skip_some() {
     let project = renamed_to("post: { topics: [orders], start: latest }");
     let outcome = binary::run(project.path(), &AGAINST).expect_code(0);
     let said: Vec<&str> = outcome.stderr.split_whitespace().collect();
-    assert!(said.join(" ").contains("skips what is in `orders` and not handled yet"), "{}", outcome.stderr);
+    assert!(said.join(" ").contains("skips the unprocessed records in `orders`"), "{}", outcome.stderr);
 }
 
 #[test]

@@ -118,19 +118,19 @@ fn a_topic_gets_more_replicas_and_fewer() {
     let user = User::new();
     user.declare(3);
     let plan = user.run(&["plan", "--throttle", "50MB"]).expect_code(0);
-    let until = "1 until the copies are complete";
+    let until = "1 until the reassignment completes";
     says(&plan, &["replication_factor", "1 -> 3", "50.0 MB/s", "min.insync.replicas", until, "0 to add, 1 to change"]);
     user.apply(3, &["--throttle", "50MB"]);
     assert!(!user.is_held_back(), "nothing is left behind");
     let before = user.brokers();
 
     user.declare(2);
-    says(&user.run(&["plan"]).expect_code(0), &["3 -> 2", "as `min.insync.replicas` is 2"]);
+    says(&user.run(&["plan"]).expect_code(0), &["3 -> 2", "because `min.insync.replicas` is 2"]);
     user.apply(2, &[]);
     assert!(user.brokers().iter().zip(&before).all(|(after, before)| after.is_subset(before)));
 
     user.declare(4);
-    says(&user.run(&["plan"]).expect_code(1), &["shall have 4 replicas but the number of live brokers is 3"]);
+    says(&user.run(&["plan"]).expect_code(1), &["is declared with 4 replicas but the number of live brokers is 3"]);
 }
 
 #[test]
@@ -185,7 +185,7 @@ fn a_run_that_was_cut_off_is_followed_or_given_up() {
     kill_process(Pid::from_child(&apply), Signal::INT).expect("it waits");
     let output = apply.wait_with_output().expect("it ends");
     let said = String::from_utf8_lossy(&output.stderr);
-    assert!(said.contains("go on to be") && said.contains("reassignments --cancel"), "{said}");
+    assert!(said.contains("continue in the background") && said.contains("reassignments --cancel"), "{said}");
     assert_eq!(user.reassigned(), 4, "they go on");
 
     says(&user.run(&["topic", "reassignments", "--cancel", "--dry-run"]).expect_code(0), &["partition 0"]);

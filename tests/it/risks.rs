@@ -56,7 +56,7 @@ fn a_shorter_retention_stops_when_records_have_aged_since_the_review() {
     team.says(
         &["apply", "empty.json"],
         3,
-        &["about 2 records are beyond the new retention by now, and 0 were reviewed"],
+        &["about 2 records are now beyond the new retention, and the reviewed plan counted 0"],
     );
 }
 
@@ -75,7 +75,7 @@ fn a_reviewed_deletion_does_not_take_later_records() {
     // Retention keeps the count level, although the record is another one.
     cluster.clean().expect("the logs can be cleaned");
     team.says(&["topic", "produce", "notes", "two"], 0, &[]);
-    team.says(&["apply", "one.json"], 3, &["the topic stays", "it was written to since"]);
+    team.says(&["apply", "one.json"], 3, &["the topic was not deleted", "records were produced to it after the plan"]);
     team.says(&["topic", "produce", "notes", "three"], 0, &[]);
     team.says(&["apply", "one.json"], 1, &["it has about 2 records, and the plan counted 1"]);
 
@@ -97,7 +97,7 @@ fn a_harmless_change_stops_once_the_topic_has_changed_under_it() {
     team.says(&["plan", "--output", "longer.json"], 0, &[]);
     Operator(&servers).set(ResourceSpecifier::Topic("ledger"), "retention.ms", "-1");
     let said = run_unplanned(&team, &servers, "longer.json");
-    assert!(said.contains("more is at stake than was reviewed: `retention.ms` changes from -1 to 172800000"), "{said}");
+    assert!(said.contains("the risk is greater than the reviewed plan showed: `retention.ms` changes from -1 to 172800000"), "{said}");
     Operator(&servers).comes_to_see(ResourceSpecifier::Topic("ledger"), "retention.ms", Some("-1"));
 }
 
@@ -110,7 +110,7 @@ fn undo_has_the_risks_of_the_same_change_in_a_plan() {
     team.declare(&(ledger("retention: forever") + user));
     team.says(&["apply", "--yes"], 0, &[]);
     team.says(&[&["topic", "produce", "ledger", "--key", "a", "one", "two"], &ANCIENT[..]].concat(), 0, &[]);
-    let risks = ["cannot be brought back", "now: about 2 records", "larger batches", "logs in as `audit` is refused"];
+    let risks = ["cannot be recovered", "now: about 2 records", "Larger batches", "can no longer authenticate as `audit`"];
     team.says(&["undo", &last_run(&team), "--yes", "--format", "json"], 0, &risks);
 }
 
@@ -130,7 +130,7 @@ fn a_rename_to_a_shorter_retention_says_so_and_spares_the_only_copy() {
 
     cluster.clean().expect("the logs can be cleaned");
     let said = run_unplanned(&team, &servers, "delete.json");
-    assert!(said.contains("the topic stays") && said.contains("`books` lacks some of its records"), "{said}");
+    assert!(said.contains("the topic was not deleted") && said.contains("`books` lacks some of its records"), "{said}");
     team.says(&delete, 1, &["topic `ledger` has the only copy of about 2 records"]);
     team.declare(&books("partitions: 1"));
     team.says(&["apply", "--yes", "--delete", "--accept-loss", "ledger"], 0, &["- topic ledger"]);
@@ -159,7 +159,7 @@ fn a_topic_is_protected_for_the_manifest_that_inherits_it() {
     billing.says(&["apply", "--yes"], 0, &["No changes"]);
     sales.says(&["destroy", "--yes"], 0, &["sales -> billing"]);
     billing.declare(CARTS);
-    billing.says(&["apply", "--yes", "--delete"], 1, &["`ledger` is to go and is protected"]);
+    billing.says(&["apply", "--yes", "--delete"], 1, &["`ledger` cannot be deleted: it is protected"]);
 }
 
 #[test]
@@ -168,7 +168,7 @@ fn destroy_respects_a_protection_that_was_not_applied_yet() {
     let team = Team::new("books", &servers, &ledger("partitions: 1"));
     team.says(&["apply", "--yes"], 0, &[]);
     team.declare(&ledger("protected: true"));
-    team.says(&["destroy", "--yes"], 1, &["`ledger` is to go and is protected"]);
+    team.says(&["destroy", "--yes"], 1, &["`ledger` cannot be deleted: it is protected"]);
 }
 
 #[test]
@@ -200,7 +200,7 @@ fn manifests_that_share_a_name_do_not_delete_each_others_topics() {
     let refusal = "another manifest appears to be named `kafka` too";
     pay.says(&["apply", "--yes"], 0, &[]);
     crm.says(&["apply", "--yes", "--delete"], 1, &[refusal, "topic notes"]);
-    crm.says(&["apply", "--yes"], 0, &["these are not its own: topic notes"]);
+    crm.says(&["apply", "--yes"], 0, &["it does not own: topic notes"]);
     crm.says(&["destroy", "--yes"], 1, &[refusal]);
     pay.says(&["apply", "--yes", "--delete"], 1, &[refusal, "topic carts"]);
     crm.says(&["adopt", "--from", "kafka", "--yes"], 0, &["topic/notes/manifest"]);

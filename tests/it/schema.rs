@@ -271,7 +271,7 @@ fn no_revision_is_an_option_of_git() {
     let shop = shop("int");
     let place = format!("git:--output={}/:order.avsc", shop.path().display());
     let outcome = binary::run(shop.path(), &["schema", "canonical", &place]).expect_code(2);
-    assert!(outcome.stderr.contains("names no file in a git revision"), "{}", outcome.stderr);
+    assert!(outcome.stderr.contains("does not name a file in a git revision"), "{}", outcome.stderr);
 }
 
 #[test]

@@ -23,12 +23,12 @@ fn a_broker_that_does_not_answer_is_named_while_apply_waits_for_it() {
     assert!({ planned }.any(|line| line.contains("1 to add")), "a plan is shown");
     run(&["cluster", "fault", "freeze", "1"]);
     let said = BufReader::new(apply.stderr.take().expect("it is piped")).lines().map_while(Result::ok);
-    let named = { said }.find(|line| line.contains("Silent"));
+    let named = { said }.find(|line| line.contains("No response"));
     apply.kill().expect("it can be killed");
     apply.wait().expect("it has ended");
     run(&["cluster", "down"]);
     assert!(
-        named.as_ref().is_some_and(|line| line.contains(servers) && line.contains("no answer in time")),
+        named.as_ref().is_some_and(|line| line.contains(servers) && line.contains("timed out")),
         "{named:?}"
     );
 }

@@ -18,7 +18,7 @@ const USER: &str = "access: { users: { analyst: { password: \"${DESK_PASSWORD}\"
 fn a_cluster_remembers_what_up_has_made_and_has_the_users() {
     let folder = project::manifest(&format!("{MANIFEST}{USER}"));
     let mut up = Up::start(folder.path(), &[]);
-    up.wait_for("no users are made: passwords are missing: that of user `analyst`", 0, 120);
+    up.wait_for("no users are created: passwords are missing: user `analyst`", 0, 120);
     up.wait_for("none: there is nothing to launch", 0, 120);
     let again = binary::run_with(folder.path(), &["up"], &[("DESK_PASSWORD", "first-of-them")]).expect_code(0);
     assert!(again.transcript().contains("user/analyst/create"), "{}", again.transcript());

@@ -103,7 +103,7 @@ pub(crate) fn accounts_are_what_their_history_says(_: &mut Story) {
     bank.run(&["processors", "reset", "account", "--yes"]).expect_code(2);
 
     let failed = send(&mut bank, r#"{"Withdraw": {"amount": 13}}"#, &[]).expect_code(1);
-    assert!(failed.stderr.contains("given up") && failed.stderr.contains("nobody takes 13"), "{}", failed.transcript());
+    assert!(failed.stderr.contains("the command failed") && failed.stderr.contains("nobody takes 13"), "{}", failed.transcript());
     send(&mut bank, r#"{"Withdraw": {"amount": 12}}"#, &[]).expect_code(0);
     bank.run(&["dlq", "replay", "account"]).expect_code(2);
     bank.take_up().end_well();

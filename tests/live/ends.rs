@@ -44,7 +44,7 @@ pub(crate) fn orphans_of_a_killed_supervisor_are_ended(story: &mut Story) {
     assert_eq!(up.wait_end(10), -1);
     let mut again = started(&shop, &[]);
     all_gone(&running);
-    assert!(again.text().contains("that a killed `up` had left"), "{}", again.text());
+    assert!(again.text().contains("left behind by a killed `up`"), "{}", again.text());
 
     let running = processes(&status(&shop));
     again.signal(Signal::KILL);

@@ -17,7 +17,7 @@ pub(crate) fn a_service_has_more_instances_until_the_next_up(story: &mut Story) 
     // Those of its retry topics are there too, once something was tried again.
     let count = partitions.filter(|partition| partition["topic"] == "payments").count() + 1;
     let said = story.run(&["scale", &format!("billing={count}")]).expect_code(0);
-    assert!(said.stderr.contains(&format!("1 of {count} instances will have nothing to do")), "{}", said.transcript());
+    assert!(said.stderr.contains(&format!("1 of {count} instances will be idle")), "{}", said.transcript());
     story.status_until("all instances are ready and read", 60, |status| {
         let ready = status["processes"].as_array().into_iter().flatten();
         let ready = ready.filter(|process| process["service"] == "billing" && process["phase"] == "ready").count();

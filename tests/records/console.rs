@@ -93,18 +93,18 @@ fn the_console_says_which_groups_do_not_keep_up() {
     site.run(&["topic", "produce", "orders", "--sample", "20"]).expect_code(0);
     let console = Console::start_with(&site, &["--allow-writes"], &[]);
     let (status, page) = console.get("/", None);
-    assert!(status == 200 && page.contains("<h1>All is well</h1>"), "{page}");
+    assert!(status == 200 && page.contains("<h1>No problems</h1>"), "{page}");
 
     site.run(&["offsets", "reset", "billing", "--to", "earliest"]).expect_code(0);
     let system = console.billing_is("stopped");
-    assert_eq!(system["attention"][0]["what"], "the group shop-billing: stopped, 20 records wait");
-    assert!(console.get("/", None).1.contains("1 thing needs attention"));
+    assert_eq!(system["attention"][0]["what"], "group shop-billing: stopped, lag 20");
+    assert!(console.get("/", None).1.contains("1 problem needs attention"));
     has_metrics_for_every_alert(&site, &console);
     site.run(&["offsets", "reset", "billing", "--to", "latest"]).expect_code(0);
     console.billing_is("keeps-up");
     moves_a_group_once_it_is_confirmed(&site, &console);
     console.billing_is("rewound");
-    assert!(console.get("/groups", None).1.contains("20 waiting, at most 20 in the last"));
+    assert!(console.get("/groups", None).1.contains("lag 20, maximum 20 in the last"));
     let history = &console.document("/api/groups/shop-billing")["group"]["history"];
     let lags: Vec<&Value> = history["recent"].as_array().into_iter().flatten().map(|point| &point["lag"]).collect();
     assert!(lags.windows(2).any(|two| two[0] == 0 && two[1] == 20), "{history:#}");
@@ -152,7 +152,7 @@ fn has_metrics_for_every_alert(site: &Site, console: &Console) {
     }
     assert!(metrics.ends_with("\n# EOF\n"), "{metrics}");
     site.run(&["export", "grafana", "monitoring"]).expect_code(0);
-    let of_services = std::fs::read_to_string(binary::repository().join("docs/services.md")).expect("it is a text");
+    let of_services = std::fs::read_to_string(binary::repository().join("docs/reference/services.md")).expect("it is a text");
     for file in ["monitoring/dashboard.json", "monitoring/alerts.yaml"] {
         let text = std::fs::read_to_string(site.path().join(file)).expect("it was written");
         let words = text.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
@@ -189,7 +189,7 @@ fn the_console_shows_topics_beside_the_manifest_and_records_as_texts() {
     for (path, told) in [
         ("/topics/nots", "the cluster has no topic `nots`; is `notes` meant?"),
         ("/topics/notes?from=soon", "`soon` is no place in a topic"),
-        ("/topics/notes?filter=value..a", "the name of a field is missing"),
+        ("/topics/notes?filter=value..a", "a field name is missing"),
     ] {
         let page = console.get(path, None).1;
         assert!(page.contains(told), "{page}");

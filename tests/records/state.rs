@@ -32,7 +32,7 @@ fn a_plan_names_a_joined_topic_whose_keys_are_in_other_partitions() {
     assert!(!site.run(&["plan"]).expect_code(0).stdout.contains("will miss"));
     site.run(&["topic", "produce", "orders", "--key", "tea", "--partition", "1", order]).expect_code(0);
     let plan = site.run(&["plan"]).expect_code(0).stdout;
-    assert!(plan.contains("Processor match will miss records of topic orders"), "{plan}");
+    assert!(plan.contains("Processor match will miss matches for records of topic orders"), "{plan}");
 }
 
 #[test]
@@ -42,7 +42,7 @@ fn a_plan_names_a_stage_that_cannot_read_what_is_kept_for_it() {
     assert!(!site.run(&["plan"]).expect_code(0).stdout.contains("will not start"));
     site.run(&changelog).expect_code(0);
     let plan = site.run(&["plan"]).expect_code(0).stdout;
-    assert!(plan.contains("Processor match will not start: stage notes keeps another schema"), "{plan}");
+    assert!(plan.contains("Processor match will not start: the state of stage notes was built with a different schema"), "{plan}");
     edit(&site.path().join("topology.yaml"), "notes:  { table: notes }", "notes:  { table: notes, was: other }");
     assert!(!site.run(&["plan"]).expect_code(0).stdout.contains("will not start"));
 }

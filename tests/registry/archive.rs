@@ -106,7 +106,7 @@ fn an_import_that_contradicts_what_is_there_writes_nothing() {
     let refused = import(&target, &home, "source", &["--yes"]).expect_code(1);
     for conflict in [
         "! id 1 of version 1 of subject `status` is taken by another schema, of subject `mine`",
-        "! version 1 of subject `orders-value` is there with id 2 instead of 3",
+        "! version 1 of subject `orders-value` already exists with id 2 instead of 3",
     ] {
         assert!(refused.stdout.contains(conflict), "{}", refused.transcript());
     }

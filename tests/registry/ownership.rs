@@ -78,7 +78,7 @@ fn what_left_the_manifest_goes_when_that_is_asked_for_and_nothing_else() {
     shop.says(&["plan", "--detailed-exitcode"], 0, &["No changes", "left alone: invoices"]);
 
     shop.write("shop", "  notes: { value: string }\n");
-    let left = ["Left the manifest", "--delete", "topic orders", "subject orders-value", "left alone: invoices"];
+    let left = ["Removed from the manifest", "--delete", "topic orders", "subject orders-value", "left alone: invoices"];
     shop.says(&["plan", "--detailed-exitcode"], 0, &left);
     shop.says(&["apply", "--yes"], 0, &left);
     assert_eq!(shop.steps(&["--delete"]), ["topic/orders/delete", "subject/orders-value/delete"]);
@@ -104,7 +104,7 @@ fn a_topic_with_something_to_lose_goes_only_if_it_is_named() {
     shop.run(&["plan", "--accept-loss", "notes"]).expect_code(2);
     shop.run(&["plan", "--delete", "--accept-loss", "notes", "--output", "accepted.json"]).expect_code(0);
     shop.write("shop", "  notes: { value: string }\n");
-    shop.says(&["plan", "--delete"], 1, &["topic `books` is to go and is protected"]);
+    shop.says(&["plan", "--delete"], 1, &["topic `books` cannot be deleted: it is protected"]);
     shop.write("shop", "  books: { value: string }\n");
     // The manifest has no protection any more, and applying that takes it away.
     shop.says(&["apply", "accepted.json"], 0, &["topic/notes/delete"]);
@@ -118,9 +118,9 @@ fn a_topic_of_another_manifest_is_read_and_not_changed() {
     let shop = Manifest::new(&registry, "shop", "  orders: { value: string }\n");
     shop.run(&["apply", "--yes"]).expect_code(0);
     let board = Manifest::new(&registry, "board", "  orders: { value: string }\n");
-    board.says(&["plan", "--detailed-exitcode"], 0, &["Made by manifest shop", "orders"]);
+    board.says(&["plan", "--detailed-exitcode"], 0, &["Owned by manifest shop", "orders"]);
     board.write("board", "  orders: { value: string, retention: 1d }\n");
-    board.says(&["apply", "--yes"], 1, &["topic `orders` was made by manifest `shop`", "retention.ms"]);
+    board.says(&["apply", "--yes"], 1, &["topic `orders` is owned by manifest `shop`", "retention.ms"]);
     board.write("board", "  scores: { value: string }\n");
     board.says(&["apply", "--delete", "--yes"], 0, &["left alone: orders"]);
     shop.says(&["plan", "--detailed-exitcode"], 0, &["No changes"]);
@@ -134,10 +134,10 @@ fn what_was_there_before_is_adopted_given_up_and_destroyed() {
     // The same manifest under another name.
     shop.write("store", "  orders: { value: order }\n");
     shop.says(&["destroy", "--yes"], 0, &["Nothing to destroy"]);
-    shop.says(&["adopt", "--yes"], 0, &["Made by manifest shop", "No changes"]);
+    shop.says(&["adopt", "--yes"], 0, &["Owned by manifest shop", "No changes"]);
     shop.says(&["adopt", "--from", "shop", "--yes"], 0, &["topic/orders/manifest", "subject/orders-value/manifest"]);
     shop.says(&["release", "orders", "--yes"], 0, &["store -> (none)"]);
-    shop.says(&["release", "order", "--yes"], 1, &["`order` is not what this manifest has made"]);
+    shop.says(&["release", "order", "--yes"], 1, &["`order` is not owned by this manifest"]);
     shop.run(&["adopt"]).expect_code(2); // Nobody can be asked: stdin is no terminal.
     shop.run(&["adopt", "orders", "--yes"]).expect_code(0);
 
@@ -153,7 +153,7 @@ fn a_topic_that_somebody_made_anew_is_theirs() {
     shop.run(&["apply", "--yes"]).expect_code(0);
     shop.write("shop", "  orders: { value: string }\n");
     make_anew(&registry.cluster().servers, "notes");
-    shop.says(&["drift", "--detailed-exitcode"], 2, &["topic notes", "made another one of this name"]);
+    shop.says(&["drift", "--detailed-exitcode"], 2, &["topic notes", "deleted and recreated"]);
     shop.says(&["apply", "--delete", "--yes"], 0, &["left alone: notes"]);
 }
 
@@ -174,7 +174,7 @@ fn a_topic_that_somebody_reads_stays() {
         let assigned = reader.assignment().expect("it is asked").count();
         if assigned == 1 { Ok(()) } else { Err(format!("{assigned} partitions")) }
     });
-    let refusal = ["topic `notes` is to go and is still read", "group `readers`"];
+    let refusal = ["topic `notes` cannot be deleted: it still has active consumers", "group `readers`"];
     shop.says(&["plan", "--delete", "--accept-loss", "notes"], 1, &refusal);
     drop(reader);
     poll::until("nobody reads it", 60, || match shop.run(&["apply", "--delete", "--yes"]) {

@@ -35,11 +35,11 @@ fn a_run_is_remembered_and_undone() {
     let last = name(&listed[0]);
     shop.says(&["runs"], 0, &[last, "apply", "4 of 4", "done"]);
     shop.says(&["runs", "show", &last[..4]], 0, &["topic notes", "retention.ms", "subject notes-value", "schema id"]);
-    shop.says(&["runs", "show", "none"], 2, &["remembers no run `none`", "topology runs"]);
+    shop.says(&["runs", "show", "none"], 2, &["has no record of run `none`", "topology runs"]);
 
     shop.run(&["topic", "produce", "notes", r#"{"id":"1"}"#]).expect_code(0);
     shop.says(&["undo", last, "--yes"], 1, &["topic `notes`: it has 1 record", "--accept-loss notes"]);
-    let undone = ["- topic notes", "- subject notes-value", "topic orders: Kafka takes no partitions away"];
+    let undone = ["- topic notes", "- subject notes-value", "topic orders: Kafka cannot remove partitions"];
     shop.says(&["undo", last, "--accept-loss", "notes", "--yes"], 0, &undone);
     shop.says(&["undo", last, "--yes"], 0, &["Nothing to undo"]);
     assert_eq!(runs(|words| shop.run(words))[0]["undoes"], last);

@@ -84,7 +84,7 @@ pub(crate) fn counts_come_through_kills_on_the_embedded_cluster() {
     make_topics(&cluster);
     write_rates(&cluster);
     let (_, said) = survive("the embedded cluster", &mut cluster, ("counter", 3), 12, kill_one);
-    assert!(said.contains(" keys from files and "), "no instance has found the state of another: {said}");
+    assert!(said.contains(" keys from snapshots and "), "no instance has found the state of another: {said}");
 }
 
 /// Answers are lost and coordinators forget in the middle of transactions, in an order that `TOPOLOGY_TEST_SEED` decides.
@@ -108,7 +108,7 @@ pub(crate) fn counts_come_through_kills_on_apache_kafka() {
     make_topics(&cluster);
     interchange::write_rates(&cluster);
     let (told, said) = survive("Apache Kafka", &mut cluster, ("counter on standby", 5), 4, kill_one);
-    assert!(said.contains("the state is back: a copy and "), "no instance has followed another: {said}");
+    assert!(said.contains("restored state from a standby replica and "), "no instance has followed another: {said}");
     interchange::joins_what_we_have_written(&cluster, &told);
 }
 

@@ -65,7 +65,7 @@ pub(crate) fn a_record_above_the_limit_is_given_up_in_a_transaction() {
     admin::wait_done(&cluster, "copiers", "orders");
     assert_eq!(admin::committed_records(&cluster, "copies"), ["first", "second", "last"], "{}", keeper.said());
     assert_eq!(admin::committed_records(&cluster, "copiers-dead-letters"), [large.as_str(), &large]);
-    assert_eq!(keeper.said().matches("and written to the dead letters").count(), 2, "{}", keeper.said());
+    assert_eq!(keeper.said().matches("dead-lettered after attempt").count(), 2, "{}", keeper.said());
     keeper.end_well();
 }
 

@@ -133,7 +133,7 @@ pub(crate) fn a_topic_made_anew_is_copied_once(cluster: &dyn Servers) {
                 admin::create(cluster, "orders", 1, &[]);
                 if new > old {
                     // Records behind the old position would be read before the copier knows that they are others.
-                    copier.wait_for("the topic was deleted and made anew", 1);
+                    copier.wait_for("the topic was deleted and recreated", 1);
                 }
             }
             let values: Vec<String> = (0..count).map(|number| format!("{word}-{round}-{number}")).collect();
@@ -204,7 +204,7 @@ pub(crate) fn who_begins_at_the_end_says_so() {
     admin::create(&cluster, "orders", 1, &[]);
     admin::write(&cluster, "orders", 0, &["before"]);
     let first = Service::start("late", &cluster, &[]);
-    first.wait_for("no position in orders: reading begins at the end", 1);
+    first.wait_for("no committed offset in orders: starting at the end", 1);
     first.wait_for("owns orders[0]", 1);
     assert_eq!(first.end(), 0);
     admin::write(&cluster, "orders", 0, &["between"]);
@@ -213,6 +213,6 @@ pub(crate) fn who_begins_at_the_end_says_so() {
     let second = Service::start("late", &cluster, &[]);
     second.wait_for("handled between", 1);
     second.wait_for("handled into the new partition", 1);
-    assert!(!second.said().contains("handled before") && !second.said().contains("no position"), "{}", second.said());
+    assert!(!second.said().contains("handled before") && !second.said().contains("no committed offset"), "{}", second.said());
     assert_eq!(second.end(), 0);
 }

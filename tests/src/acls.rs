@@ -52,7 +52,7 @@ pub fn every_kind_is_applied_and_imported(servers: &str) {
     let other = Team::new("other", servers, ALLOWED);
     other.says(&["plan", "--delete", "--detailed-exitcode"], 0, &["No changes"]);
     team.declare(ALLOWED);
-    team.says(&["plan", "--detailed-exitcode"], 0, &["Left the manifest", "may not read topic hr.salaries"]);
+    team.says(&["plan", "--detailed-exitcode"], 0, &["Removed from the manifest", "may not read topic hr.salaries"]);
     team.says(&["apply", "--yes", "--delete"], 0, &["- User:bi may not read topic hr.salaries", "1 of 1 steps done"]);
     team.says(&["destroy", "--yes"], 0, &["11 of 11 steps done"]);
 }

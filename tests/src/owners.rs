@@ -86,16 +86,16 @@ pub fn come_and_go(servers: &str) {
     let books = Team::new("books", servers, &format!("{LEDGER}{CLIENTS}"));
     books.says(&["apply", "--yes"], 0, &["4 of 4 steps done"]);
     books.comes_to_say(&["drift"], "No drift: 4 of 4");
-    books.says(&["access", "why", "User:audit"], 0, &["read topic ledger", "allowed", "it is granted (line 7)"]);
+    books.says(&["access", "why", "User:audit"], 0, &["read topic ledger", "allowed", "declared in the manifest (line 7)"]);
     books.says(&["import", "found"], 0, &["the plan is empty"]);
     let found = fs::read_to_string(books.folder().join("found/topology.yaml")).expect("it was imported");
     assert!(["ledger", "retention: 1d", "User:audit", "1MiB"].iter().all(|text| found.contains(text)), "{found}");
 
     // Another manifest changes the topic only while it is nobody's.
     let audit = Team::new("audit", servers, &LEDGER.replace("1d", "2d"));
-    audit.says(&["apply", "--yes"], 1, &["topic `ledger` was made by manifest `books`"]);
+    audit.says(&["apply", "--yes"], 1, &["topic `ledger` is owned by manifest `books`"]);
     books.says(&["release", "ledger", "--yes"], 0, &["books -> (none)"]);
-    audit.says(&["apply", "--yes"], 0, &["not made by this manifest", "ledger"]);
+    audit.says(&["apply", "--yes"], 0, &["not owned by this manifest", "ledger"]);
     books.says(&["adopt", "--yes"], 0, &["(none) -> books"]);
     books.says(&["apply", "--yes"], 0, &["172800000 -> 86400000"]);
 

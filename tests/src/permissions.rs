@@ -97,7 +97,7 @@ pub fn acls(entries: &[&str]) -> String {
 ///
 /// If they do not.
 pub fn the_documented_acls_suffice(listeners: Listeners<'_>) {
-    let page = fs::read_to_string(binary::repository().join("docs/permissions.md")).expect("the manual has the page");
+    let page = fs::read_to_string(binary::repository().join("docs/reference/permissions.md")).expect("the manual has the page");
     let listed =
         page.split("version: 1\n").nth(1).and_then(|rest| rest.split("```").next()).expect("it has a manifest");
     let pipeline = Manifest::new("pipeline", listeners, &listed.replace("ci-plan", "alice").replace("ci-apply", "bob"));
@@ -113,7 +113,7 @@ pub fn the_documented_acls_suffice(listeners: Listeners<'_>) {
     let planned = shop.says("alice", "plan", 0, &["4 to add", "Not validated by the brokers", "shop-orders"]);
     assert!(!planned.contains("risk"), "{planned}");
     let applied = shop.says("bob", "apply --yes", 0, &["4 of 4 steps done"]);
-    assert!(!applied.contains("Not validated") && !applied.contains("does not remember"), "{applied}");
+    assert!(!applied.contains("Not validated") && !applied.contains("cannot record"), "{applied}");
     shop.comes_to_say("alice", "drift", "No drift: 4 of 4");
     shop.says("alice", "plan --detailed-exitcode", 0, &["No changes"]);
     shop.says("alice", "runs", 0, &["4 of 4"]);
@@ -159,13 +159,13 @@ pub fn unreadable_resources_are_not_reported_as_unchanged(listeners: Listeners<'
     assert!(!plan.contains("+ topic") && !plan.contains("as declared"), "{plan}");
     bank.says("alice", "plan --detailed-exitcode", 3, &["Incomplete"]);
     bank.says("alice", "apply --yes", 3, &["incomplete"]);
-    bank.says("alice", "plan --destroy", 0, &["whether they exist: rates", "describe the cluster"]);
+    bank.says("alice", "plan --destroy", 0, &["whether they exist: rates", "on the cluster to list"]);
 
     // Describe without Read on the ownership records is found at once, rather than by the timeout of 20 seconds.
     let began = Instant::now();
-    bank.says("bob", "plan", 0, &["may not read topic __topology_claims"]);
-    bank.says("bob", "drift", 3, &["may not read topic __topology_claims"]);
-    bank.says("bob", "runs", 3, &["may not read topic __topology_claims"]);
+    bank.says("bob", "plan", 0, &["not authorized to read topic __topology_claims"]);
+    bank.says("bob", "drift", 3, &["not authorized to read topic __topology_claims"]);
+    bank.says("bob", "runs", 3, &["not authorized to read topic __topology_claims"]);
     assert!(began.elapsed() < Duration::from_secs(19), "{:?}", began.elapsed());
     viewers.says("admin", "destroy --yes", 0, &[]);
 }

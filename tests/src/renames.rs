@@ -31,7 +31,7 @@ pub fn records_and_positions_follow(servers: &str) {
     let writer = fill(servers);
     post.declare(NEW);
     write(&writer, 30..32);
-    post.says(&["apply", "--yes"], 1, &["topic `parcels` is to become `packets` and is still written"]);
+    post.says(&["apply", "--yes"], 1, &["topic `parcels` cannot be renamed to `packets`: it still has an active producer"]);
     writer.commit_transaction(PATIENCE).expect("it can be committed");
     post.comes_to_say(&["plan"], "copied from topic parcels");
     post.says(&["apply", "--yes", "--delete"], 0, &["of sorters", "topic parcels, once it has been copied"]);
@@ -40,7 +40,7 @@ pub fn records_and_positions_follow(servers: &str) {
 
     write(&writer, 40..42);
     writer.commit_transaction(PATIENCE).expect("it can be committed");
-    post.comes_to_say(&["plan"], "These records come after all that it has");
+    post.comes_to_say(&["plan"], "The copies are appended after the records");
     post.says(&["apply", "--yes"], 0, &["topic/packets/records"]);
     is_copied(servers);
     post.says(&["apply", "--yes", "--delete", "--accept-loss", "parcels"], 0, &["- topic parcels"]);

@@ -71,7 +71,7 @@ pub fn a_shorter_retention_takes_only_what_was_reviewed(servers: &str) {
     team.declare(&topic("1d"));
     team.says(&["plan", "--output", "one.json"], 0, &["Beyond the new retention now: 1 record."]);
     backfill(&["two", "three"]);
-    team.says(&["apply", "one.json"], 3, &["about 3 records are beyond the new retention, and 1 were reviewed"]);
+    team.says(&["apply", "one.json"], 3, &["about 3 records are beyond the new retention, and the reviewed plan counted 1"]);
     team.says(&["plan", "--output", "three.json"], 0, &["-1 -> 86400000"]);
     team.says(&["topic", "produce", "journal", "recent"], 0, &[]);
     team.says(&["apply", "three.json"], 0, &["1 of 1 steps done"]);
@@ -100,7 +100,7 @@ pub fn a_compressed_record_follows_a_rename(servers: &str) {
         format!("topics: {{ scans: {{ was: images, value: string, config: {{ max.message.bytes: {limit} }} }} }}\n")
     };
     team.declare(&renamed(1_000));
-    team.says(&["apply", "--yes"], 3, &["larger batches are refused", "the record at offset 1 of partition 0"]);
+    team.says(&["apply", "--yes"], 3, &["Larger batches are rejected", "the record at offset 1 of partition 0"]);
     team.declare(&renamed(1_048_588));
     team.says(&["apply", "--yes"], 0, &["topic/scans/records"]);
     let tail = ["topic", "tail", "scans", "--from", "earliest", "--until-end", "--format", "json"];

@@ -49,8 +49,8 @@ pub fn come_and_go(open: &str, sasl: &str) {
     let topic = |name: &str| format!("{name}: {{ value: string, replication_factor: 1, retention: 1d }}");
     let declared = format!("topics: {{ {}, {} }}\naccess: {{}}\n", topic("eu-orders"), topic("letters"));
     let seen = desk.as_analyst(PASSWORDS[0], &declared, &["plan"]).expect_code(0).stdout;
-    let rights = ["the right DescribeConfigs on these topics: eu-orders", "the right to describe the cluster"];
-    for text in rights.into_iter().chain(["to see whether they exist: letters", "may not read topic __topology_claims"])
+    let rights = ["needs DescribeConfigs on these topics: eu-orders", "needs Describe on the cluster"];
+    for text in rights.into_iter().chain(["to see whether they exist: letters", "not authorized to read topic __topology_claims"])
     {
         assert!(seen.contains(text), "{text:?} is missing: {seen}");
     }
@@ -60,7 +60,7 @@ pub fn come_and_go(open: &str, sasl: &str) {
 
     desk.declare("iterations: 8192", "");
     let risk = desk.run(&["plan"], None).expect_code(0).stdout;
-    assert!(risk.contains("with another password than that in variable DESK_PASSWORD is refused"), "{risk}");
+    assert!(risk.contains("with a password other than the one in variable DESK_PASSWORD"), "{risk}");
 
     desk.declare("revision: 2", "");
     desk.run(&["plan", "--detailed-exitcode"], None).expect_code(2);

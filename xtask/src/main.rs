@@ -2,7 +2,7 @@
 //!
 //! * [`mod@test`]: everything that must hold before a change lands; CI runs the same.
 //! * [`guard`]: the directions between crates that the architecture promises.
-//! * [`mod@bench`]: the figures of `docs/benchmarks.md`.
+//! * [`mod@bench`]: the figures of `docs/reference/benchmarks.md`.
 //! * [`package`]: what can be installed.
 //! * [`shell`]: running other programs, echoed and timed.
 #![expect(clippy::print_stderr, clippy::print_stdout, reason = "chores talk to the developer at the terminal")]

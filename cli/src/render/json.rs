@@ -18,7 +18,8 @@ pub(crate) fn render(sources: &Sources, diagnostics: &[Diagnostic]) -> Value {
 
 fn finding(sources: &Sources, diagnostic: &Diagnostic) -> Value {
     json!({
-        "code": diagnostic.code,
+        "code": topology::alias::stable_code(diagnostic.code),
+        "rule": diagnostic.code,
         "severity": severity_word(diagnostic.severity),
         "message": diagnostic.message,
         "labels": diagnostic.labels.iter().map(|label| place(sources, label)).collect::<Vec<_>>(),

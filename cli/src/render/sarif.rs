@@ -25,7 +25,8 @@ pub(crate) fn render(sources: &Sources, diagnostics: &[Diagnostic], rules: &[&'s
 
 fn describe(rule: &Rule) -> Value {
     json!({
-        "id": rule.code,
+        "id": topology::alias::stable_code(rule.code),
+        "name": rule.code,
         "shortDescription": { "text": rule.summary },
         "fullDescription": { "text": rule.why },
     })
@@ -35,7 +36,7 @@ fn result(sources: &Sources, diagnostic: &Diagnostic) -> Value {
     let mut labels = diagnostic.labels.iter();
     let first = labels.next().map(|label| json!([place(sources, label.location, None)]));
     json!({
-        "ruleId": diagnostic.code,
+        "ruleId": topology::alias::stable_code(diagnostic.code),
         "level": level(diagnostic.severity),
         "message": { "text": message(diagnostic) },
         "locations": first.unwrap_or_else(|| json!([])),

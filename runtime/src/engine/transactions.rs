@@ -173,7 +173,11 @@ impl Transactions {
         let requests = Arc::new(requests);
         // The prober must not keep the commit thread alive.
         let weak = Arc::downgrade(&requests);
-        let probe = move |probe| drop(weak.upgrade().map(|requests| requests.send(Request::Probe(probe))));
+        let probe = move |probe| {
+            if let Some(requests) = weak.upgrade() {
+                requests.send(Request::Probe(probe)).ok();
+            }
+        };
         producer.shared.client.limits().prober.set(Prober(Box::new(probe))).ok();
         let (group, offset_metadata): (_, Arc<str>) = (Arc::default(), offset_metadata.into());
         let mut committing = Committing {

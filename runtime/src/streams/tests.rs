@@ -315,7 +315,7 @@ fn no_record_is_skipped_because_a_timer_fails() {
     let mut harness = Harness::from(processor(SubTopology::new().input(SALES, offer)));
     assert_eq!(harness.send_at(0, &SALES, "tea", &10), Outcome::Done);
     let Outcome::Stopped(reason) = harness.send_at(20, &SALES, "rice", &30) else { panic!("it goes on") };
-    let expected = "a timer for 1970-01-01T00:00:00.010Z rang before it, and its call failed: no offer ends";
+    let expected = "a timer for 1970-01-01T00:00:00.010Z fired before it and failed: no offer ends";
     assert!(reason.contains(expected), "{reason}");
 }
 

@@ -34,15 +34,15 @@ fn the_console_says_what_is_wrong() {
     site.stop_registry();
     edit(&site.path().join("topology.yaml"), "value: visit", "value: vist");
     let page = console.says("/", "the schemas cannot be compared with the manifest");
-    assert!(page.contains("does not answer") && page.contains("<dt>Topics</dt>"), "{page}");
-    console.says("/", "as it was before it changed: it has errors now");
+    assert!(page.contains("not responding") && page.contains("<dt>Topics</dt>"), "{page}");
+    console.says("/", "the previous version of the manifest: it has errors now");
     let metrics = console.says("/metrics", "\ntopology_registry_up 0\n");
     assert!(metrics.lines().any(|line| line.starts_with("kminion_exporter_up{") && line.ends_with(" 0")), "{metrics}");
     console.says("/topics/orders", "cannot be read");
 
     let system = console.billing_is("stalled");
     let mut reasons = system["attention"].as_array().into_iter().flatten();
-    assert!(reasons.any(|reason| reason["what"] == "the group shop-billing: stalled, 20 records wait"), "{system:#}");
+    assert!(reasons.any(|reason| reason["what"] == "group shop-billing: stalled, lag 20"), "{system:#}");
 }
 
 fn client(site: &Site) -> ClientConfig {
@@ -70,7 +70,7 @@ fn follows_the_manifest(site: &Site, console: &Console) {
         ("web: { topics: [", "web: { topics: [large, "),
     ]);
     let page = console.says("/topics?search=large", "<td>declared</td>");
-    assert!(page.contains("<td>web</td>") && !page.contains("What differs"), "{page}");
+    assert!(page.contains("<td>web</td>") && !page.contains("Differences from the manifest"), "{page}");
 }
 
 fn names_of_others_stay_texts(site: &Site, console: &Console) {
@@ -85,7 +85,7 @@ fn names_of_others_stay_texts(site: &Site, console: &Console) {
     for list in ["/groups", "/schemas"] {
         for path in [list.to_owned(), format!("{list}/{IN_ADDRESS}")] {
             let page = console.says(&path, ESCAPED);
-            assert!(!page.contains(MARKUP) && !page.contains("Not known"), "{page}");
+            assert!(!page.contains(MARKUP) && !page.contains("Unavailable"), "{page}");
         }
     }
     console.says("/schemas", "<td>FORWARD</td>");

@@ -38,10 +38,10 @@ pub(crate) fn released_state_is_read_in_full() {
         return record();
     }
     let from_files = finish(renew_state_files);
-    assert!(from_files.contains(" from files"), "{from_files}");
-    assert!(!from_files.contains("is of no use"), "{from_files}");
+    assert!(from_files.contains(" from snapshots"), "{from_files}");
+    assert!(!from_files.contains("ignoring snapshot") && !from_files.contains("is unusable"), "{from_files}");
     let from_changelogs = finish(|state| fs::remove_dir_all(state).expect("a temporary folder is writable"));
-    assert!(!from_changelogs.contains(" from files"), "{from_changelogs}");
+    assert!(!from_changelogs.contains(" from snapshots"), "{from_changelogs}");
 }
 
 /// The whole input. The orders that stay in the repartition topics come from one partition, so the release wrote them in order.

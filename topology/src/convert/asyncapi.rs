@@ -201,7 +201,7 @@ impl Application<'_> {
             }
             Some(topic) => Self::action(&action, topic, operation, service, draft),
             None => {
-                draft.leave(operation.place, &operation.of.clone(), "", "its channel is not a topic of the manifest")
+                draft.leave(operation.place, &operation.of.clone(), "", "its channel is not a topic of the manifest");
             }
         }
     }
