@@ -75,7 +75,8 @@ fn add<'a>(found: &mut Vec<(&'a str, String)>, section: &'a str, depth: usize, t
     if depth == 2 || (depth == 6 && text.starts_with("--")) {
         found.push((section, text.to_owned()));
     } else if let Some((_, entry)) = found.last_mut() {
-        *entry += " ";
+        // Two spaces separate the names from the description, also when the description begins on the next line.
+        *entry += if entry.contains("  ") { " " } else { "  " };
         *entry += text;
     }
 }
