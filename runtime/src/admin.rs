@@ -1,4 +1,4 @@
-//! Operations that the CLI runs in a processor's binary, because only that has the processor's code.
+//! Operations that the CLI runs in a processor's binary, because they need the processor's code.
 //!
 //! * [`history`]: `topology history`, and `topology aggregates verify` and `rebuild`.
 //! * [`replay`]: `topology replay`.
@@ -12,7 +12,7 @@ use serde_json::Value;
 
 use crate::processor::Processor;
 
-/// An operation, with the request that the CLI has put into the environment.
+/// An operation, with the request that the CLI passed in an environment variable.
 pub(crate) enum Operation {
     History(Value),
     Replay(Value),

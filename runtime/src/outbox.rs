@@ -1,15 +1,16 @@
-//! Records that are part of a person's own transaction: they wait in a table, and a relay writes each to Kafka once.
+//! The transactional outbox: records are inserted in your database transaction, and a relay produces each exactly once.
 //!
-//! A database and Kafka share no transaction. So an insert is part of the person's, and needs neither Kafka nor the registry;
-//! the relay then notes in the database which rows it writes next, and commits a mark of that note in one transaction with the
-//! records. Whoever goes on after it compares the two, and knows whether the rows are written.
+//! A database and Kafka cannot share a transaction. An insert is therefore part of your transaction, and needs neither
+//! Kafka nor the schema registry. The relay records its next batch in the database under a unique mark, and commits
+//! that mark to Kafka in the same transaction as the records. After a failure, the next relay compares the two marks to
+//! learn whether the batch was produced.
 //!
-//! * `row`: a record as it waits, and how it becomes bytes without the ids of its schemas.
-//! * `storage`: the tables, and every statement on them.
-//! * `relay`: who writes the rows, one process at a time.
-//! * `journal`: the relay's transactions in Kafka.
-//! * `inserting`: a record on its way into the table.
-//! * `service`: a service with an outbox.
+//! * `row`: the stored form of a record, and its encoding before schema ids are known.
+//! * `storage`: the tables and all SQL statements.
+//! * `relay`: produces the rows, from one instance at a time.
+//! * `journal`: the relay's Kafka transactions.
+//! * `inserting`: the builder for an insert.
+//! * `service`: runs a service with an outbox.
 
 mod inserting;
 mod journal;
@@ -36,18 +37,18 @@ pub use storage::Storage;
 #[doc(hidden)]
 pub use storage::{Next, Noted, Relayer};
 
-/// Puts records into the outbox; cheap to clone, usable from any task.
+/// Inserts records into the outbox. Cheap to clone, and usable from any task.
 pub struct Outbox<D: Storage> {
     shared: Arc<Shared>,
     database: Pool<D>,
 }
 
-/// What inserts and the relay of a process have in common.
+/// State shared by the inserts and the relay of a process.
 struct Shared {
-    /// Whose rows these are: several services can share the tables.
+    /// The outbox name. Several services can share the tables.
     name: &'static str,
     encoder: Encoder,
-    /// Rung for every insert: its transaction may be committed soon.
+    /// Notified on every insert, whose transaction may commit soon.
     inserted: Notify,
 }
 
@@ -58,21 +59,21 @@ impl Shared {
 }
 
 impl<D: Storage> Outbox<D> {
-    /// Connections to the database, made when they are needed. Any other of the same database does as well.
+    /// A pool that connects to the database on demand. Any other connection to the same database works too.
     pub fn database(&self) -> &Pool<D> {
         &self.database
     }
 
-    /// Makes the tables where they are missing. [`Storage::TABLES`] has them for migrations.
+    /// Creates the outbox tables if they do not exist. [`Storage::TABLES`] has the SQL, for use in migrations.
     pub async fn create_tables(&self) -> sqlx::Result<()> {
         D::create_tables(&mut *self.database.acquire().await?).await
     }
 
-    /// Inserts a record as part of the transaction of `connection`. `.await` resolves once the row is there.
+    /// Inserts a record in the transaction of `connection`. `.await` completes once the row is inserted.
     ///
-    /// The record is written to Kafka once the transaction is committed, and never if it is not. Transactions that follow each
-    /// other are in order. Of two that are open at once that holds if the later one inserts after it has waited for the other,
-    /// as it does to change the same row.
+    /// The record is produced to Kafka if and only if the transaction commits. Records of consecutive transactions are
+    /// produced in order. Concurrent transactions are ordered only if the later one inserts after it has waited for the
+    /// earlier one, as it does to update the same row.
     pub fn insert<'a, K: Format, V: Format>(
         &'a self,
         connection: &'a mut D::Connection,

@@ -1,4 +1,4 @@
-//! The service that only produces: a person's function, and the process around it.
+//! Runs a service that only produces records: the user's function, with startup and shutdown around it.
 
 use std::fmt;
 use std::future::Future;
@@ -14,11 +14,11 @@ use crate::service::context::{Context, ServiceInfo};
 use crate::service::panics::caught;
 use crate::service::{self, Service, ServiceError, ShutdownDeadline};
 
-/// A service that produces from its own source: a timer, a socket, a file.
+/// A service that produces records from its own source, such as a timer, a socket or a file.
 ///
-/// The function given to [`run`](Self::run) is called once the cluster knows the topics and the registry their
-/// schemas. When the service is asked to end it has 10 seconds to notice through its [`Context`]; then it is dropped.
-/// What was sent is flushed before the process ends.
+/// The function passed to [`run`](Self::run) is called once the topics exist and their schemas are registered. When
+/// shutdown is requested, the function has 10 seconds to notice through its [`Context`] and return; then it is dropped.
+/// Sent records are flushed before the process exits.
 pub struct ProducerService {
     pub(crate) info: ServiceInfo,
     pub(crate) topics: Vec<TopicSchemas>,
@@ -38,22 +38,22 @@ impl fmt::Debug for ProducerService {
 }
 
 impl ProducerService {
-    /// Begins a service.
+    /// Creates a service.
     pub fn new(info: ServiceInfo) -> Self {
         Self { info, topics: Vec::new(), extensions: Vec::new() }
     }
 
-    /// Names a topic that the service produces to.
+    /// Declares a topic that the service produces to.
     #[must_use]
     pub fn topic<K: Format, V: Format>(mut self, topic: Topic<K, V>) -> Self {
         self.topics.push(TopicSchemas::of(topic));
         self
     }
 
-    /// Runs the service until its function returns or the process is asked to end.
+    /// Runs the service until its function returns or shutdown is requested.
     ///
-    /// Exit code 0 when the function returned `Ok` or the process was asked to end; 1 with a message on stderr
-    /// otherwise.
+    /// The exit code is 0 if the function returned `Ok` or shutdown was requested. Otherwise it is 1, with a message on
+    /// stderr.
     pub fn run<F, Fut>(self, produce: F) -> ExitCode
     where
         F: FnOnce(Producer, Context) -> Fut,
@@ -77,7 +77,7 @@ impl ProducerService {
     }
 }
 
-/// Runs a person's function until it has ended, or is overdue.
+/// Runs the user's function until it returns or the shutdown deadline passes.
 pub(crate) async fn drive(
     service: &Service,
     produce: impl Future<Output = Result<(), HandlerError>> + Send,
@@ -93,7 +93,7 @@ pub(crate) async fn drive(
             Err(panic) => Err(ServiceError::Panicked { message: panic }),
         },
         () = overdue => {
-            tracing::warn!("the service's function did not end within {:?} and was dropped", ShutdownDeadline::WORK);
+            tracing::warn!("the service's function did not return within {:?} and was dropped", ShutdownDeadline::WORK);
             Ok(())
         }
     }

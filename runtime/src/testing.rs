@@ -1,4 +1,4 @@
-//! Runs a service's handlers or flow in a test, without a cluster: feeds records, lets time pass, and shows what follows.
+//! Tests a service's handlers or flow without a cluster: send records, advance time, and inspect the output.
 //!
 //! ```
 //! use topology_runtime::format::Utf8;
@@ -17,9 +17,9 @@
 //! assert!(matches!(harness.send(&ORDERS, "o2", ""), Outcome::Stopped(_)));
 //! ```
 //!
-//! Generated services have a function beside `run` that gives what a [`Harness`] is made from. Pauses between tries take no
-//! time here; everything else is what happens on a cluster, the bytes of records included. What a flow keeps comes back from its
-//! changelogs before each record, so every test is also one of a crash.
+//! A generated service has a function next to `run` that returns the value to build a [`Harness`] from. Backoffs
+//! between attempts take no time; everything else behaves as on a cluster, including serialization. State is restored
+//! from the changelogs before each record, so every test also exercises crash recovery.
 
 mod handling;
 mod idle;
@@ -61,28 +61,28 @@ use crate::service::signal::StopSignal;
 pub use stateful::given::{Followed, Past, given};
 pub use written::{DeadLetter, Written};
 
-/// What became of a record.
+/// The result of processing a record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// It is done with, and committed.
+    /// The record was processed and its offset committed.
     Done,
-    /// It was skipped: `then: skip`.
+    /// The record was skipped (`then: skip`).
     Skipped,
-    /// It is tried again after this time: see [`Harness::advance`].
+    /// A retry is scheduled after this delay; see [`Harness::advance`].
     Later(Duration),
-    /// It is among the dead letters, for this reason.
+    /// The record was dead-lettered, for this reason.
     GivenUp(String),
-    /// It has stopped the service, for this reason, and is not committed.
+    /// The record stopped the service, for this reason. Its offset is not committed.
     Stopped(String),
 }
 
-/// A context as handlers get it in their first try, for tests that call them directly. Generated services have `info` as
-/// `SERVICE`; [`Context::with_attempt`] makes it another try.
+/// Creates the context of a first attempt, for tests that call a handler directly. Generated services export `info` as
+/// `SERVICE`. Use [`Context::with_attempt`] for a later attempt.
 pub fn context(info: ServiceInfo) -> Context {
     Context::new(info, "0".to_owned(), StopSignal::new())
 }
 
-/// A message as handlers of `topic` get it, the first of its partition, for tests that call them directly.
+/// Creates a message at offset 0 of partition 0 of `topic`, for tests that call a handler directly.
 pub fn message<K: Format, V: Format>(
     topic: &Topic<K, V>,
     key: K::Value,
@@ -91,7 +91,7 @@ pub fn message<K: Format, V: Format>(
     Message { key, value, topic: topic.name(), partition: 0, offset: 0, timestamp: None, headers: Headers::default() }
 }
 
-/// A service without a cluster.
+/// Runs a service in memory, without a cluster.
 pub struct Harness {
     runtime: Runtime,
     info: ServiceInfo,
@@ -103,14 +103,14 @@ pub struct Harness {
     written: Written,
     dead_letters: Vec<DeadLetter>,
     retries: u64,
-    /// The tasks that have new records, each by the first topic of its part and its partition.
+    /// The tasks with new records, each identified by the first topic of its sub-topology and its partition.
     runnable: VecDeque<(&'static str, i32)>,
     now: Duration,
-    /// When the last record came to each partition for which time passes without records, by the first topic of its part.
+    /// When each task with an idle timeout last received a record.
     heard: BTreeMap<(&'static str, i32), Duration>,
-    /// When records are tried again, and from which topic.
+    /// The scheduled retries: due time, retry topic and record.
     later: Vec<(Duration, &'static str, OwnedRecord)>,
-    /// None for a service without the feature `streams`, and for a consumer.
+    /// `None` for a consumer, and without the feature `streams`.
     state: Option<Box<dyn TestState>>,
 }
 
@@ -133,7 +133,7 @@ trait TestState: Any + Send + Sync {
     /// The records of the changelogs, and those of the global tables.
     fn export(&self) -> [Vec<(&'static str, OwnedRecord)>; 2];
 
-    /// The commands that were refused since the last call.
+    /// The commands that were rejected since the last call.
     fn take_refused(&self) -> Vec<RefusedCommand>;
 }
 
@@ -155,7 +155,7 @@ impl Harness {
         Self::new(processor.application.into_offline(Producer::in_memory, identity), None, ids)
     }
 
-    /// `ids` are those of schemas by their subjects; other schemas get a derived one.
+    /// `ids` maps subjects to schema ids. Other schemas get an id derived from their text.
     fn new(parts: OfflineApplication, state: Option<Box<dyn TestState>>, ids: &BTreeMap<String, u32>) -> Self {
         let (info, on_error) = (parts.info, parts.on_error);
         register(&parts.schemas, ids);
@@ -184,7 +184,7 @@ impl Harness {
         }
     }
 
-    /// Feeds a record and waits until it is handled.
+    /// Sends a record and waits until it has been processed.
     ///
     /// # Panics
     ///
@@ -199,7 +199,7 @@ impl Harness {
         self.handle(topic.name(), vec![record])
     }
 
-    /// Feeds a record that was written at a time, in milliseconds since 1970.
+    /// Sends a record with a timestamp, in milliseconds since the Unix epoch.
     ///
     /// # Panics
     ///
@@ -215,7 +215,7 @@ impl Harness {
         self.handle(topic.name(), vec![record])
     }
 
-    /// Feeds records at once, as a batch handler gets them, and says what became of the last that was not [`Outcome::Done`].
+    /// Sends records as one batch. Returns the last outcome other than [`Outcome::Done`], if there is one.
     ///
     /// # Panics
     ///
@@ -229,7 +229,7 @@ impl Harness {
         self.handle(topic.name(), records)
     }
 
-    /// Feeds a record with a time and headers of its own. Its place is the next one all the same.
+    /// Sends a record with the timestamp and headers of `message`. Its partition and offset are ignored.
     ///
     /// # Panics
     ///
@@ -242,8 +242,8 @@ impl Harness {
         self.send_messages(topic, std::slice::from_ref(message))
     }
 
-    /// Feeds records with times and headers of their own at once, and says what became of the last that was not
-    /// [`Outcome::Done`].
+    /// Sends records with their own timestamps and headers as one batch. Returns the last outcome other than
+    /// [`Outcome::Done`], if there is one.
     ///
     /// # Panics
     ///
@@ -264,7 +264,7 @@ impl Harness {
         self.handle(topic.name(), records)
     }
 
-    /// Feeds bytes as they are: what somebody else may have written.
+    /// Sends raw bytes, for example a malformed record from another producer.
     ///
     /// # Panics
     ///
@@ -280,8 +280,8 @@ impl Harness {
         self.handle(topic.name(), vec![record])
     }
 
-    /// Lets time pass, and tries the records again that are due by then. Says what became of each. With `idle`, windows end and timers
-    /// ring meanwhile; what goes wrong with that is among the outcomes.
+    /// Advances time, runs the retries that become due, and returns their outcomes. With `idle`, windows also close and
+    /// timers fire; any resulting failures are among the outcomes.
     pub fn advance(&mut self, time: Duration) -> Vec<Outcome> {
         let mut outcomes = self.pass(time);
         while let Some(next) = self.later.iter().position(|(due, ..)| *due <= self.now) {
@@ -291,32 +291,31 @@ impl Harness {
         outcomes
     }
 
-    /// Takes what the service has written to `topic` since this was last called, in order.
+    /// Takes the records that the service has produced to `topic` since the last call, in order.
     ///
     /// # Panics
     ///
-    /// If it cannot be read as what `topic` holds.
+    /// If a record cannot be decoded with the formats of `topic`.
     pub fn written<K: Format, V: Format>(&mut self, topic: &Topic<K, V>) -> Vec<Message<K::Value, V::Value>> {
         self.written.take(topic)
     }
 
-    /// Takes the records that were given up since this was last called.
+    /// Takes the records that were dead-lettered since the last call.
     pub fn dead_letters(&mut self) -> Vec<DeadLetter> {
         std::mem::take(&mut self.dead_letters)
     }
 
-    /// Why commands for aggregates were refused since this was last called, in order.
+    /// Takes the reasons for which aggregates rejected commands since the last call, in order.
     pub fn rejections(&mut self) -> Vec<String> {
         self.state.iter().flat_map(|state| state.take_refused()).map(|refused| refused.reason).collect()
     }
 
-    /// How many tries there were after the first ones of records, since this was last called: the immediate `retries` of
-    /// `on_error`.
+    /// The number of immediate retries (`retries` of `on_error`) since the last call.
     pub fn retries(&mut self) -> u64 {
         std::mem::take(&mut self.retries)
     }
 
-    /// The offset at which the service would go on in `topic` after a restart: the first record has 0.
+    /// The committed offset of `topic`, at which the service would resume after a restart. Offsets start at 0.
     pub fn committed<K: Format, V: Format>(&self, topic: &Topic<K, V>) -> i64 {
         self.topics.committed(topic.name())
     }
@@ -346,17 +345,17 @@ impl Harness {
     }
 }
 
-/// What handlers and producers run on.
+/// The Tokio runtime for handlers and producers under test.
 pub(crate) fn runtime() -> Runtime {
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build();
-    runtime.expect("a test may start a thread")
+    runtime.expect("the test can start a Tokio runtime")
 }
 
-/// Gives every schema an id: the one of its subject, or else for the same schema the same one.
+/// Assigns every schema an id: the id of its subject in `ids`, or else a hash of its text.
 pub(crate) fn register(topics: &[TopicSchemas], ids: &BTreeMap<String, u32>) {
     for side in topics.iter().flat_map(TopicSchemas::sides) {
         for (number, registered) in side.registered().iter().enumerate() {
-            // FNV-1a over the text: any id does that depends on nothing else.
+            // FNV-1a. Any id that depends only on the text would do.
             let id = registered
                 .contract
                 .text

@@ -1,10 +1,10 @@
-//! Tells the history of aggregates, in the place of a service: for `topology history` and `topology aggregates verify`.
+//! Replays the events of aggregates instead of running the service, for `topology history` and `topology aggregates`.
 //!
-//! The process reads the events with the rules that it was built with, and changes nothing unless it is told to: so somebody who has changed the rules
-//! can see what they make of what has happened before any instance runs them.
+//! The process applies the events with the decider that it was built with, and writes nothing except in a rebuild. You
+//! can therefore check a changed decider against the existing events before any instance runs it.
 //!
-//! The variable `TOPOLOGY_HISTORY` has the question: `{"key": BASE64}`, for which there is [`story`], `{"verify": true}`, or
-//! `{"rebuild": true}`, which writes what is kept anew. Each line of stdout is a JSON object.
+//! The variable `TOPOLOGY_HISTORY` holds the request: `{"key": BASE64}` (see [`timeline`]), `{"verify": true}`, or
+//! `{"rebuild": true}`, which rewrites the changelog. Each line of stdout is a JSON object.
 
 mod timeline;
 
@@ -34,33 +34,33 @@ use crate::streams::state::restore::reading_whole;
 use crate::streams::state::scanner::TopicScanner;
 use timeline::TimelineRequest;
 
-/// The variable with the question.
-const ASKED: &str = "TOPOLOGY_HISTORY";
-/// The prefix of the changelog keys that are no aggregates: checkpoints and command ids.
-const RESERVED: &[u8] = b"\xff\xfftopology-";
-/// How often histories are gone through where they differ from what is kept: instances go on meanwhile.
-const ROUNDS: usize = 3;
+/// The environment variable that holds the request.
+const REQUEST_VARIABLE: &str = "TOPOLOGY_HISTORY";
+/// The prefix of reserved changelog keys: checkpoints and command ids.
+const RESERVED_PREFIX: &[u8] = b"\xff\xfftopology-";
+/// The maximum number of verification rounds. Running instances cause transient differences.
+const MAX_ROUNDS: usize = 3;
 
-/// What somebody wants to know.
+/// The request from the CLI, if any.
 pub(crate) fn asked() -> Option<Value> {
-    serde_json::from_str(&std::env::var(ASKED).ok()?).ok()
+    serde_json::from_str(&std::env::var(REQUEST_VARIABLE).ok()?).ok()
 }
 
-/// The history of a service's aggregates.
+/// The event log and the changelog of a service's aggregates.
 pub(crate) struct History {
     pub(crate) past: EventLog,
     pub(crate) group: &'static str,
-    /// The topic that has what they are.
+    /// The changelog topic, which holds the state of the aggregates.
     pub(crate) changelog: &'static str,
     pub(crate) layout: Layout,
 }
 
-/// Answers, and ends.
+/// Executes the request and returns the exit code.
 pub(crate) fn run(processor: Processor, question: Value) -> ExitCode {
     let (info, group, layout) = (processor.application.info, processor.application.group, processor.layout());
     let history = |(past, layout): (EventLog, Layout)| History { past, group, changelog: layout.changelogs[0], layout };
     let Some(history) = processor.streams.past.zip(layout).map(history) else {
-        writeln!(io::stderr(), "error: `{}` is no aggregate", info.name).ok();
+        writeln!(io::stderr(), "error: `{}` is not an aggregate", info.name).ok();
         return ExitCode::FAILURE;
     };
     service::run(info, async move |service| {
@@ -82,7 +82,8 @@ impl History {
         reading_whole(config::consumer_config(service, self.group))
     }
 
-    /// Goes through what the partitions have that `of` chooses, up to their ends. An event that cannot happen ends the process.
+    /// Passes each event of the partitions that `of` selects to `see`, up to their end offsets. Stops at the first
+    /// failure.
     async fn events(
         &self,
         service: &Service,
@@ -110,18 +111,18 @@ impl History {
         Ok(())
     }
 
-    /// Compares what is kept of all aggregates with what their events make of them. The last line says how many there are.
+    /// Compares the stored state of every aggregate with its replayed state. The last line of output has the totals.
     async fn verify(&self, service: &Service) -> Result<(), ServiceError> {
         let mut before: Differences = HashMap::new();
-        for round in 1..=ROUNDS {
+        for round in 1..=MAX_ROUNDS {
             let Rebuilt { aggregates: made, events, cut } = self.made(service).await?;
-            // What was committed with these events is there by now.
+            // Read the changelog second, so that it includes everything committed with these events.
             let kept = self.kept(service).await?;
             let count = made.len();
             let mut differences = differences(made, kept, cut);
-            // What instances have changed in between looks different each time.
+            // A difference caused by a running instance changes from round to round.
             let is_settled = |(key, difference): (&Vec<u8>, &Difference)| before.get(key) == Some(difference);
-            if round == ROUNDS || differences.iter().all(is_settled) {
+            if round == MAX_ROUNDS || differences.iter().all(is_settled) {
                 differences.retain(|key, difference| is_settled((key, difference)));
                 for (key, difference) in &differences {
                     print(&self.difference(key, difference).to_string())?;
@@ -135,12 +136,12 @@ impl History {
         Ok(())
     }
 
-    /// Writes what the events make of each aggregate to the changelog. Nobody else may do so meanwhile.
+    /// Writes the replayed state of every aggregate to the changelog. No instance may run meanwhile.
     async fn rebuild(&self, service: &Service) -> Result<(), ServiceError> {
         if !self.past.begin().keys_have_places() {
             return Err(ServiceError::Record {
-                record: "what is kept cannot be made anew: its keys have a schema".to_owned(),
-                help: "give the aggregate keys that are texts, numbers or bytes".to_owned(),
+                record: "cannot rebuild the state: the aggregate's key has a schema".to_owned(),
+                help: "use a string, number or bytes key for the aggregate".to_owned(),
             });
         }
         let Rebuilt { aggregates: made, events, mut cut } = self.made(service).await?;
@@ -159,12 +160,12 @@ impl History {
         producer.await_topics(service).await?;
         let count = made.len();
         for (key, (value, time)) in made {
-            // The changelog has the partitions of the commands, and so the place of each key.
+            // The changelog is co-partitioned with the commands, so the key determines the partition.
             let written = producer.queue(&topic, Payload::Given(key), Payload::Given(value)).timestamp(time);
             written.await.map_err(ServiceError::Lost)?;
         }
         producer.flush().await.map_err(ServiceError::Lost)?;
-        // They declare the state complete, so they follow it.
+        // Checkpoints declare the state complete, so they are written after it.
         for CheckpointRecord { partition, key, value, .. } in self.checkpoints(service)? {
             let written = producer.queue(&topic, Payload::Given(key), Payload::Given(value)).partition(partition);
             written.await.map_err(ServiceError::Lost)?;
@@ -182,13 +183,13 @@ impl History {
         records.map_err(|error| unread(self.changelog, &error))
     }
 
-    /// What the events make of each aggregate.
+    /// Replays all events, and returns the resulting state of each aggregate.
     async fn made(&self, service: &Service) -> Result<Rebuilt, ServiceError> {
         let mut replays: HashMap<i32, Box<dyn EventReplay>> = HashMap::new();
         let (mut events, mut cut) = (0, HashMap::new());
         let all = |partitions| (0..partitions).collect();
         let happen = |raw: &RawRecord<'_>| {
-            // What comes after an event that cannot happen says nothing.
+            // Ignore the events of an aggregate after one of them has failed.
             if cut.is_empty() || !cut.contains_key(&self.past.id(raw)) {
                 let replay = replays.entry(raw.partition).or_insert_with(|| self.past.begin());
                 match replay.happen(raw) {
@@ -208,7 +209,7 @@ impl History {
         Ok(Rebuilt { aggregates, events, cut })
     }
 
-    /// What is kept of each aggregate.
+    /// Reads the stored state of each aggregate from the changelog.
     async fn kept(&self, service: &Service) -> Result<HashMap<Vec<u8>, Vec<u8>>, ServiceError> {
         let scanner =
             TopicScanner::open(self.config(service), self.changelog, |partitions| (0..partitions).collect()).await;
@@ -219,7 +220,7 @@ impl History {
                 (0..batch.len()).filter_map(|index| batch.get(index)).filter(|record| record.error().is_none())
             {
                 let key = record.key().unwrap_or_default().to_vec();
-                match record.value().filter(|_| !key.starts_with(RESERVED)) {
+                match record.value().filter(|_| !key.starts_with(RESERVED_PREFIX)) {
                     Some(value) => drop(kept.insert(key, value.to_vec())),
                     None => drop(kept.remove(&key)),
                 }
@@ -237,7 +238,7 @@ impl History {
         let id: Value = serde_json::from_str(&self.past.begin().shown_key(key)).unwrap_or_default();
         let [replayed, kept] = [&difference.made, &difference.kept].map(shown);
         let problem = if difference.kept.is_some() && kept["state"].is_null() {
-            Some("what is kept is not of this version of `state`; `aggregates rebuild` makes it anew".to_owned())
+            Some("the stored state does not match this version of `state`; run `aggregates rebuild`".to_owned())
         } else {
             difference.problem()
         };
@@ -245,15 +246,15 @@ impl History {
     }
 }
 
-/// What the events of a topic come to.
+/// The result of replaying an event topic.
 struct Rebuilt {
     aggregates: HashMap<Vec<u8>, StoredState>,
     events: u64,
-    /// Those whose history breaks off, each with the event that cannot happen.
+    /// The aggregates whose replay failed, each with the failing event.
     cut: HashMap<Vec<u8>, HistoryError>,
 }
 
-/// An event that cannot happen again.
+/// An event that cannot be replayed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct HistoryError {
     partition: i32,
@@ -270,15 +271,14 @@ impl HistoryError {
         let Self { partition, offset, why } = self;
         ServiceError::Record {
             record: format!(
-                "the event at offset {offset} of partition {partition} of `{topic}` cannot happen again: {why}"
+                "the event at offset {offset} of partition {partition} of `{topic}` cannot be replayed: {why}"
             ),
-            help: "the rules have to take every event that was ever written, in its order; nothing was changed"
-                .to_owned(),
+            help: "the decider must accept every event ever written, in order; nothing was changed".to_owned(),
         }
     }
 }
 
-/// What an aggregate is by its events, and what is kept of it.
+/// The replayed and the stored state of an aggregate.
 #[derive(Debug, PartialEq, Eq)]
 struct Difference {
     made: Option<Vec<u8>>,
@@ -289,17 +289,17 @@ struct Difference {
 type Differences = HashMap<Vec<u8>, Difference>;
 
 impl Difference {
-    /// What is wrong with the history itself, if that is known.
+    /// The problem with the event history itself, if one is known.
     fn problem(&self) -> Option<String> {
         if let Some(HistoryError { partition, offset, why }) = &self.cut {
-            return Some(format!("the event at offset {offset} of partition {partition} cannot happen again: {why}"));
+            return Some(format!("the event at offset {offset} of partition {partition} cannot be replayed: {why}"));
         }
         let [made, kept] = [&self.made, &self.kept].map(|state| state.as_deref().and_then(version).unwrap_or_default());
-        (kept > made).then(|| format!("what is kept follows from {kept} events, and the topic has {made}"))
+        (kept > made).then(|| format!("the stored state reflects {kept} events, but the topic has {made}"))
     }
 }
 
-/// The bytes of an aggregate in its changelog, and their time.
+/// The changelog value of an aggregate, and its timestamp.
 type StoredState = (Vec<u8>, i64);
 
 fn differences(
@@ -316,15 +316,15 @@ fn differences(
     all.filter(|(_, difference)| difference.cut.is_some() || difference.made != difference.kept).collect()
 }
 
-/// How many events an aggregate has had, by what a changelog has of it: that stands behind the fingerprint of the form.
+/// The version (event count) in an aggregate's changelog value, where it follows the state fingerprint.
 fn version(value: &[u8]) -> Option<u64> {
     Cursor::new(value.get(4..)?).long().ok().map(i64::cast_unsigned)
 }
 
 fn unread(topic: &str, error: &KafkaError) -> ServiceError {
     ServiceError::Record {
-        record: format!("topic `{topic}` cannot be read: {error}"),
-        help: "`topology apply` makes the topics of a project".to_owned(),
+        record: format!("cannot read topic `{topic}`: {error}"),
+        help: "run `topology apply` to create the project's topics".to_owned(),
     }
 }
 

@@ -1,24 +1,24 @@
-//! Handles everything again beside the running service, for `topology replay`: what would the flow keep if it began anew?
+//! Rebuilds a processor's state from its sources while the service keeps running, for `topology replay`.
 //!
-//! The process has the flow that it was built with. It reads the sources from their first record up to where the group is, but
-//! joins no group, commits nothing and writes nothing. What follows is with it, beside what the cluster has. Only if it is told to,
-//! it then puts the one in the place of the other.
+//! The process runs the flow that it was built with. It reads the sources from the log start offset to the group's
+//! committed offsets, without joining the group, committing or producing. It then compares the rebuilt state with the
+//! state on the cluster. It replaces that state only on request.
 //!
-//! * [`flow`]: a whole flow in one process.
-//! * [`reel`]: the records of a cluster, the oldest first.
-//! * [`rows`]: what is made, and what is kept; [`pile`] has room for more of that than memory.
-//! * [`swap`]: the one in the place of the other, while [`tenant`] has the group to itself.
+//! * [`flow`]: runs a whole flow in one process.
+//! * [`merging_reader`]: reads many partitions in timestamp order.
+//! * [`diff`]: compares rebuilt and stored rows; [`sorter`] spills them to disk.
+//! * [`swap`]: replaces the stored rows, while [`group_lock`] keeps instances out of the group.
 //!
-//! The variable `TOPOLOGY_REPLAY` has the question, `{"tables": [TOPIC], "swap": BOOL}`: those topics that have a row for each
-//! key, of those that the flow writes, and whether they are to be changed. Each line of stdout is a JSON object:
+//! The variable `TOPOLOGY_REPLAY` holds the request, `{"tables": [TOPIC], "swap": BOOL}`: the output topics that are
+//! tables, and whether to replace the state. Each line of stdout is a JSON object:
 //!
-//! | has | means |
+//! | fields | meaning |
 //! |---|---|
-//! | `read`, `of` | how many offsets of the sources are read, and of how many |
-//! | `compared`, `of` | the same of what is kept |
-//! | `topics`, `left_out` | how each changelog and table differs, and how many records have failed and were given up |
-//! | `ready` | a line on stdin is waited for, which says that all instances have stopped |
-//! | `replaced` | so many rows are others now |
+//! | `read`, `of` | progress through the sources, in offsets |
+//! | `compared`, `of` | progress through the changelogs and tables, in offsets |
+//! | `topics`, `left_out` | the differences in each changelog and table, and the number of failed records that were skipped |
+//! | `ready` | the process waits for a line on stdin, which confirms that all instances have stopped |
+//! | `replaced` | the number of rows that were replaced |
 
 mod flow;
 mod sorter;
@@ -59,31 +59,31 @@ use diff::{Difference, StateDiff};
 use flow::{Flow, ReplayFailure};
 use merging_reader::MergingReader;
 
-/// The variable with the question.
-const ASKED: &str = "TOPOLOGY_REPLAY";
-/// How often both sides are looked at where they differ: instances go on meanwhile.
-const ROUNDS: usize = 10;
-/// For how long that is done at most: to look at very many rows takes a while.
-const LONGEST: Duration = Duration::from_mins(1);
-/// The time between two looks: what was read before the first is committed by the second.
-const PAUSE: Duration = Duration::from_millis(500);
-/// How often it is told how far the reading is.
-const REPORTS: Duration = Duration::from_secs(1);
-/// How long one question to the cluster may take.
-const PATIENCE: Duration = Duration::from_secs(10);
+/// The environment variable that holds the request.
+const REQUEST_VARIABLE: &str = "TOPOLOGY_REPLAY";
+/// The maximum number of comparison rounds. Running instances cause transient differences.
+const MAX_ROUNDS: usize = 10;
+/// No further round starts after this time, because comparing many rows is slow.
+const COMPARE_TIMEOUT: Duration = Duration::from_mins(1);
+/// The pause between rounds, in which the service commits what it had read before the previous round.
+const ROUND_INTERVAL: Duration = Duration::from_millis(500);
+/// The interval between progress reports.
+const REPORT_INTERVAL: Duration = Duration::from_secs(1);
+/// The timeout of one request to the cluster.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// How many source records are queued before the tasks run.
-const QUEUED: usize = 1000;
-/// After how many records it is looked at what they have changed: so much has to have room in memory.
-const CHANGING: usize = 100_000;
-/// How many values of a stage are in memory, in all partitions together.
-const VALUES: usize = 500_000;
+const RECORDS_PER_RUN: usize = 1000;
+/// The number of records between flushes of state changes, which must fit in memory until then.
+const RECORDS_PER_FLUSH: usize = 100_000;
+/// The number of values that a stage holds in memory, across all partitions.
+const MAX_CACHED_VALUES: usize = 500_000;
 
-/// What somebody wants to know.
+/// The request from the CLI, if any.
 pub(crate) fn asked() -> Option<Value> {
-    serde_json::from_str(&std::env::var(ASKED).ok()?).ok()
+    serde_json::from_str(&std::env::var(REQUEST_VARIABLE).ok()?).ok()
 }
 
-/// Answers, and ends.
+/// Executes the request and returns the exit code.
 pub(crate) fn run(processor: Processor, question: &Value) -> ExitCode {
     let tables: Vec<&str> = question["tables"].as_array().into_iter().flatten().filter_map(Value::as_str).collect();
     service::run(processor.application.info, async move |service| {
@@ -105,14 +105,14 @@ struct Replay<'s> {
     group: &'static str,
     config: ClientConfig,
     written: Vec<TopicSchemas>,
-    /// The partitions of the topics that the flow has for what it hands on to itself.
+    /// The partitions of the flow's repartition topics.
     own: Vec<(&'static str, i32)>,
     flow: Flow,
     sources: MergingReader,
     rows: StateDiff,
     kept: MergingReader,
     recovery: Recovery,
-    /// Where the service would continue, were it started now.
+    /// The offsets at which the service would resume if it started now.
     recovered: Vec<GroupOffset>,
 }
 
@@ -151,7 +151,7 @@ impl<'s> Replay<'s> {
         let (sources, kept) = (merging_reader(&sources)?, merging_reader(&rows.topics().collect::<Vec<_>>())?);
         let own = all(&own)?;
         let most = sources.ends().count().max(own.len()).max(1);
-        let room = SpillConfig { folder, values: VALUES / most };
+        let room = SpillConfig { folder, values: MAX_CACHED_VALUES / most };
         let flow = Flow::of(&parts, service.context(), counts, room);
         let recovered = block_in_place(|| recovery.offsets()).map_err(|error| unread(&error))?;
         Ok(Self {
@@ -169,18 +169,18 @@ impl<'s> Replay<'s> {
         })
     }
 
-    /// Whether the service stops for its checkpoints, which only a swap replaces.
+    /// Whether the service's checkpoints prevent it from starting. Only a swap replaces them.
     fn needs_checkpoints(&self) -> Result<bool, ServiceError> {
         block_in_place(|| Rewrite::new(&self.recovery)?.is_needed()).map_err(|error| unread(&error))
     }
 
-    /// Says how what is kept differs from what it would be. Gives the same of all topics together.
+    /// Prints the differences between the stored and the rebuilt state, and returns their total over all topics.
     async fn compare(&mut self) -> Result<Difference, ServiceError> {
         let (mut round, mut began) = (0, None);
         loop {
             round += 1;
             self.catch_up().await?;
-            let is_enough = round == ROUNDS || began.get_or_insert_with(Instant::now).elapsed() > LONGEST;
+            let is_enough = round == MAX_ROUNDS || began.get_or_insert_with(Instant::now).elapsed() > COMPARE_TIMEOUT;
             let differences = block_in_place(|| self.rows.differences()).map_err(|error| without_room(&error))?;
             let sum: Difference = differences.iter().map(|(_, difference)| *difference).sum();
             if sum.moving == 0 || is_enough {
@@ -189,11 +189,11 @@ impl<'s> Replay<'s> {
                 return Ok(sum);
             }
             self.rows.next_round();
-            self.service.pause(PAUSE).await;
+            self.service.pause(ROUND_INTERVAL).await;
         }
     }
 
-    /// Handles what the group has handled by now, and then looks at what it keeps.
+    /// Processes the sources up to the group's committed offsets, then reads the stored state.
     async fn catch_up(&mut self) -> Result<(), ServiceError> {
         block_in_place(|| self.sources.go_to_positions(&self.recovered)).map_err(|error| unread(&error))?;
         let ends = block_in_place(|| self.cluster_ends()).map_err(|error| unread(&error))?;
@@ -206,11 +206,11 @@ impl<'s> Replay<'s> {
             }
             self.sources.pass(number);
             count += 1;
-            if count.is_multiple_of(QUEUED) {
+            if count.is_multiple_of(RECORDS_PER_RUN) {
                 self.run().await?;
                 reports.tell(&self.sources, ending)?;
             }
-            if count.is_multiple_of(CHANGING) {
+            if count.is_multiple_of(RECORDS_PER_FLUSH) {
                 self.flow.flush(&mut self.rows).await?;
             }
         }
@@ -231,7 +231,7 @@ impl<'s> Replay<'s> {
         if ending.is_set() { Err(ended()) } else { Ok(()) }
     }
 
-    /// Where the source partitions end now.
+    /// The current end offsets of the source partitions.
     fn cluster_ends(&self) -> Result<Offsets, KafkaError> {
         let mut offsets = Offsets::new();
         for (topic, partition, _) in self.sources.ends() {
@@ -240,7 +240,7 @@ impl<'s> Replay<'s> {
         Ok(offsets)
     }
 
-    /// Processes what is queued, and fetches the schemas that it needs.
+    /// Processes the queued records, and fetches the schemas that they need.
     async fn run(&mut self) -> Result<(), ServiceError> {
         self.sources.reached_ends().for_each(|(topic, partition, end)| self.flow.set_end(topic, partition, end));
         while let Err(failed) = self.flow.run(&mut self.rows).await {
@@ -254,8 +254,8 @@ impl<'s> Replay<'s> {
         self.rows.take_fault().map_or(Ok(()), |fault| Err(without_room(&fault)))
     }
 
-    /// Processes all that can be, up to the watermarks that the service had when its changelogs were last read. The sources were
-    /// read after that, so none of their records becomes late by it.
+    /// Processes as much as possible, up to the watermarks that the service had when its changelogs were last read. The
+    /// sources were read after that, so this makes none of their records late.
     async fn drain(&mut self) -> Result<(), ServiceError> {
         loop {
             self.run().await?;
@@ -268,7 +268,7 @@ impl<'s> Replay<'s> {
     }
 }
 
-/// Tells now and then how far a reading is.
+/// Prints periodic progress reports.
 struct Reports {
     what: &'static str,
     last: Instant,
@@ -279,9 +279,9 @@ impl Reports {
         Self { what, last: Instant::now() }
     }
 
-    /// Tells it if that is due. An error ends the reading: somebody has asked for that, or nobody hears it any more.
+    /// Prints a report if one is due. Fails if shutdown was requested or stdout is closed.
     fn tell(&mut self, merging_reader: &MergingReader, ending: &Shutdown) -> Result<(), ServiceError> {
-        if self.last.elapsed() < REPORTS {
+        if self.last.elapsed() < REPORT_INTERVAL {
             return Ok(());
         }
         self.last = Instant::now();
@@ -291,17 +291,17 @@ impl Reports {
     }
 }
 
-/// The settings of a client that reads many partitions at the same time.
+/// The configuration of a consumer that reads many partitions at once.
 fn config(service: &Service, group: &str) -> ClientConfig {
     let mut config = reading_whole(config::consumer_config(service, group));
     config.set("queued.min.messages", "10000").set("queued.max.messages.kbytes", "2048");
     config
 }
 
-/// How many partitions each topic of the cluster has.
+/// The partition count of each topic on the cluster.
 fn partitions(config: &ClientConfig) -> Result<HashMap<String, i32>, ServiceError> {
     let client = StandaloneConsumer::from_config_and_context(config, QuietContext).map_err(|error| unread(&error))?;
-    let metadata = client.fetch_metadata(None, PATIENCE).map_err(|error| unread(&error))?;
+    let metadata = client.fetch_metadata(None, REQUEST_TIMEOUT).map_err(|error| unread(&error))?;
     let count = |partitions: usize| i32::try_from(partitions).unwrap_or(i32::MAX);
     let topics = metadata.topics().iter();
     Ok(topics.map(|topic| (topic.name().to_owned(), count(topic.partitions().len()))).collect())
@@ -309,7 +309,7 @@ fn partitions(config: &ClientConfig) -> Result<HashMap<String, i32>, ServiceErro
 
 fn ended() -> ServiceError {
     ServiceError::Record {
-        record: "the replay was ended before it was done".to_owned(),
+        record: "the replay was interrupted".to_owned(),
         help: "run the command again; nothing was changed".to_owned(),
     }
 }
@@ -317,36 +317,37 @@ fn ended() -> ServiceError {
 fn stateless() -> ServiceError {
     ServiceError::Record {
         record: "the processor has no state to rebuild".to_owned(),
-        help: "`topology replay --from` lets it process records again".to_owned(),
+        help: "use `topology replay --from` to reprocess records".to_owned(),
     }
 }
 
 fn without_room(error: &io::Error) -> ServiceError {
     ServiceError::Record {
-        record: format!("the rows have no room on disk: {error}"),
-        help: "make some in the folder TOPOLOGY_STATE_FOLDER, and run the command again; nothing was changed"
-            .to_owned(),
+        record: format!("cannot spill the rebuilt state to disk: {error}"),
+        help: "free up space in TOPOLOGY_STATE_DIR, and run the command again; nothing was changed".to_owned(),
     }
 }
 
 fn missing(topic: &str) -> ServiceError {
     ServiceError::Record {
         record: format!("the cluster has no topic `{topic}`"),
-        help: "`topology apply` makes the topics of a project".to_owned(),
+        help: "run `topology apply` to create the project's topics".to_owned(),
     }
 }
 
 fn unread(error: &KafkaError) -> ServiceError {
     ServiceError::Record {
-        record: format!("the cluster cannot be read: {error}"),
-        help: "check it, and run the command again; nothing was changed".to_owned(),
+        record: format!("cannot read from the cluster: {error}"),
+        help: "check the cluster, and run the command again; nothing was changed".to_owned(),
     }
 }
 
 fn impossible(ReplayFailure { topic, partition, offset, failure }: &ReplayFailure) -> ServiceError {
     ServiceError::Record {
-        record: format!("the record at offset {offset} of partition {partition} of `{topic}` fails: {failure}"),
-        help: "the flow has to take every record that is still there, or give it up (`on_error`); nothing was changed"
+        record: format!(
+            "cannot process the record at offset {offset} of partition {partition} of `{topic}`: {failure}"
+        ),
+        help: "the flow must process, skip or dead-letter (`on_error`) every retained record; nothing was changed"
             .to_owned(),
     }
 }

@@ -1,4 +1,4 @@
-//! A record on its way into the table.
+//! The builder for an insert into the outbox.
 
 use std::fmt;
 use std::future::{Future, IntoFuture};
@@ -9,9 +9,9 @@ use super::row::{Headers, Row};
 use super::storage::Storage;
 use crate::record::error::SendError;
 
-/// A record that is inserted by `.await`. Headers and a time can be given before.
+/// A pending insert, executed by `.await`. Set headers and the timestamp before awaiting it.
 ///
-/// What no topic would take is refused: it fails with [`sqlx::Error::Encode`] around a [`SendError`].
+/// A record that its topic would reject fails with [`sqlx::Error::Encode`], which wraps a [`SendError`].
 #[must_use = "the record is inserted by `.await`"]
 pub struct Inserting<'a, D: Storage> {
     shared: &'a Shared,
@@ -31,13 +31,13 @@ impl<'a, D: Storage> Inserting<'a, D> {
         self
     }
 
-    /// Names the record's time, in milliseconds since 1970. Default: now.
+    /// Sets the record's timestamp, in milliseconds since the Unix epoch. The default is the current time.
     pub fn timestamp(mut self, milliseconds: i64) -> Self {
         self.row = self.row.map(|row| Row { time: milliseconds, ..row });
         self
     }
 
-    /// The row, if its topic takes it.
+    /// Finishes the row, and checks that its topic would accept it.
     fn row(&mut self) -> Result<Row, SendError> {
         let mut row = std::mem::replace(&mut self.row, Ok(Row::default()))?;
         self.shared.encoder.finish(&mut row, &self.headers)?;

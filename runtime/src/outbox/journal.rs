@@ -1,11 +1,10 @@
-//! The relay's transactions in Kafka: records, and the mark that says that they are written.
+//! The relay's Kafka transactions: the records, and a mark that proves they were produced.
 //!
-//! The mark stands where a consumer group has its position, in a group of the outbox's own that never has members. All
-//! relays of an outbox have one transactional id, so whoever begins ends what the one before has left open, and that one
-//! writes nothing more.
+//! The mark is stored as offset metadata of a dedicated consumer group that never has members. All relays of an outbox
+//! share one transactional id, so a new relay ends the open transaction of its predecessor and fences it.
 //!
-//! A committed offset belongs to a topic, so a mark names the topic that it is committed for: the next version of the service may
-//! list its topics in another order, or no longer have that one.
+//! A committed offset belongs to a topic, so a mark names the topic that it is committed for: the next version of the
+//! service may reorder its topics or drop that one.
 
 use std::time::Duration;
 
@@ -24,37 +23,37 @@ use crate::librdkafka::{GroupMetadata, Outgoing, TransactionError};
 use crate::record::error::SendError;
 use crate::service::{Service, ServiceError};
 
-/// How long one question to the cluster may take.
-const PATIENCE: Duration = Duration::from_secs(5);
+/// The timeout of one request to the cluster.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Separates a mark from the name of its topic.
-const AT: char = '@';
+const MARK_SEPARATOR: char = '@';
 
 /// Writes rows and marks.
 pub(super) struct Journal {
     atomic: TransactionWriter,
     group: &'static str,
-    /// The topic that the mark is kept for, at its first partition.
+    /// The mark is committed for partition 0 of this topic.
     topic: &'static str,
 }
 
-/// Which records of a transaction travel together.
+/// How the records of a transaction are batched.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Batches {
-    /// As many as the client puts together.
+    /// The producer's normal batching.
     Full,
-    /// Each alone: a broker refuses whole batches, and says nothing of single records.
+    /// One record per batch. Brokers reject whole batches without identifying the record.
     Single,
 }
 
 /// Why rows were not written.
 #[derive(Debug)]
 pub(super) enum Unwritten {
-    /// The row at this place cannot be.
+    /// The row at this index was rejected.
     Refused(usize, SendError),
-    /// Something is wrong with one of them: single batches tell with which.
+    /// An unknown row was rejected. Retry with single-record batches to find it.
     Some,
-    /// Another journal has to be opened.
+    /// The journal is unusable and must be reopened.
     Over(String),
 }
 
@@ -65,7 +64,7 @@ impl From<TransactionError> for Unwritten {
 }
 
 impl Journal {
-    /// Ends what another relay has left open, and keeps it from writing.
+    /// Ends the previous relay's open transaction, and fences that relay.
     pub(super) async fn open(service: &Service, encoder: &Encoder, name: &'static str) -> Result<Self, String> {
         let topics = encoder.topics();
         let mut config = config::transactional_config(service, topics, name);
@@ -78,16 +77,16 @@ impl Journal {
         Ok(Self { atomic, group: name, topic })
     }
 
-    /// A mark for the next transaction, from a name that nothing else has.
+    /// Builds the mark for the next transaction from a unique id.
     pub(super) fn mark(&self, unique: &str) -> String {
-        format!("{unique}{AT}{}", self.topic)
+        format!("{unique}{MARK_SEPARATOR}{}", self.topic)
     }
 
     /// Whether the transaction with this mark was committed.
     pub(super) fn has_committed(&self, mark: &str, service: &Service, encoder: &Encoder) -> Result<bool, String> {
-        let topics: Vec<&str> = match mark.split_once(AT) {
+        let topics: Vec<&str> = match mark.split_once(MARK_SEPARATOR) {
             Some((_, topic)) => vec![topic],
-            // A mark of format 1 is with whichever topic was the first then.
+            // A mark of format 1 was committed for whichever topic was first at the time.
             None => encoder.topics().iter().map(|schemas| schemas.topic).collect(),
         };
         let marks = block_in_place(|| {
@@ -95,16 +94,12 @@ impl Journal {
             last_marks(&consumer, &topics)
         });
         let marks = marks.map_err(|error| {
-            format!(
-                "the committed offset of group `{}` for `{}` cannot be read: {error}",
-                self.group,
-                topics.join("`, `")
-            )
+            format!("cannot read the committed offset of group `{}` for `{}`: {error}", self.group, topics.join("`, `"))
         })?;
         Ok(!mark.is_empty() && marks.iter().any(|committed| committed == mark))
     }
 
-    /// Writes rows together with their mark: all or nothing. Blocks.
+    /// Writes rows and their mark atomically. Blocks.
     pub(super) fn write(&self, rows: &[Row], encoder: &Encoder, mark: &str, batches: Batches) -> Result<(), Unwritten> {
         self.atomic.open()?;
         if let Err((place, error)) = self.write_all(rows, encoder, batches) {
@@ -120,7 +115,8 @@ impl Journal {
         Ok(self.atomic.commit(&[(self.topic, 0, 0)], mark, &group)?)
     }
 
-    /// Waits until every row has its fate. Tells the first error, and at which row it was seen.
+    /// Waits until every row is acknowledged or has failed. Returns the first error, with the index at which it was
+    /// seen.
     fn write_all(&self, rows: &[Row], encoder: &Encoder, batches: Batches) -> Result<(), (usize, SendError)> {
         for (place, row) in rows.iter().enumerate() {
             let written = encoder.number(&row.topic).and_then(|topic| self.write_one(row, topic));
@@ -151,13 +147,13 @@ fn last_marks(consumer: &BaseConsumer<JournalContext>, topics: &[&str]) -> Resul
     for topic in topics {
         partitions.add_partition(topic, 0);
     }
-    let committed = consumer.committed_offsets(partitions, PATIENCE)?;
+    let committed = consumer.committed_offsets(partitions, REQUEST_TIMEOUT)?;
     let elements = committed.elements();
     elements.iter().try_for_each(TopicPartitionListElem::error)?;
     Ok(elements.iter().map(|element| element.metadata().to_owned()).collect())
 }
 
-/// Asks one question, whose answer says what went wrong.
+/// Logs client errors at debug level only, because the result of the single request reports them.
 struct JournalContext;
 
 impl ClientContext for JournalContext {

@@ -1,12 +1,11 @@
-//! Writes what waits in the table to Kafka: each row once, in order.
+//! Produces the rows of the outbox to Kafka, exactly once and in order.
 //!
-//! One step follows the other: the rows that are written are deleted and the next ones noted, in one transaction of the database;
-//! then these are written together with the mark of the note, in one of Kafka. Whatever breaks, the relay begins anew and
-//! asks both sides: if Kafka's last mark is the noted one, the noted rows are written.
+//! Two transactions alternate. A database transaction deletes the produced rows and records the next batch under a new
+//! mark. A Kafka transaction then produces that batch and commits the mark. After any failure the relay restarts and
+//! reads both marks: if they match, the recorded batch was produced.
 //!
-//! Of several instances one relays, and the others watch its signs of life. That two do for a moment harms nothing. Who takes
-//! the place does so in the database first, where the other changes nothing from then on, and then in Kafka, where the
-//! other writes nothing from then on. What it reads afterwards is final.
+//! One instance is the active relay, and the others watch its heartbeats. A brief overlap is harmless: a new relay
+//! fences its predecessor first in the database and then in Kafka, so what it reads afterwards is final.
 
 use std::hash::{BuildHasher as _, Hasher as _, RandomState};
 use std::sync::Arc;
@@ -19,7 +18,7 @@ use tokio::time::{sleep, timeout};
 use super::Shared;
 use super::journal::{Batches, Journal, Unwritten};
 use super::row::{Ids, Row, ids};
-use super::storage::{MOST_ROWS, NO_IDS, Next, Noted, Relayer, Storage};
+use super::storage::{MAX_ROWS, NO_IDS, Next, Noted, Relayer, Storage};
 use crate::client::config;
 use crate::record::error::Chain;
 use crate::service::Service;
@@ -27,23 +26,23 @@ use crate::service::backoff::Backoff;
 use crate::service::readiness::Need;
 use crate::service::signal::StopSignal;
 
-/// How long the database may take for a step.
-const ANSWER: Duration = Duration::from_secs(10);
-/// The pause before everything is begun anew.
-const ANEW: Duration = Duration::from_millis(500);
-/// How often the table is looked at while nothing comes: soon after an insert, seldom later.
-const LOOKS: [Duration; 2] = [Duration::from_millis(5), Duration::from_millis(100)];
-/// How often a relay gives a sign of life, and after what silence another one takes its place.
-const BEAT: Duration = Duration::from_secs(2);
-const SILENCE: Duration = Duration::from_secs(15);
-/// The pauses before a row is tried again that its topic does not take.
-const RETRIES: [Duration; 2] = [Duration::from_secs(1), Duration::from_secs(30)];
+/// The timeout of one database operation.
+const DATABASE_TIMEOUT: Duration = Duration::from_secs(10);
+/// The pause before the relay restarts, and between attempts to take over.
+const RESTART_DELAY: Duration = Duration::from_millis(500);
+/// The range of the poll interval for an empty outbox: short after an insert, longer later.
+const POLL_BACKOFF: [Duration; 2] = [Duration::from_millis(5), Duration::from_millis(100)];
+/// The heartbeat interval, and the silence after which another instance takes over.
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(2);
+const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(15);
+/// The range of the backoff before a rejected row is retried.
+const RETRY_BACKOFF: [Duration; 2] = [Duration::from_secs(1), Duration::from_secs(30)];
 
-/// How many rows are written one by one in a transaction, which must not take long.
-const FEW_ROWS: i64 = 100;
+/// The maximum number of rows in a transaction of single-record batches, which keeps the transaction short.
+const MAX_UNBATCHED_ROWS: i64 = 100;
 
-/// What a relay is told that has lost its place.
-const RELIEVED: &str = "another instance writes what is in the outbox";
+/// The reason reported by a relay that has been replaced.
+const TAKEN_OVER: &str = "another instance has taken over the outbox relay";
 
 type RelayOptions<D> = <<D as Database>::Connection as Connection>::Options;
 
@@ -52,13 +51,13 @@ pub(super) struct Relay<D: Storage> {
     service: Arc<Service>,
     shared: Arc<Shared>,
     options: RelayOptions<D>,
-    /// Set when nothing more is inserted here.
+    /// Set when this process will insert no more rows.
     finishing: StopSignal,
     ids: Ids,
     me: Relayer,
 }
 
-/// Why a relay has to begin anew.
+/// Why the relay must restart.
 type Reason = String;
 
 impl<D: Storage> Relay<D> {
@@ -79,21 +78,21 @@ impl<D: Storage> Relay<D> {
         }
     }
 
-    /// Relays until nothing is inserted any more and nothing waits.
+    /// Runs until inserts have finished and the outbox is empty.
     pub(super) async fn run(mut self) {
         if let Err(error) = self.service.look_up(self.shared.encoder.topics()).await {
             return self.service.ending().fail(error);
         }
         while let Err(reason) = self.relay().await {
             self.service.waits(Need::Outbox, &reason);
-            sleep(ANEW).await;
+            sleep(RESTART_DELAY).await;
         }
     }
 
     async fn relay(&mut self) -> Result<(), Reason> {
         let mut connection = answer(self.options.connect()).await?;
         let Some(noted) = self.take_place(&mut connection).await? else { return Ok(()) };
-        self.service.waits_quietly(Need::Outbox, "the outbox waits for the cluster");
+        self.service.waits_quietly(Need::Outbox, "the outbox relay is waiting for the cluster");
         let journal = Journal::open(&self.service, &self.shared.encoder, self.shared.name).await?;
         let is_written =
             noted.ids != NO_IDS && journal.has_committed(&noted.mark, &self.service, &self.shared.encoder)?;
@@ -103,7 +102,7 @@ impl<D: Storage> Relay<D> {
             let is_finishing = self.finishing.is_set();
             let mark = journal.mark(&unique());
             let next = D::next(&mut connection, self.shared.name, &self.me, &written, &mark, tries.most);
-            let Next { mut rows, are_all } = answer(next).await?.ok_or(RELIEVED)?;
+            let Next { mut rows, are_all } = answer(next).await?.ok_or(TAKEN_OVER)?;
             self.service.metrics().set_outbox(rows.first().map(|row| row.time));
             if rows.is_empty() {
                 NO_IDS.clone_into(&mut written);
@@ -123,7 +122,7 @@ impl<D: Storage> Relay<D> {
         }
     }
 
-    /// What follows from a try to write rows. Gives the ids of those that are written: all or none.
+    /// Handles the outcome of a write attempt. Returns the ids of the produced rows: all or none.
     async fn judge(
         &self,
         outcome: Result<(), Unwritten>,
@@ -137,26 +136,26 @@ impl<D: Storage> Relay<D> {
                 return Ok(ids(rows));
             }
             Err(Unwritten::Over(reason)) => return Err(reason),
-            Err(Unwritten::Some) => (tries.most, tries.batches) = (FEW_ROWS, Batches::Single),
+            Err(Unwritten::Some) => (tries.most, tries.batches) = (MAX_UNBATCHED_ROWS, Batches::Single),
             Err(Unwritten::Refused(0, error)) => {
                 let id = rows[0].id;
                 let reason = format!(
-                    "row {id} of `topology_outbox` cannot be written, and those behind it wait: {error}. Change what the topic \
-                     takes, or delete the row"
+                    "row {id} of `topology_outbox` cannot be produced and blocks later rows: {error}. Change the \
+                     topic's configuration, or delete the row"
                 );
                 self.service.waits(Need::Outbox, &reason);
                 tries.most = 1;
                 sleep(tries.pauses.pause()).await;
             }
-            // Those before it are written first.
+            // Produce the rows before the rejected one first.
             Err(Unwritten::Refused(place, _)) => {
-                *tries = Attempts { most: i64::try_from(place).unwrap_or(MOST_ROWS), ..Attempts::new() };
+                *tries = Attempts { most: i64::try_from(place).unwrap_or(MAX_ROWS), ..Attempts::new() };
             }
         }
         Ok(NO_IDS.to_owned())
     }
 
-    /// Waits until nobody else relays. Gives what was noted last; nothing if this instance is to end before.
+    /// Waits to become the active relay. Returns the last recorded batch, or `None` if this instance shuts down first.
     async fn take_place(&mut self, connection: &mut D::Connection) -> Result<Option<Noted>, Reason> {
         self.service.metrics().set_outbox(None);
         let (mut seen, mut since) = (Relayer::default(), Instant::now());
@@ -165,10 +164,11 @@ impl<D: Storage> Relay<D> {
             if last != seen {
                 (seen, since) = (last.clone(), Instant::now());
             }
-            // A process that takes the place of an earlier one need not wait. Later the place may be that of a namesake.
+            // A restarted instance need not wait for its earlier process. After the first takeover, compare the unique
+            // name, because another process may have the same instance name.
             let is_mine =
                 if self.me.name.is_empty() { last.instance == self.me.instance } else { last.name == self.me.name };
-            if is_mine || last.instance.is_empty() || since.elapsed() >= SILENCE {
+            if is_mine || last.instance.is_empty() || since.elapsed() >= HEARTBEAT_TIMEOUT {
                 self.me.name = unique();
                 let relieved = answer(D::relieve(connection, self.shared.name, &last, &self.me)).await?;
                 if relieved.is_some() {
@@ -179,25 +179,25 @@ impl<D: Storage> Relay<D> {
             if self.finishing.is_set() {
                 return Ok(None);
             }
-            timeout(ANEW, self.finishing.wait()).await.ok();
+            timeout(RESTART_DELAY, self.finishing.wait()).await.ok();
         }
     }
 
-    /// Deletes what is written, and lets another instance go on at once.
+    /// Deletes the produced rows and resigns, so that another instance can take over at once.
     async fn leave(&self, connection: &mut D::Connection, written: &str) -> Result<(), Reason> {
         answer(D::next(connection, self.shared.name, &self.me, written, "", 0)).await?;
         let nobody = Relayer { instance: String::new(), ..self.me.clone() };
         answer(D::relieve(connection, self.shared.name, &self.me, &nobody)).await.map(drop)
     }
 
-    /// Waits until there are rows, or until it is time for a sign of life.
+    /// Waits until there are rows or a heartbeat is due.
     async fn wait_for_rows(&self, connection: &mut D::Connection) -> Result<(), Reason> {
-        let end = Instant::now() + BEAT;
-        let mut looks = Backoff::new(LOOKS[0], LOOKS[1]);
+        let end = Instant::now() + HEARTBEAT_INTERVAL;
+        let mut looks = Backoff::new(POLL_BACKOFF[0], POLL_BACKOFF[1]);
         while Instant::now() < end && !self.finishing.is_set() {
             tokio::select! {
                 () = sleep(looks.pause()) => {}
-                () = self.shared.inserted.notified() => looks = Backoff::new(LOOKS[0], LOOKS[1]),
+                () = self.shared.inserted.notified() => looks = Backoff::new(POLL_BACKOFF[0], POLL_BACKOFF[1]),
                 () = self.finishing.wait() => {}
             }
             if answer(D::has_rows(connection, self.shared.name)).await? {
@@ -207,13 +207,13 @@ impl<D: Storage> Relay<D> {
         Ok(())
     }
 
-    /// Writes the ids of schemas into rows that were inserted without.
+    /// Fills in the schema ids of rows that were inserted before the ids were known.
     async fn complete(&mut self, rows: &mut [Row]) -> Result<(), Reason> {
         for row in rows {
             let (id, topic) = (row.id, row.topic.clone());
             self.ids.complete(row, &self.service).await.map_err(|error| {
                 format!(
-                    "row {id} of `topology_outbox` waits for the id of a schema of topic `{topic}`: {}",
+                    "row {id} of `topology_outbox` is waiting for a schema id of topic `{topic}`: {}",
                     Chain(&error)
                 )
             })?;
@@ -222,7 +222,7 @@ impl<D: Storage> Relay<D> {
     }
 }
 
-/// How the next rows are written, after some were refused.
+/// The batch size, batching and backoff of the next attempt, which change after a rejection.
 struct Attempts {
     most: i64,
     batches: Batches,
@@ -231,21 +231,21 @@ struct Attempts {
 
 impl Attempts {
     fn new() -> Self {
-        Self { most: MOST_ROWS, batches: Batches::Full, pauses: Backoff::new(RETRIES[0], RETRIES[1]) }
+        Self { most: MAX_ROWS, batches: Batches::Full, pauses: Backoff::new(RETRY_BACKOFF[0], RETRY_BACKOFF[1]) }
     }
 }
 
-/// What the database answers, or why it does not.
+/// Runs a database operation with a timeout.
 pub(super) async fn answer<T>(step: impl Future<Output = sqlx::Result<T>>) -> Result<T, Reason> {
-    match timeout(ANSWER, step).await {
+    match timeout(DATABASE_TIMEOUT, step).await {
         Ok(Ok(answer)) => Ok(answer),
-        // What caused it is in its text.
-        Ok(Err(error)) => Err(format!("the outbox cannot be read: {error}")),
-        Err(_) => Err(format!("the database of the outbox has not answered for {ANSWER:?}")),
+        // The error's message already includes its cause.
+        Ok(Err(error)) => Err(format!("cannot read the outbox: {error}")),
+        Err(_) => Err(format!("the outbox database did not respond within {DATABASE_TIMEOUT:?}")),
     }
 }
 
-/// A name that nothing else has.
+/// A random unique id.
 fn unique() -> String {
     let part = || RandomState::new().build_hasher().finish();
     format!("{:016x}{:016x}", part(), part())

@@ -1,8 +1,8 @@
-//! A record as it waits in the table, and how it becomes bytes without the ids of its schemas.
+//! The stored form of a record, and its encoding before schema ids are known.
 //!
-//! An insert asks nobody. Until the registry has told the ids, a frame holds the number of the schema among those of its topic
-//! instead, and the row has that schema's text beside it: whoever relays it, also a later version of the service, then
-//! asks the registry for the id. Once the ids are known, rows are the very bytes that are written.
+//! An insert never contacts the schema registry. Until the ids are known, the wire-format header holds the schema's
+//! index within its topic, and the row stores the schema text. The relay, possibly of a later version of the service,
+//! then looks up the id. Once the ids are known, rows hold exactly the bytes that are produced.
 
 use std::collections::HashMap;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -22,12 +22,12 @@ use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::{Registered, SideSchemas, TopicSchemas};
 use crate::service::Service;
 
-/// Where in a frame the id is.
+/// The position of the schema id in the wire format.
 const ID: std::ops::Range<usize> = 1..5;
-/// More than what a batch of one record has besides key, value and headers, and what a header has besides its bytes.
-const BATCH_BYTES: usize = 100;
+/// An upper bound on the overhead of a single-record batch, beyond its key, value and headers.
+const BATCH_OVERHEAD: usize = 100;
 
-/// A record as it waits in the table.
+/// A record in the outbox table.
 #[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Row {
@@ -35,26 +35,26 @@ pub struct Row {
     pub(super) topic: String,
     pub(super) key: Option<Vec<u8>>,
     pub(super) value: Option<Vec<u8>>,
-    /// Pairs of names and values in base 64, as JSON.
+    /// A JSON array of header names and base64 values.
     pub(super) headers: String,
     /// The schemas of key and value whose ids were not known, as JSON.
     pub(super) schemas: Option<String>,
-    /// In milliseconds since 1970.
+    /// In milliseconds since the Unix epoch.
     pub(super) time: i64,
 }
 
-/// What a record is inserted with.
+/// The headers of an inserted record.
 pub(super) type Headers = Vec<(String, Vec<u8>)>;
 
-/// Turns records into rows, and rows into what is written.
+/// Encodes records as rows.
 pub(super) struct Encoder {
     topics: Vec<TopicSchemas>,
-    /// The same, with the numbers of the schemas for their ids.
+    /// The same topics, with schema indexes in place of schema ids.
     numbered: Vec<TopicSchemas>,
 }
 
 impl Encoder {
-    /// `numbered` are the same topics with schemas of their own.
+    /// `numbered` must be independent copies of `topics`.
     pub(super) fn new(topics: Vec<TopicSchemas>, numbered: Vec<TopicSchemas>) -> Self {
         for side in numbered.iter().flat_map(TopicSchemas::sides) {
             (0..).zip(side.registered()).for_each(|(number, _)| side.set_id(number as usize, number));
@@ -66,7 +66,7 @@ impl Encoder {
         &self.topics
     }
 
-    /// The number of a topic among those of the service.
+    /// The index of a topic among the service's topics.
     pub(super) fn number(&self, topic: &str) -> Result<usize, SendError> {
         let number = self.topics.iter().position(|schemas| schemas.topic == topic);
         number.ok_or_else(|| SendError::UndeclaredTopic { topic: topic.to_owned() })
@@ -99,14 +99,14 @@ impl Encoder {
         })
     }
 
-    /// Adds the headers of a record, which is whole with them: whether its topic takes it is known now, unless the topic
-    /// allows less than its manifest says.
+    /// Adds the headers, and checks the complete record against the topic's declared size limit. The limit on the
+    /// cluster may be lower.
     pub(super) fn finish(&self, row: &mut Row, headers: &Headers) -> Result<(), SendError> {
         let texts: Vec<_> = headers.iter().map(|(name, value)| (name, BASE64_STANDARD.encode(value))).collect();
         row.headers = json!(texts).to_string();
         let payloads = [&row.key, &row.value].into_iter().flatten().map(Vec::len);
         let headers = headers.iter().map(|(name, value)| name.len() + value.len() + 10);
-        let bytes = payloads.chain(headers).sum::<usize>() + BATCH_BYTES;
+        let bytes = payloads.chain(headers).sum::<usize>() + BATCH_OVERHEAD;
         let limit = self.topics[self.number(&row.topic)?].max_message_bytes.unwrap_or(config::MAX_MESSAGE_BYTES);
         if bytes > limit as usize {
             let reason = format!("it has about {bytes} bytes, and `max.message.bytes` is {limit}");
@@ -124,7 +124,7 @@ impl Row {
         texts.into_iter().map(decode).collect::<Result<_, base64::DecodeError>>().map_err(|error| error.to_string())
     }
 
-    /// The record as a test sees it.
+    /// Converts the row to a record, for the test harness.
     pub(super) fn given(self) -> Result<OwnedRecord, String> {
         let headers = self.headers()?.into_iter().map(|(name, value)| (name.into_bytes(), Some(value)));
         let headers = headers.collect();
@@ -139,17 +139,17 @@ impl Row {
     }
 }
 
-/// The ids of rows, as the database takes them.
+/// The ids of `rows` as a JSON array, for use as a statement parameter.
 pub(super) fn ids(rows: &[Row]) -> String {
     json!(rows.iter().map(|row| row.id).collect::<Vec<_>>()).to_string()
 }
 
-/// Finds the ids of schemas that rows have as texts.
+/// A cache of the registry ids of schemas that rows store as text.
 #[derive(Default)]
 pub(super) struct Ids(HashMap<String, u32>);
 
 impl Ids {
-    /// Writes the ids into a row that does without.
+    /// Fills in the schema ids of a row that lacks them.
     pub(super) async fn complete(&mut self, row: &mut Row, service: &Service) -> Result<(), RegistryError> {
         let Some(schemas) = row.schemas.take() else { return Ok(()) };
         let schemas: Vec<Value> = serde_json::from_str(&schemas).unwrap_or_default();
@@ -172,7 +172,7 @@ impl Ids {
     }
 }
 
-/// What the registry has to be asked about a payload that holds the number of its schema.
+/// Describes the schema whose index is in `payload`, for a later registry lookup.
 fn described(side: &SideSchemas, payload: Option<&[u8]>) -> Option<Value> {
     let number = u32::from_be_bytes(payload?.get(ID)?.try_into().ok()?);
     let Registered { subject, contract, .. } = side.registered().get(number as usize)?;
@@ -187,8 +187,7 @@ fn described(side: &SideSchemas, payload: Option<&[u8]>) -> Option<Value> {
     }))
 }
 
-/// The schema that was described. It stays for as long as the process, as those of the service do: there is one for each
-/// version that rows have waited with.
+/// Parses a schema description. The result is leaked, which is bounded: there is one per schema version in the outbox.
 fn contract(schema: &Value) -> &'static Contract {
     let text = |value: &Value| -> &'static str { value.as_str().unwrap_or_default().to_owned().leak() };
     let list = |value: &Value| -> &'static [&'static str] {

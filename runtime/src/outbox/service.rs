@@ -1,4 +1,4 @@
-//! A service with an outbox: a person's function, the relay beside it, and the process around both.
+//! Runs a service with an outbox: the user's function and the relay, in one process.
 
 use std::future::Future;
 use std::marker::PhantomData;
@@ -13,7 +13,7 @@ use tokio::time::timeout;
 
 use super::relay::{Relay, answer};
 use super::row::{self, Encoder};
-use super::storage::{MOST_ROWS, NO_IDS, Relayer, Storage};
+use super::storage::{MAX_ROWS, NO_IDS, Relayer, Storage};
 use super::{Outbox, Shared};
 use crate::producer_service::drive;
 use crate::record::error::HandlerError;
@@ -27,10 +27,10 @@ use crate::service::readiness::Need;
 use crate::service::signal::StopSignal;
 use crate::service::{self, Service, ServiceError, ShutdownDeadline};
 
-/// A service whose records are inserted into a database, in transactions of its own.
+/// A service that inserts its records into a database, in its own transactions.
 ///
-/// Its function is called once the database answers; it needs neither Kafka nor the registry. What waits when the service ends
-/// stays in the database, and is written when it runs again.
+/// Its function is called once the database is reachable, even if Kafka and the schema registry are not. Records that
+/// are pending at shutdown stay in the database, and are produced when the service runs again.
 #[derive(Debug)]
 pub struct OutboxService<D> {
     info: ServiceInfo,
@@ -41,12 +41,12 @@ pub struct OutboxService<D> {
 }
 
 impl<D: Storage> OutboxService<D> {
-    /// Begins a service. `name` is that of its outbox: in the tables, and as a group and a transactional id in Kafka.
+    /// Creates a service. `name` identifies its outbox in the tables, and is its consumer group and transactional id.
     pub fn new(info: ServiceInfo, name: &'static str) -> Self {
         Self { info, name, topics: Vec::new(), numbered: Vec::new(), database: PhantomData }
     }
 
-    /// Names a topic that the service writes to.
+    /// Declares a topic that the service produces to.
     #[must_use]
     pub fn topic<K: Format, V: Format>(mut self, topic: Topic<K, V>) -> Self {
         self.topics.push(TopicSchemas::of(topic));
@@ -58,10 +58,10 @@ impl<D: Storage> OutboxService<D> {
         Arc::new(Shared::new(self.name, Encoder::new(self.topics, self.numbered)))
     }
 
-    /// Runs the service until its function returns or the process is asked to end.
+    /// Runs the service until its function returns or shutdown is requested.
     ///
-    /// `url` is that of the database. Exit code 0 when the function returned `Ok` or the process was asked to end; 1 with
-    /// a message on stderr otherwise.
+    /// `url` is the database URL. The exit code is 0 if the function returned `Ok` or shutdown was requested. Otherwise
+    /// it is 1, with a message on stderr.
     pub fn run<F, Fut>(self, url: &str, produce: F) -> ExitCode
     where
         F: FnOnce(Outbox<D>, Context) -> Fut,
@@ -82,7 +82,7 @@ impl<D: Storage> OutboxService<D> {
             let outcome = drive(&service, produce(Outbox { shared, database }, service.context())).await;
             finishing.set();
             if timeout(ShutdownDeadline::FLUSH, relay).await.is_err() {
-                tracing::warn!("records wait in the outbox; they are written when the service runs again");
+                tracing::warn!("records remain in the outbox; they will be produced when the service runs again");
             }
             outcome
         })
@@ -122,7 +122,7 @@ impl<D: Storage> OutboxService<D> {
     }
 }
 
-/// Waits until the database answers, or the service ends. The reason is visible in `/ready` meanwhile.
+/// Waits until the database is reachable or the service shuts down. Meanwhile `/ready` shows the reason.
 async fn await_database<D: Storage>(service: &Service, options: &<D::Connection as sqlx::Connection>::Options) {
     let mut backoff = Backoff::startup();
     while !service.ending().is_set() {
@@ -140,7 +140,7 @@ async fn await_database<D: Storage>(service: &Service, options: &<D::Connection 
     service.readiness().met(Need::Outbox);
 }
 
-/// Takes every row, as a relay does that is never in anybody's way.
+/// Removes and returns all rows, acting as the only relay.
 async fn take_all<D: Storage>(
     connection: &mut D::Connection,
     shared: &Shared,
@@ -149,7 +149,7 @@ async fn take_all<D: Storage>(
     let last = D::relayer(connection, shared.name).await?;
     D::relieve(connection, shared.name, &last, &me).await?;
     let (mut written, mut ids) = (Vec::new(), NO_IDS.to_owned());
-    while let Some(next) = D::next(connection, shared.name, &me, &ids, "", MOST_ROWS).await?
+    while let Some(next) = D::next(connection, shared.name, &me, &ids, "", MAX_ROWS).await?
         && !next.rows.is_empty()
     {
         ids = row::ids(&next.rows);

@@ -1,10 +1,10 @@
-//! The tables of an outbox, and every statement on them.
+//! The outbox tables and all SQL statements on them.
 //!
-//! Two tables: the rows that wait, and for each service who relays them and what is written next. A relay that has lost its
-//! place changes nothing any more, since its name is a condition of every change.
+//! One table holds the pending rows. The other holds each service's active relay and current batch. Every change is
+//! conditional on the relay's name, which fences a relay that has been replaced.
 //!
-//! The order of the rows is that of their ids. Ids of PostgreSQL become visible late, when their transactions are committed,
-//! so no position is kept: rows are deleted one by one, and whatever is there is still to be written.
+//! Rows are ordered by id. In PostgreSQL, ids become visible out of order as transactions commit, so the relay stores
+//! no position: it deletes rows by id, and every remaining row is pending.
 
 use std::future::Future;
 use std::str::FromStr as _;
@@ -13,50 +13,50 @@ use sqlx::{Connection, Database, Row as _};
 
 use super::row::{Row, ids};
 
-/// How many rows are written together at most, and about how many bytes.
-pub(super) const MOST_ROWS: i64 = 1000;
-const MOST_BYTES: i64 = 8 << 20;
+/// The maximum number of rows in a batch, and its approximate maximum size.
+pub(super) const MAX_ROWS: i64 = 1000;
+const MAX_BYTES: i64 = 8 << 20;
 
-/// The ids of no rows.
+/// An empty list of row ids.
 pub(super) const NO_IDS: &str = "[]";
 
-/// How a database's connections are made.
+/// The connection options of a database.
 type Options<D> = <<D as Database>::Connection as Connection>::Options;
 
-/// Who relays the rows of a service.
+/// The active relay of a service.
 #[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Relayer {
-    /// The instance; empty when it has left.
+    /// The instance name; empty after the relay has resigned.
     pub(super) instance: String,
-    /// What it has called itself when it began.
+    /// The unique name that the relay chose when it took over.
     pub(super) name: String,
-    /// Counts its signs of life.
+    /// The heartbeat counter.
     pub(super) beats: i64,
 }
 
-/// What a relay was about to write, or has written.
+/// The last recorded batch, which may or may not have been produced.
 #[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Noted {
-    /// What Kafka has as the last mark if the rows are written.
+    /// The mark that is committed in Kafka if the batch was produced.
     pub(super) mark: String,
     /// The ids of the rows, as JSON.
     pub(super) ids: String,
 }
 
-/// The first rows that wait.
+/// The next batch of pending rows.
 #[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Next {
     pub(super) rows: Vec<Row>,
-    /// Whether no others waited.
+    /// Whether the batch contains all pending rows.
     pub(super) are_all: bool,
 }
 
-/// A database that an outbox can be in: `sqlx`'s `Postgres` or `Sqlite`, each behind a feature.
+/// A database that can hold an outbox: `sqlx`'s `Postgres` or `Sqlite`, each behind a Cargo feature.
 pub trait Storage: Database + private::Sealed {
-    /// The tables of outboxes, as SQL for migrations. They are left alone where they exist.
+    /// The SQL that creates the outbox tables, for use in migrations. It does not change existing tables.
     const TABLES: &'static str;
 
     #[doc(hidden)]
@@ -72,14 +72,15 @@ pub trait Storage: Database + private::Sealed {
         row: Row,
     ) -> impl Future<Output = sqlx::Result<()>> + Send;
 
-    /// Whether a row waits.
+    /// Whether any row is pending.
     #[doc(hidden)]
     fn has_rows(connection: &mut Self::Connection, service: &str) -> impl Future<Output = sqlx::Result<bool>> + Send;
 
     #[doc(hidden)]
     fn relayer(connection: &mut Self::Connection, service: &str) -> impl Future<Output = sqlx::Result<Relayer>> + Send;
 
-    /// Puts `next` in the place of `last`, and gives what was noted; nothing if somebody else has the place by now.
+    /// Replaces the relay `last` with `next`, and returns the last recorded batch. Returns `None` if another relay took
+    /// over first.
     #[doc(hidden)]
     fn relieve(
         connection: &mut Self::Connection,
@@ -88,8 +89,8 @@ pub trait Storage: Database + private::Sealed {
         next: &Relayer,
     ) -> impl Future<Output = sqlx::Result<Option<Noted>>> + Send;
 
-    /// Deletes the rows with the ids of `written`, and gives the first `most` that wait after noting them under `mark`.
-    /// Nothing if somebody else relays by now.
+    /// Deletes the rows listed in `written`, records up to `most` pending rows under `mark`, and returns them. Returns
+    /// `None` if another relay has taken over.
     #[doc(hidden)]
     fn next(
         connection: &mut Self::Connection,
@@ -102,7 +103,7 @@ pub trait Storage: Database + private::Sealed {
 }
 
 mod private {
-    /// Keeps the set of databases closed.
+    /// Prevents implementations outside this crate.
     pub trait Sealed {}
 }
 
@@ -120,18 +121,18 @@ const ROWS: &str = "SELECT id, topic, key, value, headers, schemas, time FROM to
 const NOTE: &str = "UPDATE topology_outbox_relay SET mark = $3, ids = $4, instance = $5, beats = beats + 1 \
                     WHERE service = $1 AND name = $2";
 
-/// The last of the first rows that are not too much together; there is one if any waits.
+/// The id of the last row that fits in a batch. The first row always fits.
 fn last_of(sizes: &[(i64, i64)]) -> Option<i64> {
     let mut bytes = 0;
     let fits = sizes.iter().take_while(|(_, size)| {
-        let is_first_or_fits = bytes == 0 || bytes + size <= MOST_BYTES;
+        let is_first_or_fits = bytes == 0 || bytes + size <= MAX_BYTES;
         bytes += size.max(&1);
         is_first_or_fits
     });
     fits.last().map(|(id, _)| *id)
 }
 
-/// The databases take the same statements but for a few; only the types of `sqlx` differ.
+/// Implements [`Storage`]. The databases share all but a few statements, but have different `sqlx` types.
 macro_rules! storage {
     ($database:ty {
         tables: $tables:expr,
@@ -207,7 +208,7 @@ macro_rules! storage {
                 let rows: Vec<Row> = rows.iter().map(read).collect::<sqlx::Result<_>>()?;
                 let note = sqlx::query(NOTE).bind(service).bind(&relayer.name).bind(mark).bind(ids(&rows));
                 let noted = note.bind(&relayer.instance).execute(&mut *transaction).await?;
-                // Dropped, it is rolled back.
+                // Dropping the transaction rolls it back.
                 if noted.rows_affected() == 0 {
                     return Ok(None);
                 }
@@ -233,16 +234,16 @@ macro_rules! storage {
 #[cfg(feature = "outbox-postgres")]
 storage!(sqlx::Postgres {
     tables: include_str!("postgres.sql"),
-    // One after the other: two that make the same table at the same time fail, `IF NOT EXISTS` or not. That a table is there
-    // is no news.
+    // Take a lock, because concurrent creation of a table fails even with `IF NOT EXISTS`. Suppress the notice that a
+    // table already exists.
     create: concat!(
         "SELECT pg_advisory_xact_lock(hashtext('topology_outbox')), set_config('client_min_messages', 'warning', true);\n",
         include_str!("postgres.sql")
     ),
     // PgBouncer refuses this startup parameter by default, and PostgreSQL needs it only before version 12.
     options: |options| options.extra_float_digits(None),
-    // A relay that vanishes in this transaction keeps its locks until the server notices, which can take hours, and the next
-    // relay would wait for them. One that is still there has given up after this time.
+    // If a relay dies in this transaction, its locks block the next relay until the server notices, which can take
+    // hours. A live relay has timed out by this time anyway.
     begin: "BEGIN; SET LOCAL idle_in_transaction_session_timeout = '10s'",
     delete: "DELETE FROM topology_outbox WHERE service = $1 \
              AND id = ANY (ARRAY(SELECT json_array_elements_text($2::json)::bigint))"
@@ -252,7 +253,7 @@ storage!(sqlx::Postgres {
 storage!(sqlx::Sqlite {
     tables: include_str!("sqlite.sql"),
     create: include_str!("sqlite.sql"),
-    // The relay reads while others write.
+    // WAL mode lets the relay read while others write.
     options: |options| options.create_if_missing(true).journal_mode(sqlx::sqlite::SqliteJournalMode::Wal),
     begin: "BEGIN IMMEDIATE",
     delete: "DELETE FROM topology_outbox WHERE service = $1 AND id IN (SELECT value FROM json_each($2))"
@@ -264,10 +265,10 @@ mod tests {
 
     #[test]
     fn takes_no_more_bytes_than_a_batch_has_but_one_row_at_least() {
-        let half = MOST_BYTES / 2;
+        let half = MAX_BYTES / 2;
         assert_eq!(last_of(&[]), None);
-        assert_eq!(last_of(&[(3, MOST_BYTES * 2), (4, 1)]), Some(3));
+        assert_eq!(last_of(&[(3, MAX_BYTES * 2), (4, 1)]), Some(3));
         assert_eq!(last_of(&[(3, half), (5, half), (6, 1)]), Some(5));
-        assert_eq!(last_of(&[(3, 0), (4, MOST_BYTES)]), Some(3));
+        assert_eq!(last_of(&[(3, 0), (4, MAX_BYTES)]), Some(3));
     }
 }

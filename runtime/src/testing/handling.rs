@@ -1,4 +1,4 @@
-//! The way of records through a service without a cluster: its tasks are run, and what they write is sorted.
+//! Runs the tasks of a service under test, and routes the records that they produce.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,13 +14,13 @@ use crate::service::Shutdown;
 use crate::service::metrics::Metrics;
 
 impl Harness {
-    /// Handles records, and what the service writes for itself.
+    /// Processes records, and then whatever the service produces to its own inputs.
     pub(super) fn handle(&mut self, topic: &'static str, records: Vec<OwnedRecord>) -> Outcome {
         let outcome = self.enqueue(topic, records);
         self.drain(outcome)
     }
 
-    /// Appends records to their partitions. Those of a global table and past events take effect at once.
+    /// Appends records to their partitions. Records of global tables and past events take effect at once.
     pub(super) fn enqueue(&mut self, topic: &'static str, records: Vec<OwnedRecord>) -> Outcome {
         if self.side_input(topic).is_some()
             && let Some(state) = &mut self.state
@@ -37,8 +37,8 @@ impl Harness {
         Outcome::Done
     }
 
-    /// Runs tasks until none has anything to process. Returns the first outcome that is not [`Outcome::Done`], beginning with this
-    /// one.
+    /// Runs tasks until none is runnable. Returns the first outcome other than [`Outcome::Done`], starting with
+    /// `outcome`.
     pub(super) fn drain(&mut self, mut outcome: Outcome) -> Outcome {
         while let Some((topic, partition)) = self.runnable.pop_front() {
             self.hear(topic, partition);
@@ -50,7 +50,7 @@ impl Harness {
         outcome
     }
 
-    /// Runs the task of a partition: for its uncommitted records, or after a while without any.
+    /// Runs the task of a partition, for its uncommitted records or after it has been idle for `quiet`.
     pub(super) fn run_task(&mut self, (topic, partition): (&'static str, i32), quiet: Option<Duration>) -> Outcome {
         let (ending, metrics) = (Shutdown::new(), Metrics::new().consumed(topic));
         let task_context = Arc::new(TaskContext {
@@ -81,14 +81,14 @@ impl Harness {
         let tasks: Vec<_> = self.route(topic).together().into_iter().map(spawn).collect();
         let mut partition_states = Vec::new();
         for (topic, task, partition_state) in tasks {
-            self.runtime.block_on(task).expect("what a handler does wrong is an outcome");
+            self.runtime.block_on(task).expect("handler panics are caught and reported as outcomes");
             partition_states.push((topic, partition_state));
         }
         let error = ending.error();
         for (topic, partition_state) in partition_states {
             partition_state.next().into_iter().for_each(|next| self.topics.commit(topic, partition, next));
             if error.is_some() {
-                // The test decides whether the record comes again.
+                // The test decides whether to send the record again.
                 self.topics.discard(topic, partition);
             }
         }
@@ -108,7 +108,7 @@ impl Harness {
         }
     }
 
-    /// Takes what the service has written: for others, for itself, or to remember.
+    /// Routes a produced record to a changelog, to an input of the service, or to the test's output.
     pub(super) fn take(&mut self, topic: &'static str, mut record: OwnedRecord) {
         if let Some(state) = self.state.as_ref().filter(|state| state.changelogs().contains(&topic)) {
             return state.store(topic, record);
@@ -126,7 +126,7 @@ impl Harness {
         self.written.records.push((topic, record));
     }
 
-    /// What follows for a record that was set aside.
+    /// Handles a record that was sent to a retry topic or the dead-letter queue.
     fn put_aside(&mut self, topic: &'static str, record: OwnedRecord) -> Outcome {
         let Some(delay) = self.failure_router.as_ref().and_then(|failure_router| failure_router.delay_of(topic)) else {
             let reason = record.headers.iter().find(|(name, _)| name == b"topology-error");

@@ -1,16 +1,16 @@
-//! Time that passes in a test without records.
+//! Simulates idle time in a test.
 
 use std::time::Duration;
 
 use super::{Harness, Outcome};
 
-/// A long while passes in so many steps at most, and a short one by seconds as on a cluster. What one part of a flow passes on has to come
-/// to the next before its time is over there.
-const MOST_STEPS: u32 = 200;
-const SHORTEST_STEP: Duration = Duration::from_secs(1);
+/// Time advances in steps of one second, as on a cluster, or in this many longer steps. Steps let the output of one
+/// sub-topology reach the next before the downstream windows close.
+const MAX_STEPS: u32 = 200;
+const MIN_STEP: Duration = Duration::from_secs(1);
 
 impl Harness {
-    /// A record comes to a partition.
+    /// Resets the idle time of a partition.
     pub(super) fn hear(&mut self, topic: &'static str, partition: i32) {
         let route = self.route(topic);
         if route.passes_time() {
@@ -19,9 +19,9 @@ impl Harness {
         }
     }
 
-    /// Lets flows do what is due meanwhile. Says what has gone wrong with that.
+    /// Advances time, closing windows and firing timers. Returns the failures.
     pub(super) fn pass(&mut self, time: Duration) -> Vec<Outcome> {
-        let (end, step) = (self.now + time, (time / MOST_STEPS).max(SHORTEST_STEP));
+        let (end, step) = (self.now + time, (time / MAX_STEPS).max(MIN_STEP));
         let mut outcomes = Vec::new();
         while self.now < end && !matches!(outcomes.last(), Some(Outcome::Stopped(_))) {
             self.now = end.min(self.now + step);
@@ -31,7 +31,7 @@ impl Harness {
         outcomes
     }
 
-    /// Gives the first outcome that is not [`Outcome::Done`].
+    /// Runs every idle task once. Returns the first outcome other than [`Outcome::Done`].
     fn tick(&mut self) -> Option<Outcome> {
         let places: Vec<(&'static str, i32)> = self.heard.keys().copied().collect();
         places.into_iter().find_map(|place| {

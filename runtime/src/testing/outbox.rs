@@ -9,13 +9,14 @@ use crate::record::error::HandlerError;
 use crate::service::context::Context;
 
 impl<D: Storage> OutboxService<D> {
-    /// Runs the service's function in a test, without Kafka, and gives what it has inserted and committed.
+    /// Runs the service's function in a test, without Kafka, and returns the records that it inserted and committed.
     ///
-    /// It is asked to end after `limit`, and has 10 seconds for that. The tables are made if they are missing.
+    /// Shutdown is requested after `limit`, and the function then has 10 seconds to return. Missing outbox tables are
+    /// created.
     ///
     /// # Errors
     ///
-    /// That of the function, or of the database.
+    /// If the function or a database operation fails.
     pub fn run_in_memory<F, Fut>(self, url: &str, limit: Duration, produce: F) -> Result<Written, HandlerError>
     where
         F: FnOnce(Outbox<D>, Context) -> Fut,

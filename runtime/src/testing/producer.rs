@@ -15,13 +15,13 @@ use crate::service::context::Context;
 use crate::service::signal::StopSignal;
 
 impl ProducerService {
-    /// Runs the service's function in a test, without a cluster, and gives what it has written.
+    /// Runs the service's function in a test, without a cluster, and returns the records that it produced.
     ///
-    /// It is asked to end after `limit`, and has 10 seconds for that.
+    /// Shutdown is requested after `limit`, and the function then has 10 seconds to return.
     ///
     /// # Errors
     ///
-    /// That of the function.
+    /// If the function fails.
     pub fn run_in_memory<F, Fut>(self, limit: Duration, produce: F) -> Result<Written, HandlerError>
     where
         F: FnOnce(Producer, Context) -> Fut,

@@ -1,24 +1,24 @@
-//! Runs a processor for `topology test`: what happens comes in lines on stdin, and what follows goes to stdout.
+//! Runs a processor for `topology test`, with a line protocol on stdin and stdout.
 //!
-//! Each line is a JSON object, and each is answered before the next one is read. Whoever sends them knows the schemas: keys
-//! and values are the bytes that travel, in base64.
+//! Each line is a JSON object, and is answered before the next is read. The CLI knows the schemas, so keys and values
+//! are serialized bytes in base64.
 //!
-//! | comes | means |
+//! | input | meaning |
 //! |---|---|
-//! | `{"ids": {SUBJECT: ID}, "partitions": {TOPIC: COUNT}}` | the ids of schemas, and partition counts other than 1; always first |
-//! | `{"kept": KEPT}` | what the process before this one has left on the cluster |
-//! | a record: `topic`, `partition`, `timestamp`, `key`, `value`, `headers` | the processor reads it |
-//! | `{"backlog": true}` | the following records are only queued |
-//! | `{"backlog": false}` | they are processed, one whole partition after the other |
-//! | `{"wait": MILLISECONDS}` | time passes |
-//! | `{"crash": true}` | the process ends |
+//! | `{"ids": {SUBJECT: ID}, "partitions": {TOPIC: COUNT}}` | schema ids, and partition counts other than 1; always first |
+//! | `{"kept": KEPT}` | the durable state that the previous process left |
+//! | a record: `topic`, `partition`, `timestamp`, `key`, `value`, `headers` | the processor consumes the record |
+//! | `{"backlog": true}` | queue the following records without processing them |
+//! | `{"backlog": false}` | process the queued records, one whole partition after another |
+//! | `{"wait": MILLISECONDS}` | advance time |
+//! | `{"crash": true}` | exit |
 //!
-//! | goes | means |
+//! | output | meaning |
 //! |---|---|
-//! | a record | the processor has written it |
-//! | `{"rejected": RECORD, "reason": REASON}` | an aggregate has refused a command |
-//! | `{"outcomes": [{"outcome": .., "reason": ..}]}` | the line is done with, and what became of each record that was tried |
-//! | `{"kept": KEPT}` | what a cluster would have kept when the process ended |
+//! | a record | the processor produced the record |
+//! | `{"rejected": RECORD, "reason": REASON}` | an aggregate rejected a command |
+//! | `{"outcomes": [{"outcome": .., "reason": ..}]}` | the input line is complete; the outcome of each attempted record |
+//! | `{"kept": KEPT}` | the durable state at exit, which a cluster would have stored |
 
 use std::collections::BTreeMap;
 use std::io;
@@ -35,22 +35,22 @@ use crate::processor::Processor;
 use crate::record::owned::OwnedRecord;
 use crate::service::logging;
 
-/// The variable that makes a processor run this way, and its value for that.
-const ASKED: (&str, &str) = ("TOPOLOGY_TEST", "stdin");
+/// The environment variable and value that select this mode.
+const TEST_VARIABLE: (&str, &str) = ("TOPOLOGY_TEST", "stdin");
 
 /// Whether the process was started for a test.
 pub(crate) fn is_asked_for() -> bool {
-    std::env::var_os(ASKED.0).is_some_and(|value| value == ASKED.1)
+    std::env::var_os(TEST_VARIABLE.0).is_some_and(|value| value == TEST_VARIABLE.1)
 }
 
-/// Runs a processor until stdin ends, it crashes as it is told, or a record stops it.
+/// Runs a processor until stdin closes, a crash is requested, or a record stops the service.
 pub(crate) fn run(processor: Processor) -> ExitCode {
     logging::begin_test();
     // Stdout is not locked: expressions may print too.
     match play(processor, io::stdin().lock(), io::stdout()) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            writeln!(io::stderr(), "error: the test cannot go on: {error}").ok();
+            writeln!(io::stderr(), "error: the test cannot continue: {error}").ok();
             ExitCode::FAILURE
         }
     }
@@ -106,9 +106,9 @@ fn play(processor: Processor, input: impl BufRead, mut output: impl Write) -> io
     Ok(())
 }
 
-/// Only another version of the program that sends the lines can cause this.
+/// A protocol error. Only a different version of the CLI can cause one.
 fn strange(line: &Value) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, format!("this line is not understood: {line}"))
+    io::Error::new(io::ErrorKind::InvalidData, format!("invalid test protocol line: {line}"))
 }
 
 fn told(outcome: &Outcome) -> Value {
@@ -122,7 +122,7 @@ fn told(outcome: &Outcome) -> Value {
 }
 
 impl Harness {
-    /// What a cluster has of the service: positions, what state has come to, and what is tried again later.
+    /// Exports the durable state: offsets, changelogs and scheduled retries.
     fn kept(&self) -> Value {
         let later = self.later.iter().map(|(due, topic, record)| json!([millis(*due), document(topic, record)]));
         let documents = |records: Vec<(&str, OwnedRecord)>| -> Vec<Value> {
@@ -140,7 +140,7 @@ impl Harness {
         })
     }
 
-    /// Goes on from what another process has left.
+    /// Restores the durable state that another process exported.
     fn resume(&mut self, kept: &Value) -> Option<()> {
         self.now = Duration::from_millis(kept["now"].as_u64()?);
         for (topic, end) in kept["ends"].as_object()? {
@@ -169,7 +169,7 @@ impl Harness {
         Some(())
     }
 
-    /// A record that the service reads.
+    /// Parses a record for one of the service's input topics.
     fn record(&self, line: &Value) -> Option<(&'static str, OwnedRecord)> {
         Some((self.read_topic(line["topic"].as_str()?)?, given(line)?))
     }
@@ -197,7 +197,7 @@ fn document(topic: &str, record: &OwnedRecord) -> Value {
     })
 }
 
-/// The record of a document; none where it is not one.
+/// Parses a record. Returns `None` if `document` is malformed.
 fn given(document: &Value) -> Option<OwnedRecord> {
     let headers = document["headers"].as_array().map_or(&[][..], Vec::as_slice);
     let headers = headers.iter().map(|header| Some((bytes(&header[0])??, bytes(&header[1])?)));
@@ -211,7 +211,7 @@ fn given(document: &Value) -> Option<OwnedRecord> {
     })
 }
 
-/// Bytes or null; none where it is neither.
+/// Parses base64 or null. Returns `None` for anything else.
 #[expect(clippy::option_option, reason = "null is a value")]
 fn bytes(value: &Value) -> Option<Option<Vec<u8>>> {
     match value {

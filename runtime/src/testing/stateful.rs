@@ -17,7 +17,7 @@ use crate::streams::watermark::ends::Snapshot;
 
 struct StreamState {
     shared: OfflineState,
-    /// The records that the global tables are made of.
+    /// The source records of the global tables.
     global_rows: Vec<(&'static str, OwnedRecord)>,
 }
 
@@ -36,7 +36,7 @@ impl TestState for StreamState {
     fn feed(&mut self, topic: &'static str, records: Vec<OwnedRecord>) -> Outcome {
         let OfflineState { kept, globals, past, .. } = &self.shared;
         if let Some(table) = globals.get(topic) {
-            // A record that cannot be decoded leaves the table as it was.
+            // A record that cannot be decoded leaves the table unchanged.
             let put = |record: OwnedRecord| {
                 if table.put(&RawRecord::given(&record)).is_err() {
                     return Outcome::Skipped;

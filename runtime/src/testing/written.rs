@@ -1,4 +1,4 @@
-//! What a service has written in a test, and the records that it has given up.
+//! The records that a service under test has produced or dead-lettered.
 
 use std::collections::BTreeMap;
 
@@ -11,11 +11,11 @@ use crate::schema::format::Format;
 use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::TopicSchemas;
 
-/// What a service has written to its topics.
+/// The records that a service has produced.
 #[derive(Debug, Default)]
 pub struct Written {
     pub(super) records: Vec<(&'static str, OwnedRecord)>,
-    /// Those of schemas by their subjects; others have one of their own.
+    /// Schema ids by subject. Other schemas get an id derived from their text.
     pub(super) ids: BTreeMap<String, u32>,
 }
 
@@ -24,35 +24,35 @@ impl Written {
         Self { records, ids: BTreeMap::new() }
     }
 
-    /// Takes what was written to `topic` since this was last called, in order.
+    /// Takes the records produced to `topic` since the last call, in order.
     ///
     /// # Panics
     ///
-    /// If it cannot be read as what `topic` holds.
+    /// If a record cannot be decoded with the formats of `topic`.
     pub fn take<K: Format, V: Format>(&mut self, topic: &Topic<K, V>) -> Vec<Message<K::Value, V::Value>> {
         let schemas = TopicSchemas::of(*topic);
         register(std::slice::from_ref(&schemas), &self.ids);
         let decode = |record: &OwnedRecord| RawRecord::given(record).decode(topic, &schemas);
         let here = self.records.extract_if(.., |(name, _)| *name == topic.name());
-        here.map(|(_, record)| decode(&record).expect("a service writes what its topic holds")).collect()
+        here.map(|(_, record)| decode(&record).expect("the produced record matches the topic's formats")).collect()
     }
 }
 
-/// A record that a service has given up, as it is among the dead letters.
+/// A record in the dead-letter queue.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct DeadLetter {
-    /// The topic that it was read from.
+    /// The topic that the record was consumed from.
     pub topic: String,
-    /// The bytes of its key.
+    /// The serialized key.
     pub key: Option<Vec<u8>>,
-    /// The bytes of its value.
+    /// The serialized value.
     pub value: Option<Vec<u8>>,
-    /// Its own headers.
+    /// The record's original headers.
     pub headers: Headers,
-    /// How often it was tried.
+    /// The number of attempts.
     pub tries: u32,
-    /// Why the last try failed.
+    /// The error of the last attempt.
     pub error: String,
 }
 

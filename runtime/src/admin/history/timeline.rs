@@ -1,7 +1,7 @@
-//! What has happened to one aggregate, and what it was after each event.
+//! Lists the events of one aggregate, each with the state after it.
 //!
-//! An aggregate can have had millions of events, of which somebody wants to see the last ones. So the events are kept as they are with what
-//! they have led to, and only those that are left at the end become text.
+//! An aggregate can have millions of events, of which usually only the last few are requested. Events and states are
+//! therefore buffered as bytes, and only those that remain at the end are converted to JSON.
 
 use std::collections::VecDeque;
 
@@ -17,18 +17,18 @@ use crate::record::headers::{COMMAND, VERSION};
 use crate::service::{Service, ServiceError};
 use crate::streams::state::changelog::MemoryChangelogs;
 
-/// Which events somebody wants to see.
+/// Selects the events to list.
 pub(super) struct TimelineRequest {
     key: Vec<u8>,
-    /// Up to this version, and this time.
+    /// The last version and the latest timestamp to include.
     version: Option<u64>,
     time: Option<i64>,
-    /// How many at most.
+    /// The maximum number of events.
     limit: usize,
 }
 
 impl TimelineRequest {
-    /// The one of a question, if that is about one aggregate.
+    /// Parses a request. Returns `None` unless it is for a single aggregate.
     pub(super) fn of(question: &Value) -> Option<Self> {
         let limit = question["limit"].as_u64().and_then(|limit| usize::try_from(limit).ok());
         Some(Self {
@@ -46,7 +46,7 @@ impl TimelineRequest {
     }
 }
 
-/// An event, and what a changelog would have of its aggregate after it.
+/// An event, and the aggregate's changelog value after it.
 struct TimelineEntry {
     partition: i32,
     offset: i64,
@@ -58,8 +58,8 @@ struct TimelineEntry {
 }
 
 impl History {
-    /// A line for each event of an aggregate, with what it was after it, and one that says how many came before these. If an event cannot
-    /// happen again, those before it are told all the same.
+    /// Prints a line for each event with the state after it, then a line with the number of earlier events that were
+    /// omitted. If an event cannot be replayed, the events before it are still printed.
     pub(super) async fn tell(&self, wish: &TimelineRequest, service: &Service) -> Result<(), ServiceError> {
         let (mut replay, mut last, mut hidden) = (self.past.begin(), VecDeque::new(), 0_u64);
         let (own, mut key, mut is_over) = (wish.key.clone(), Vec::new(), false);
@@ -68,7 +68,8 @@ impl History {
             if raw.key != Some(&wish.key) {
                 return Ok(());
             }
-            // Events have the times of their commands, which need not be in order. What follows a later one is later too.
+            // Events carry the timestamps of their commands, which may be out of order. Stop at the first one past the
+            // limit.
             is_over |= !wish.has(raw);
             if is_over {
                 return Ok(());
@@ -103,7 +104,7 @@ impl History {
         Ok(format!("{},\"event\":{event},\"state\":{state}}}", rest.trim_end_matches('}')))
     }
 
-    /// What a changelog has of an aggregate, as people see it.
+    /// Renders an aggregate's changelog value as JSON.
     pub(super) fn shown(&self, key: &[u8], kept: Option<&[u8]>) -> String {
         let (memory, mut replay) = (MemoryChangelogs::default(), self.past.begin());
         if let Some(kept) = kept {

@@ -1,7 +1,7 @@
-//! What a flow comes to, beside what the cluster has of it: key by key, in its changelogs and in the tables that it writes.
+//! Compares rebuilt state with the state on the cluster, key by key, in changelogs and output tables.
 //!
-//! A running service goes on between the two looks. So there are rounds: what has changed in the last one on either side may
-//! differ only because of that, and is told apart from what really does.
+//! A running service keeps writing while the two sides are read, so the comparison runs in rounds. A row that changed
+//! on either side in the last round may differ only transiently, and is counted separately.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -17,20 +17,20 @@ use crate::record::owned::OwnedRecord;
 use crate::streams::checkpoint::is_reserved;
 use crate::streams::watermark::checkpoint::{self, Checkpoint};
 
-/// How many bytes of rows are in memory. The others are in files.
-const GATHERED: usize = 64 << 20;
+/// The number of bytes of rows held in memory before they spill to disk.
+const MAX_BUFFER_BYTES: usize = 64 << 20;
 
-/// The rows of some topics, and which round this is.
+/// The rebuilt and stored rows of some topics, and the current round.
 pub(super) struct StateDiff {
     topics: Vec<Topic>,
-    /// By the number of the topic, the partition and the key.
+    /// Keyed by topic index, partition and record key.
     rows: ExternalSorter<Row>,
-    /// By changelog and partition. They are no rows, and differ in any case.
+    /// Keyed by changelog and partition. Checkpoints always differ, so they are not compared as rows.
     checkpoints: BTreeMap<(&'static str, i32), Checkpoints>,
     round: i64,
-    /// What has gone wrong with the files.
+    /// The first I/O error of the spill files.
     fault: Option<io::Error>,
-    /// The key in work.
+    /// A reusable buffer for the sort key.
     key: Vec<u8>,
 }
 
@@ -45,43 +45,43 @@ struct Topic {
 struct Checkpoints {
     made: Option<Checkpoint>,
     kept: Option<Checkpoint>,
-    /// The latest timestamp in its changelog, which is the clock of a store without a checkpoint.
+    /// The latest timestamp in the changelog, which is the stream time of a store without a checkpoint.
     latest: Option<i64>,
 }
 
-/// What a key has: what is made, and what is kept. None where nothing was told of that.
+/// The rebuilt (`made`) and stored (`kept`) versions of a row. `None` if that side has no record for the key.
 #[derive(Debug, Default)]
 struct Row {
     made: Option<ReportedRow>,
     kept: Option<ReportedRow>,
 }
 
-/// What was told of a key last.
+/// The latest record for a key on one side.
 #[derive(Debug)]
 struct ReportedRow {
-    /// None where it has nothing.
+    /// `None` for a tombstone.
     value: Option<Vec<u8>>,
     time: Option<i64>,
-    /// In which round it became that.
+    /// The round in which the value last changed.
     round: i64,
 }
 
 /// How many rows of a topic differ, and how.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Difference {
-    /// How many there would be.
+    /// The number of rebuilt rows.
     pub(super) rows: u64,
     pub(super) changed: u64,
     pub(super) added: u64,
     pub(super) removed: u64,
-    /// Those that differ and have changed in this round.
+    /// Rows that differ and changed in this round.
     pub(super) moving: u64,
-    /// How many bytes say what the rows that differ should be.
+    /// The size of the records needed to replace the differing rows.
     pub(super) bytes: u64,
 }
 
 impl StateDiff {
-    /// Of these changelogs and tables. What has no room in memory is in files whose names begin with `path`.
+    /// Creates a diff of these changelogs and tables. The names of spill files start with `path`.
     pub(super) fn of(changelogs: &[&'static str], tables: &[&'static str], path: PathBuf) -> Self {
         let topic = |is_changelog| move |&name: &&'static str| Topic { name, is_changelog };
         let mut topics: Vec<Topic> =
@@ -89,7 +89,7 @@ impl StateDiff {
         topics.sort_unstable_by_key(|topic| topic.name);
         Self {
             topics,
-            rows: ExternalSorter::new(path, GATHERED),
+            rows: ExternalSorter::new(path, MAX_BUFFER_BYTES),
             checkpoints: BTreeMap::new(),
             round: 0,
             fault: None,
@@ -109,7 +109,7 @@ impl StateDiff {
         self.topics.iter().any(|other| other.is_changelog && other.name == topic)
     }
 
-    /// The flow has written a record. One of a topic without rows was said when it happened, and stays said.
+    /// Adds a record that the flow produced. Records of streams are ignored: the service has already emitted them.
     pub(super) fn make(&mut self, topic: &'static str, record: OwnedRecord) {
         if self.is_changelog(topic) && record.key.as_deref() == Some(checkpoint::KEY) {
             let made = record.value.and_then(|value| Checkpoint::read(&value).ok());
@@ -121,7 +121,7 @@ impl StateDiff {
         self.add(topic, record.partition, key, Row { made: Some(made), kept: None });
     }
 
-    /// The cluster has a record.
+    /// Adds a record that is stored on the cluster.
     pub(super) fn keep(&mut self, topic: &'static str, raw: &RawRecord<'_>) {
         if self.is_changelog(topic) {
             if raw.key.is_some_and(is_reserved) {
@@ -144,7 +144,7 @@ impl StateDiff {
         checkpoints.kept.as_ref().map_or(checkpoints.latest, |kept| kept.watermark)
     }
 
-    /// The changelog, the partition and the value of each checkpoint that has to be written with the rows.
+    /// The changelog, partition and value of each checkpoint that must be written with the rows.
     pub(super) fn checkpoints(&self) -> impl Iterator<Item = (&'static str, i32, Option<Vec<u8>>)> {
         let all = self.checkpoints.iter().filter(|(_, both)| both.made.is_some() || both.kept.is_some());
         all.map(|((topic, partition), both)| {
@@ -164,17 +164,18 @@ impl StateDiff {
         }
     }
 
-    /// What has gone wrong with the files since this was last called. Memory does not last for what comes after it.
+    /// Takes the first I/O error since the last call. After an error, rows accumulate in memory, so the caller must
+    /// stop.
     pub(super) fn take_fault(&mut self) -> Option<io::Error> {
         self.fault.take()
     }
 
-    /// What has changed until now has had its time.
+    /// Starts the next round: earlier changes no longer count as transient.
     pub(super) fn next_round(&mut self) {
         self.round += 1;
     }
 
-    /// How each topic differs.
+    /// The differences in each topic.
     pub(super) fn differences(&mut self) -> io::Result<Vec<(&'static str, Difference)>> {
         let mut differences: Vec<_> = self.topics().map(|topic| (topic, Difference::default())).collect();
         let round = self.round;
@@ -188,26 +189,26 @@ impl StateDiff {
     }
 }
 
-/// The number of the topic, the partition and the key.
+/// Splits a sort key into topic index, partition and record key.
 fn place(key: &[u8]) -> Option<(usize, i32, &[u8])> {
     let (topic, rest) = key.split_first_chunk()?;
     let (partition, key) = rest.split_first_chunk()?;
     Some((u16::from_be_bytes(*topic).into(), i32::from_be_bytes(*partition), key))
 }
 
-/// A row as it has to be written where it differs.
+/// The record that replaces a differing row.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Other<'r> {
     pub(super) topic: &'static str,
     pub(super) partition: i32,
     pub(super) key: &'r [u8],
-    /// None where the row has to go.
+    /// `None` if the row must be deleted.
     pub(super) value: Option<&'r [u8]>,
     pub(super) time: Option<i64>,
 }
 
 impl StateDiff {
-    /// Shows every row that differs, whenever it has changed.
+    /// Visits every differing row, including those that changed in this round.
     pub(super) fn others(&mut self, mut see: impl FnMut(Other<'_>) -> io::Result<()>) -> io::Result<()> {
         let topics = &self.topics;
         self.rows.each(|key, row| {
@@ -236,7 +237,7 @@ impl Difference {
         *count += 1;
     }
 
-    /// How many rows differ.
+    /// The number of differing rows.
     pub(super) fn others(self) -> u64 {
         self.changed + self.added + self.removed + self.moving
     }
@@ -283,7 +284,7 @@ impl Entry for Row {
     fn add(&mut self, later: Self) {
         for (told, later) in [(&mut self.made, later.made), (&mut self.kept, later.kept)] {
             let Some(mut later) = later else { continue };
-            // What is told again has not changed.
+            // A repeated value is not a change.
             if let Some(told) = told.as_ref().filter(|told| told.value == later.value) {
                 later.round = told.round;
             }

@@ -1,6 +1,6 @@
-//! A whole flow in one process: its internal topics are queues in memory, and nothing is committed.
+//! Runs a whole flow in one process: internal topics are in-memory queues, and nothing is committed.
 //!
-//! The tasks are those of the service, with the same merge by event time, so they come to the same state.
+//! It uses the service's tasks and the same merge by event time, so it reaches the same state.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
@@ -17,21 +17,21 @@ use crate::service::ServiceError;
 use crate::service::context::Context;
 use crate::streams::watermark::ends::{Ends, Offsets, Snapshot};
 
-/// How many records a task takes at once.
+/// The number of records that a task takes at once.
 const BATCH_SIZE: usize = 256;
 
-/// A task, by the first topic of its sub-topology and its partition.
+/// Identifies a task by the first topic of its sub-topology and its partition.
 type TaskKey = (&'static str, i32);
 
 /// The tasks of a flow.
 pub(super) struct Flow {
     inputs: HashMap<&'static str, Input>,
     tasks: BTreeMap<TaskKey, ReplayTask>,
-    /// Those that may have something to process.
+    /// The tasks that may have records to process.
     runnable: BTreeSet<TaskKey>,
-    /// Where their state is.
+    /// Where the tasks spill their state.
     room: SpillConfig,
-    /// How many partitions the topics have.
+    /// The partition count of each topic.
     partitions: HashMap<String, i32>,
     ends: Arc<Ends>,
     /// The offset of the next record of an internal topic.
@@ -40,14 +40,14 @@ pub(super) struct Flow {
     acks: AckTracker,
     context: Context,
     then: Then,
-    /// How many records have failed, where the service skips or dead-letters them.
+    /// The number of failed records that the service would skip or dead-letter.
     pub(super) given_up: u64,
 }
 
-/// Where the records of a topic go.
+/// The route of an input topic.
 struct Input {
     route: Arc<dyn Route>,
-    /// The topics that are read together, and which of them this one is.
+    /// The co-partitioned topics, and the index of this topic among them.
     together: Vec<&'static str>,
     number: usize,
     is_internal: bool,
@@ -57,12 +57,12 @@ struct ReplayTask {
     bench: Box<dyn OfflineTask>,
     logs: Vec<MemoryPartition>,
     record_queue: RecordQueue,
-    /// What it has taken, and how much of that is processed.
+    /// The current batch, and the index of its next record.
     batch: Records,
     next: usize,
 }
 
-/// A record that cannot be processed. After an unknown schema is learned, the flow can go on.
+/// A record that cannot be processed. If its schema was unknown, the flow can continue once the schema is fetched.
 #[derive(Debug)]
 pub(super) struct ReplayFailure {
     pub(super) topic: &'static str,
@@ -107,11 +107,12 @@ impl Flow {
         }
     }
 
-    /// Says where the source partitions end on the cluster. One that is processed up to there holds back no watermark.
+    /// Sets the end offsets of the source partitions. A partition processed to its end does not hold back the
+    /// watermark.
     pub(super) fn set_cluster_ends(&mut self, mut offsets: Offsets) {
         for (topic, _) in self.inputs.iter().filter(|(_, input)| input.is_internal) {
             let count = self.partitions.get(*topic).and_then(|count| usize::try_from(*count).ok()).unwrap_or(1);
-            // Nothing is on its way to a queue in memory.
+            // An in-memory queue has no records in flight.
             offsets.insert(topic, vec![Some(i64::MAX); count]);
         }
         self.ends.publish(Snapshot::fixed(offsets));
@@ -125,7 +126,7 @@ impl Flow {
         }
     }
 
-    /// Says that a source partition is queued up to `end`, or that more of it follows.
+    /// Declares that a source partition is queued up to `end`, or with `None` that more records follow.
     pub(super) fn set_end(&mut self, topic: &'static str, partition: i32, end: Option<i64>) {
         if let Some(log) = self.log(topic, partition) {
             log.set_end(end);
@@ -148,7 +149,7 @@ impl Flow {
         task.logs.get(input.number)
     }
 
-    /// Processes all queued records whose turn has come.
+    /// Processes all queued records that are ready.
     pub(super) async fn run(&mut self, rows: &mut StateDiff) -> Result<(), ReplayFailure> {
         while let Some(key) = self.runnable.first().copied() {
             if !self.step(key).await? {
@@ -188,8 +189,8 @@ impl Flow {
         Ok(task.next > 0 || matches!(&task.record_queue, RecordQueue::Sequenced(sequencer) if sequencer.has_more()))
     }
 
-    /// Puts all state changes into `rows`, and lets tasks report their progress downstream. Returns whether that gave any of them
-    /// something to process.
+    /// Flushes all state changes to `rows`, and lets tasks report their progress downstream. Returns whether any task
+    /// became runnable.
     pub(super) async fn flush(&mut self, rows: &mut StateDiff) -> Result<bool, ServiceError> {
         for key in self.tasks.keys().copied().collect::<Vec<_>>() {
             if let Some(task) = self.tasks.get_mut(&key) {
@@ -200,7 +201,7 @@ impl Flow {
         Ok(!self.runnable.is_empty())
     }
 
-    /// Stops waiting for inputs that are behind: the next [`run`](Self::run) leaves no record in a queue.
+    /// Stops waiting for lagging inputs: the next [`run`](Self::run) empties all queues.
     pub(super) fn force(&mut self) {
         for (key, task) in &mut self.tasks {
             if let RecordQueue::Sequenced(sequencer) = &mut task.record_queue {
@@ -210,11 +211,11 @@ impl Flow {
         }
     }
 
-    /// Closes the windows and fires the timers that the service has, which may have been by its idle timeout. Otherwise it would
-    /// emit their results again. Returns whether there were any.
+    /// Closes the windows and fires the timers that the service has already closed and fired, possibly through its idle
+    /// timeout. Otherwise the service would emit their results again. Returns whether anything was emitted.
     pub(super) async fn catch_up(&mut self, rows: &mut StateDiff) -> Result<bool, ReplayFailure> {
         let has_items = |task: &ReplayTask| matches!(&task.record_queue, RecordQueue::Sequenced(sequencer) if sequencer.has_items());
-        // They would be late.
+        // Advancing the watermark would make the queued records late.
         if self.tasks.values().any(has_items) {
             return Ok(false);
         }
@@ -229,7 +230,7 @@ impl Flow {
         Ok(has_emitted)
     }
 
-    /// Takes what was written: for the flow itself, as a row, or as output that the service has written already.
+    /// Routes produced records to an internal queue or to `rows`, which ignores stream output.
     fn distribute(&mut self, rows: &mut StateDiff) {
         for (topic, mut record) in self.producer.take_written() {
             // Changelog records and markers name their partition.

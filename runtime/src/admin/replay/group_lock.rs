@@ -1,4 +1,4 @@
-//! Has a group to itself for a while, so that nobody handles records for it.
+//! Locks a consumer group by becoming its only member, so that no instance processes records meanwhile.
 
 use std::time::{Duration, Instant};
 
@@ -10,20 +10,20 @@ use crate::librdkafka::GroupMetadata;
 use crate::service::{ServiceError, Shutdown};
 use crate::streams::state::restore::{QuietContext, StandaloneConsumer};
 
-/// How long it may take to get all partitions: members that were killed are in the group for so long.
-const PATIENCE: Duration = Duration::from_secs(60);
-/// How long the client is waited for at a time.
-const POLL: Duration = Duration::from_millis(100);
+/// How long to wait for all partitions. Killed members stay in the group until their session times out.
+const JOIN_TIMEOUT: Duration = Duration::from_secs(60);
+/// The timeout of one poll.
+const POLL_TIMEOUT: Duration = Duration::from_millis(100);
 
-/// The only member. Brokers refuse what is committed with its `place` once the group has given its partitions to others.
+/// The only member of a group. Brokers reject commits made with `place` once its partitions are reassigned.
 pub(super) struct GroupLock {
     pub(super) place: GroupMetadata,
-    /// Leaves the group when it goes.
+    /// Leaves the group when dropped.
     _client: StandaloneConsumer,
 }
 
 impl GroupLock {
-    /// Joins a group that reads these topics, which have so many partitions together. Blocks.
+    /// Joins the group, and blocks until all `partitions` of `topics` are assigned to this member.
     pub(super) fn join(
         config: &ClientConfig,
         topics: &[&str],
@@ -31,15 +31,15 @@ impl GroupLock {
         ending: &Shutdown,
     ) -> Result<Self, ServiceError> {
         let mut config = config.clone();
-        // It gets records, and looks at none. Nor does it poll while others work.
+        // This consumer ignores the records that it fetches, and does not poll during the swap.
         config.set("queued.min.messages", "1").set("queued.max.messages.kbytes", "1");
         config.set("max.poll.interval.ms", "3600000");
         let client =
             StandaloneConsumer::from_config_and_context(&config, QuietContext).map_err(ServiceError::client)?;
         client.subscribe(topics).map_err(ServiceError::client)?;
         let began = Instant::now();
-        while began.elapsed() < PATIENCE && !ending.is_set() {
-            client.poll(POLL);
+        while began.elapsed() < JOIN_TIMEOUT && !ending.is_set() {
+            client.poll(POLL_TIMEOUT);
             let has_all = client.assignment().is_ok_and(|owned| owned.count() == partitions);
             if let Some(place) = GroupMetadata::of(&client).filter(|_| has_all) {
                 return Ok(Self { place, _client: client });
@@ -49,7 +49,7 @@ impl GroupLock {
             return Err(ended());
         }
         Err(ServiceError::Record {
-            record: "somebody else is in the group".to_owned(),
+            record: "the consumer group still has other members".to_owned(),
             help: "stop all instances, and run the command again; nothing was changed".to_owned(),
         })
     }

@@ -1,6 +1,7 @@
-//! Partitions of a cluster, read side by side up to places that can be moved on, the one that is furthest behind first.
+//! Reads many partitions in step, up to end offsets that can be advanced. The partition furthest behind goes first.
 //!
-//! Tasks wait for their slowest input. Read one partition after the other, all but the last would pile up in memory.
+//! Tasks wait for their slowest input. If partitions were read one after another, all but the last would accumulate in
+//! memory.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,39 +18,40 @@ use crate::librdkafka::{Batch, PartitionQueue};
 use crate::service::Shutdown;
 use crate::streams::state::restore::{QuietContext, StandaloneConsumer};
 
-/// How many records of a partition are taken at once.
-const TAKEN: usize = 1000;
-/// How long one question to the cluster may take.
-const PATIENCE: Duration = Duration::from_secs(10);
-/// How long nobody looks after a partition where nothing comes.
-const IDLE: Duration = Duration::from_secs(1);
+/// The number of records taken from a partition at once.
+const BATCH_SIZE: usize = 1000;
+/// The timeout of one request to the cluster.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long to wait for records of a partition before polling again.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(super) struct MergingReader {
     client: Arc<StandaloneConsumer>,
-    /// Sees where partitions end, transactions that are still open included.
+    /// A `read_uncommitted` consumer, which sees end offsets that include open transactions.
     watcher: StandaloneConsumer,
     strips: Vec<PartitionCursor>,
 }
 
-/// One partition.
+/// The read position in one partition.
 struct PartitionCursor {
     topic: &'static str,
     partition: i32,
     queue: PartitionQueue,
     records: Batch,
-    /// Which of them is next, and its time if that was looked at.
+    /// The index of the next record, and its timestamp once it has been inspected.
     index: usize,
     time: Option<i64>,
     /// The timestamp of the last record that was read.
     reached: i64,
-    /// The first offset that there was, up to where it is read, and how far that goes for now.
+    /// The log start offset, the next offset to read, and the current end offset.
     first: i64,
     next: i64,
     end: i64,
 }
 
 impl MergingReader {
-    /// Begins with the first records of these partitions. Blocks, as all but `next` do that ask the cluster.
+    /// Starts at the log start offsets of these partitions. Blocks, like every method that contacts the cluster except
+    /// `next`.
     pub(super) fn open(config: &ClientConfig, partitions: &[(&'static str, i32)]) -> Result<Self, KafkaError> {
         let mut open = config.clone();
         open.set("isolation.level", "read_uncommitted");
@@ -57,7 +59,7 @@ impl MergingReader {
         let client = Arc::new(StandaloneConsumer::from_config_and_context(config, QuietContext)?);
         let (mut strips, mut all) = (Vec::new(), TopicPartitionList::new());
         for &(topic, partition) in partitions {
-            let (first, _) = watcher.fetch_watermarks(topic, partition, PATIENCE)?;
+            let (first, _) = watcher.fetch_watermarks(topic, partition, REQUEST_TIMEOUT)?;
             let Some(queue) = PartitionQueue::open(&client, topic, partition) else { continue };
             all.add_partition_offset(topic, partition, Offset::Offset(first))?;
             let records = queue.take(1);
@@ -78,20 +80,20 @@ impl MergingReader {
         Ok(Self { client, watcher, strips })
     }
 
-    /// Lets it go on to where the cluster ends now.
+    /// Extends the read to the current end offsets.
     pub(super) fn go_to_ends(&mut self) -> Result<(), KafkaError> {
         self.strips.iter_mut().try_for_each(|strip| strip.go_to_end(&self.watcher))
     }
 
-    /// Lets it go on to where its group is, or to a later offset that was `recovered` from a checkpoint. A topic that has neither is
-    /// new in the flow, and read to its end.
+    /// Extends the read to the group's committed offsets, or to later offsets `recovered` from a checkpoint. A topic
+    /// with neither is new to the flow, and is read to its end.
     pub(super) fn go_to_positions(&mut self, recovered: &[GroupOffset]) -> Result<(), KafkaError> {
         let mut asked = TopicPartitionList::new();
         for strip in &self.strips {
             asked.add_partition(strip.topic, strip.partition);
         }
-        let told = self.client.committed_offsets(asked, PATIENCE)?;
-        // A position that could not be told must not pass for one that was never committed.
+        let told = self.client.committed_offsets(asked, REQUEST_TIMEOUT)?;
+        // A failed offset fetch must not be mistaken for a missing commit.
         told.elements().iter().try_for_each(TopicPartitionListElem::error)?;
         let committed = |topic, partition| match told.find_partition(topic, partition)?.offset() {
             Offset::Offset(offset) => Some(offset),
@@ -117,30 +119,30 @@ impl MergingReader {
         Ok(())
     }
 
-    /// Each partition, with the offset up to which it goes for now.
+    /// Each partition, with the offset at which the read currently ends.
     pub(super) fn ends(&self) -> impl Iterator<Item = (&'static str, i32, i64)> {
         self.strips.iter().map(|strip| (strip.topic, strip.partition, strip.end))
     }
 
-    /// Where any partition ends now.
+    /// The current end offset of any partition on the cluster.
     pub(super) fn end_of(&self, topic: &str, partition: i32) -> Result<i64, KafkaError> {
-        self.watcher.fetch_watermarks(topic, partition, PATIENCE).map(|(_, end)| end)
+        self.watcher.fetch_watermarks(topic, partition, REQUEST_TIMEOUT).map(|(_, end)| end)
     }
 
-    /// How many offsets are read, and of how many.
+    /// The number of offsets read, and the total.
     pub(super) fn progress(&self) -> (i64, i64) {
         let sum =
             |of: fn(&PartitionCursor) -> i64| self.strips.iter().map(|strip| (of(strip) - strip.first).max(0)).sum();
         (sum(|strip| strip.next.min(strip.end)), sum(|strip| strip.end))
     }
 
-    /// Each partition, with its end if it is read up to there.
+    /// Each partition, with its end offset if the read has reached it.
     pub(super) fn reached_ends(&self) -> impl Iterator<Item = (&'static str, i32, Option<i64>)> {
         self.strips.iter().map(|strip| (strip.topic, strip.partition, (strip.next >= strip.end).then_some(strip.end)))
     }
 
-    /// Which partition with an unread record is furthest behind, once all have come that could be it. None at the end, and when the
-    /// service ends.
+    /// Waits until every unfinished partition has a record, and returns the index of the one furthest behind. Returns
+    /// `None` at the end, and on shutdown.
     pub(super) async fn next(&mut self, ending: &Shutdown) -> Option<usize> {
         loop {
             let (mut oldest, mut waiting): (Option<(i64, usize)>, _) = (None, None);
@@ -156,17 +158,17 @@ impl MergingReader {
                 return None;
             }
             self.client.poll(Duration::ZERO);
-            timeout(IDLE, self.strips[number].queue.filled()).await.ok();
+            timeout(POLL_INTERVAL, self.strips[number].queue.filled()).await.ok();
         }
     }
 
-    /// The record that `next` has found.
+    /// The record that `next` selected.
     pub(super) fn record(&self, number: usize) -> Option<(&'static str, RawRecord<'_>)> {
         let strip = &self.strips[number];
         Some((strip.topic, RawRecord::fetched(strip.records.get(strip.index)?)))
     }
 
-    /// It is done with.
+    /// Advances past the record that `next` selected.
     pub(super) fn pass(&mut self, number: usize) {
         let strip = &mut self.strips[number];
         if let Some(record) = strip.records.get(strip.index) {
@@ -179,22 +181,22 @@ impl MergingReader {
 
 impl PartitionCursor {
     fn go_to_end(&mut self, watcher: &StandaloneConsumer) -> Result<(), KafkaError> {
-        (_, self.end) = watcher.fetch_watermarks(self.topic, self.partition, PATIENCE)?;
+        (_, self.end) = watcher.fetch_watermarks(self.topic, self.partition, REQUEST_TIMEOUT)?;
         Ok(())
     }
 
-    /// The time of its next record, if that is here and before the end.
+    /// The timestamp of the next record, if it has been fetched and is before the end offset.
     fn time(&mut self) -> Option<i64> {
         while self.time.is_none() && self.next < self.end {
             let Some(record) = self.records.get(self.index) else {
-                (self.records, self.index) = (self.queue.take(TAKEN), 0);
+                (self.records, self.index) = (self.queue.take(BATCH_SIZE), 0);
                 if self.records.len() == 0 {
                     return None;
                 }
                 continue;
             };
             match record.error() {
-                // What is between the two was removed, or says only how a transaction has ended.
+                // The offsets in between were deleted or are transaction markers.
                 None if record.offset() >= self.end => {
                     self.next = self.end;
                     return None;

@@ -1,8 +1,8 @@
-//! What many keys have, which can be more than memory has room for.
+//! An external merge sort of keyed entries that may not fit in memory.
 //!
-//! What comes is gathered in memory. When that is full, it is written to a file in the order of the keys, and whoever wants to see
-//! everything reads all files side by side. So little never touches a disk, and much is only ever written and read in a row.
-//! The files belong to one process, and are gone with it.
+//! Entries are buffered in memory. A full buffer is written to a file in key order, and iteration merges all files.
+//! Small data sets never touch the disk, and large ones use only sequential I/O. The files are private to the process,
+//! and disappear when it exits.
 
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap};
@@ -16,53 +16,53 @@ use topology_codec::{Cursor, Decode, Encode};
 use crate::streams::state::disk::anonymous;
 use crate::streams::state::entry::{self, HEAD, StateEntry, beside};
 
-/// How much is read and written at once.
-const BLOCK: usize = 1 << 16;
-/// How many files there are at most. They are read at the same time, so these become one then.
-const FILES: usize = 32;
-/// What a key costs in memory besides its bytes.
-const PLACE: usize = 48;
+/// The size of the I/O buffers.
+const IO_BUFFER_BYTES: usize = 1 << 16;
+/// The maximum number of files. All are open during a merge, so at this count they are merged into one.
+const MAX_FILES: usize = 32;
+/// The memory overhead of a key, in bytes.
+const KEY_OVERHEAD: usize = 48;
 
-/// What a key has.
+/// The value stored for a key.
 pub(super) trait Entry: Encode + Decode {
-    /// About how many bytes of memory it takes.
+    /// The approximate memory size, in bytes.
     fn size(&self) -> usize;
 
-    /// Adds what was told of the same key later.
+    /// Merges in a later entry for the same key.
     fn add(&mut self, later: Self);
 }
 
-/// Entries by their keys.
+/// A map of entries that spills to disk.
 pub(super) struct ExternalSorter<E> {
     path: PathBuf,
     gathered: HashMap<Vec<u8>, E>,
-    /// How much memory that takes, and may take.
+    /// The current and the maximum size of the buffer, in bytes.
     size: usize,
     most: usize,
-    /// The oldest first. Each has the keys in order.
+    /// Sorted runs, oldest first.
     files: Vec<File>,
 }
 
 impl<E: Entry> ExternalSorter<E> {
-    /// Without entries. `most` bytes are in memory; the names of files begin with `path`.
+    /// Creates an empty sorter that buffers `most` bytes. The names of its files start with `path`.
     pub(super) fn new(path: PathBuf, most: usize) -> Self {
         Self { path, gathered: HashMap::new(), size: 0, most, files: Vec::new() }
     }
 
-    /// Adds to what a key has. It is there even if an error says that it could not be written.
+    /// Merges `entry` into the entry of `key`. The entry is retained even if spilling fails.
     pub(super) fn add(&mut self, key: &[u8], entry: E) -> io::Result<()> {
         if let Some(known) = self.gathered.get_mut(key) {
             self.size -= known.size();
             known.add(entry);
             self.size += known.size();
         } else {
-            self.size += PLACE + key.len() + entry.size();
+            self.size += KEY_OVERHEAD + key.len() + entry.size();
             self.gathered.insert(key.to_vec(), entry);
         }
         if self.size > self.most { self.write() } else { Ok(()) }
     }
 
-    /// Shows what each key has, once.
+    /// Visits each key once, with its merged entry.
     pub(super) fn each(&mut self, mut see: impl FnMut(&[u8], &E) -> io::Result<()>) -> io::Result<()> {
         if self.files.is_empty() {
             return self.gathered.iter().try_for_each(|(key, entry)| see(key, entry));
@@ -71,7 +71,7 @@ impl<E: Entry> ExternalSorter<E> {
         merge(&self.files, see)
     }
 
-    /// Writes what is gathered to the next file.
+    /// Spills the buffer to a new file.
     fn write(&mut self) -> io::Result<()> {
         if self.gathered.is_empty() {
             return Ok(());
@@ -83,7 +83,7 @@ impl<E: Entry> ExternalSorter<E> {
         self.files.push(new.end()?);
         self.gathered.clear();
         self.size = 0;
-        if self.files.len() < FILES {
+        if self.files.len() < MAX_FILES {
             return Ok(());
         }
         let mut all = RunWriter::begin(&self.path)?;
@@ -93,7 +93,7 @@ impl<E: Entry> ExternalSorter<E> {
     }
 }
 
-/// A file that is being written.
+/// Writes one sorted run.
 struct RunWriter {
     out: BufWriter<File>,
     value: Vec<u8>,
@@ -102,7 +102,7 @@ struct RunWriter {
 impl RunWriter {
     fn begin(path: &std::path::Path) -> io::Result<Self> {
         let file = anonymous(&beside(path, &std::process::id().to_string()))?;
-        Ok(Self { out: BufWriter::with_capacity(BLOCK, file), value: Vec::new() })
+        Ok(Self { out: BufWriter::with_capacity(IO_BUFFER_BYTES, file), value: Vec::new() })
     }
 
     fn write(&mut self, key: &[u8], entry: &impl Encode) -> io::Result<()> {
@@ -116,10 +116,10 @@ impl RunWriter {
     }
 }
 
-/// Reads files side by side, and shows each key once with all that they have of it.
+/// Merges sorted runs, and visits each key once with its merged entry.
 fn merge<E: Entry>(files: &[File], mut see: impl FnMut(&[u8], &E) -> io::Result<()>) -> io::Result<()> {
     let mut readings = files.iter().map(RunReader::begin).collect::<io::Result<Vec<_>>>()?;
-    // The first key of each, and of equal ones that of the oldest file.
+    // The next key of each run. Among equal keys, the oldest run comes first.
     let mut firsts = BinaryHeap::new();
     for (number, reading) in readings.iter_mut().enumerate() {
         firsts.extend(reading.key()?.map(|key| Reverse((key, number))));
@@ -138,7 +138,7 @@ fn merge<E: Entry>(files: &[File], mut see: impl FnMut(&[u8], &E) -> io::Result<
     Ok(())
 }
 
-/// A file that is being read.
+/// Reads one sorted run.
 struct RunReader<'f> {
     file: BufReader<&'f File>,
     record: Vec<u8>,
@@ -147,10 +147,10 @@ struct RunReader<'f> {
 impl<'f> RunReader<'f> {
     fn begin(mut file: &'f File) -> io::Result<Self> {
         file.rewind()?;
-        Ok(Self { file: BufReader::with_capacity(BLOCK, file), record: Vec::new() })
+        Ok(Self { file: BufReader::with_capacity(IO_BUFFER_BYTES, file), record: Vec::new() })
     }
 
-    /// Goes on to the next key; none at the end.
+    /// Advances to the next key. Returns `None` at the end.
     fn key(&mut self) -> io::Result<Option<Vec<u8>>> {
         if self.file.fill_buf()?.is_empty() {
             return Ok(None);
@@ -162,7 +162,7 @@ impl<'f> RunReader<'f> {
         Ok(StateEntry::of(&self.record).map(|record| record.key.to_vec()))
     }
 
-    /// What that key has.
+    /// The entry of the current key.
     fn entry<E: Decode>(&self) -> io::Result<E> {
         let value = StateEntry::of(&self.record).map(|record| record.value).unwrap_or_default();
         E::decode(&mut Cursor::new(value)).map_err(io::Error::other)
@@ -212,7 +212,7 @@ mod tests {
                 }
             }
             assert_eq!(all(&mut sorter), map);
-            assert!(sorter.size <= most && sorter.files.len() < FILES);
+            assert!(sorter.size <= most && sorter.files.len() < MAX_FILES);
             assert_eq!(sorter.files.is_empty(), most == usize::MAX);
         }
     }

@@ -1,7 +1,7 @@
-//! Puts what was made in the place of what is kept: in one transaction, with the positions that belong to it.
+//! Replaces the stored state with the rebuilt state, in one transaction with the matching offsets.
 //!
-//! Everything that can be refused is tried before any instance has to stop. Whoever has asked then stops them and says so on
-//! stdin; from there on only what has come since has to be handled.
+//! Everything that the cluster might reject is tried before any instance has to stop. The CLI then stops the instances
+//! and confirms on stdin. After that, only the records that arrived in the meantime have to be processed.
 
 use std::io;
 use std::thread;
@@ -24,16 +24,16 @@ use crate::service::{ServiceError, Shutdown};
 use crate::streams::checkpoint::{CheckpointRecord, Rewrite};
 use crate::streams::watermark::checkpoint;
 
-/// How long brokers wait at least for the end of the transaction, should this process vanish: nobody reads on meanwhile.
-const SHORTEST: Duration = Duration::from_secs(30);
-/// The same at most. Brokers allow a quarter of an hour, unless they are told otherwise (`transaction.max.timeout.ms`).
-const LONGEST: Duration = Duration::from_mins(10);
-/// What any cluster writes in a second.
-const BYTES: u64 = 1 << 20;
-const ROWS: u64 = 10_000;
+/// The minimum transaction timeout. If this process dies, `read_committed` consumers are blocked until the timeout.
+const MIN_TRANSACTION_TIMEOUT: Duration = Duration::from_secs(30);
+/// The maximum transaction timeout. By default brokers allow 15 minutes (`transaction.max.timeout.ms`).
+const MAX_TRANSACTION_TIMEOUT: Duration = Duration::from_mins(10);
+/// The write throughput that any cluster is assumed to reach.
+const BYTES_PER_SECOND: u64 = 1 << 20;
+const ROWS_PER_SECOND: u64 = 10_000;
 
 impl Replay<'_> {
-    /// Waits until nobody handles records for the group, and gives it what was made.
+    /// Waits until no instance is processing records, then writes the rebuilt state.
     pub(super) async fn swap(&mut self, difference: Difference) -> Result<(), ServiceError> {
         let atomic = self.atomic(difference)?;
         let word = listen(self.service.ending().clone());
@@ -55,15 +55,14 @@ impl Replay<'_> {
         print(&json!({ "replaced": count }))
     }
 
-    /// What writes the transaction, unless there is too much for one.
+    /// Creates the transaction writer. Fails if the difference is too large for one transaction.
     fn atomic(&self, difference: Difference) -> Result<TransactionWriter, ServiceError> {
         let (rows, bytes) = (difference.others(), difference.bytes);
-        let lasts = SHORTEST + Duration::from_secs(bytes / BYTES + rows / ROWS);
-        if lasts > LONGEST {
+        let lasts = MIN_TRANSACTION_TIMEOUT + Duration::from_secs(bytes / BYTES_PER_SECOND + rows / ROWS_PER_SECOND);
+        if lasts > MAX_TRANSACTION_TIMEOUT {
             return Err(ServiceError::Record {
-                record: format!("{rows} rows differ, of {} MB: that is too much for one transaction", bytes >> 20),
-                help: "`topology processors reset` lets the processor begin anew in its place; nothing was changed"
-                    .to_owned(),
+                record: format!("{rows} rows ({} MB) differ, which is too much for one transaction", bytes >> 20),
+                help: "use `topology processors reset` to reset the processor instead; nothing was changed".to_owned(),
             });
         }
         let mut config = config::transactional_config(self.service, &self.written, self.group);
@@ -73,8 +72,8 @@ impl Replay<'_> {
         block_in_place(|| TransactionWriter::begin(producer)).map_err(|error| unchanged(&error))
     }
 
-    /// What instances had on its way inside the flow when they stopped is among the rows. But what it would have led to in a stream
-    /// was never written, and would not be any more.
+    /// Fails if the instances stopped with unprocessed records in repartition topics and the flow writes a stream. The
+    /// rebuilt rows include those records, but their results in the stream would never be emitted.
     async fn check_unsaid(&self) -> Result<(), ServiceError> {
         let is_own = |topic: &str| self.own.iter().any(|(own, _)| *own == topic);
         let mut streams = self.written.iter().map(|schemas| schemas.topic).filter(|topic| !self.rows.has(topic));
@@ -98,16 +97,16 @@ impl Replay<'_> {
             own.pass(number);
         }
         Err(ServiceError::Record {
-            record: format!("the instances have stopped in the middle of records whose results belong in `{stream}`"),
-            help: "run the command again when fewer records come; nothing was changed".to_owned(),
+            record: format!("the instances stopped with in-flight records whose results belong in `{stream}`"),
+            help: "run the command again when traffic is lower; nothing was changed".to_owned(),
         })
     }
 
-    /// Writes the rows that differ. Says how many there were.
+    /// Writes the differing rows, and returns their number.
     fn write(&mut self, atomic: &TransactionWriter, group_lock: &GroupLock) -> Result<usize, ServiceError> {
         let mut positions: Vec<(&str, i32, i64)> = self.sources.ends().collect();
         for (topic, partition) in &self.own {
-            // What follows from what is still there is among the rows.
+            // The rows already include the effect of the records remaining in this topic.
             let end = self.sources.end_of(topic, *partition).map_err(|error| unread(&error))?;
             positions.push((topic, *partition, end));
         }
@@ -123,7 +122,7 @@ impl Replay<'_> {
             }
         };
         let Err(error) = atomic.commit(&positions, &metadata, &group_lock.place) else { return Ok(count) };
-        // What can be taken back was not committed.
+        // If the abort succeeds, the transaction was not committed.
         Err(if atomic.abort().is_ok() { unchanged(&error) } else { unsure(&error) })
     }
 
@@ -162,7 +161,7 @@ impl Replay<'_> {
     }
 }
 
-/// Hears the word of whoever has asked, or that they are gone: then the process has nobody to work for.
+/// Waits for the CLI's confirmation on stdin. Shuts down when stdin closes, because the CLI is gone.
 fn listen(ending: Shutdown) -> oneshot::Receiver<()> {
     let (word, heard) = oneshot::channel();
     thread::spawn(move || {
@@ -179,14 +178,14 @@ fn listen(ending: Shutdown) -> oneshot::Receiver<()> {
 
 fn unchanged(error: &dyn std::fmt::Display) -> ServiceError {
     ServiceError::Record {
-        record: format!("what is kept could not be replaced: {error}"),
-        help: "all of it is as it was; run the command again".to_owned(),
+        record: format!("cannot replace the state: {error}"),
+        help: "run the command again; nothing was changed".to_owned(),
     }
 }
 
 fn unsure(error: &dyn std::fmt::Display) -> ServiceError {
     ServiceError::Record {
-        record: format!("nobody says whether what is kept was replaced: {error}"),
-        help: "all of it was, or nothing: `--dry-run` shows which".to_owned(),
+        record: format!("cannot determine whether the state was replaced: {error}"),
+        help: "the state was replaced completely or not at all; run with `--dry-run` to see which".to_owned(),
     }
 }

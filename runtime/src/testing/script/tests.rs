@@ -114,6 +114,6 @@ fn lines_of_another_version_are_refused() {
     let reader = || Processor::new(INFO, "count").flow(WORDS, |_, _, _| Ok(()));
     for lines in ["", "{}\n", "{\"ids\": {}}\n{\"sleep\": 5}\n", "{\"ids\": {}}\n{\"topic\": \"others\"}\n"] {
         let refused = play(reader(), lines.as_bytes(), Vec::new()).expect_err(lines);
-        assert!(refused.to_string().contains("is not understood"), "{refused}");
+        assert!(refused.to_string().contains("invalid test protocol line"), "{refused}");
     }
 }

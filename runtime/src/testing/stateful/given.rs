@@ -1,17 +1,17 @@
-//! Tests of the rules of aggregates: what has happened, what is asked, and what follows.
+//! Given-when-then tests for the decider of an aggregate.
 
 use std::fmt;
 use std::fmt::Debug;
 
 use crate::eventsourcing::decider::{Decider, Rejection};
 
-/// An aggregate that something has happened to, for a test of its rules. Begin with [`given`].
+/// An aggregate after a sequence of past events. Create one with [`given`].
 pub struct Past<R: Decider> {
     state: Option<R::State>,
 }
 
-/// What has followed from a command.
-#[must_use = "nothing is tested until this is compared with what was expected"]
+/// The result of a command, to be checked with [`then`](Self::then) or [`is_refused`](Self::is_refused).
+#[must_use = "call `then` or `is_refused` to check the result"]
 pub struct Followed<R: Decider> {
     outcome: Result<Vec<R::Event>, Rejection>,
     past: Past<R>,
@@ -29,7 +29,7 @@ impl<R: Decider> Debug for Followed<R> {
     }
 }
 
-/// Lets events happen to an aggregate.
+/// Starts a test with an aggregate to which `events` have been applied.
 ///
 /// ```ignore
 /// given::<Account>([Opened { owner: "Ada".to_owned() }.into()])
@@ -46,7 +46,7 @@ impl<R: Decider> Past<R> {
         Self { state: events.into_iter().fold(self.state, happen) }
     }
 
-    /// Asks it to do something.
+    /// Executes a command.
     pub fn when(self, id: &R::Id, command: impl Into<R::Command>) -> Followed<R>
     where
         R::Command: Sized,
@@ -54,7 +54,7 @@ impl<R: Decider> Past<R> {
         Followed { outcome: R::decide(id, self.state.as_ref(), &command.into()), past: self }
     }
 
-    /// What it is; none before its first event.
+    /// The aggregate's state, or `None` before its first event.
     pub fn state(&self) -> Option<&R::State> {
         self.state.as_ref()
     }
@@ -64,30 +64,30 @@ impl<R: Decider> Followed<R>
 where
     R::Event: Debug + PartialEq,
 {
-    /// Expects these events, and lets them happen.
+    /// Asserts that the command emitted these events, and applies them.
     ///
     /// # Panics
     ///
-    /// If others have followed, or the command was refused.
+    /// If the command emitted other events, or was rejected.
     #[track_caller]
     pub fn then(self, expected: impl IntoIterator<Item = R::Event>) -> Past<R> {
-        let events = self.outcome.unwrap_or_else(|rejection| panic!("the command was refused: {rejection}"));
+        let events = self.outcome.unwrap_or_else(|rejection| panic!("the command was rejected: {rejection}"));
         let expected: Vec<R::Event> = expected.into_iter().collect();
-        assert_eq!(events, expected, "these events have followed, and others were expected");
+        assert_eq!(events, expected, "the command emitted other events than expected");
         self.past.and(events)
     }
 
-    /// Expects the command to be refused, for a reason with this in it.
+    /// Asserts that the command was rejected, with a reason that contains `reason`.
     ///
     /// # Panics
     ///
-    /// If it was accepted, or refused for another reason.
+    /// If the command was accepted, or rejected for another reason.
     #[track_caller]
     pub fn is_refused(self, reason: &str) -> Past<R> {
         match self.outcome {
-            Ok(events) => panic!("the command was accepted, and these events have followed: {events:?}"),
+            Ok(events) => panic!("the command was accepted, and emitted these events: {events:?}"),
             Err(rejection) if !rejection.reason().contains(reason) => {
-                panic!("the command was refused for another reason than `{reason}`: {rejection}")
+                panic!("the command was rejected for a reason other than `{reason}`: {rejection}")
             }
             Err(_) => self.past,
         }
