@@ -1,9 +1,9 @@
 //! The process around every service: settings, logs, metrics, readiness, the HTTP port, signals and the exit code.
 //!
-//! * [`settings`], [`own_settings`]: environment variables. [`context`]: what a handler can ask about its process.
-//! * [`logging`], [`metrics`], [`stage_counts`], [`readiness`], [`http`]: what the service reports.
-//! * [`look_up`]: the ids of its schemas. [`error`]: why it can fail.
-//! * [`signal`], [`shutdown`]: how it stops. [`watch`]: the thread for HTTP and signals.
+//! * [`settings`], [`own_settings`]: environment variables. [`context`]: the process context passed to handlers.
+//! * [`logging`], [`metrics`], [`stage_counts`], [`readiness`], [`http`]: observability.
+//! * [`look_up`]: schema id lookup at startup. [`error`]: fatal errors.
+//! * [`signal`], [`shutdown`]: graceful shutdown. [`watch`]: the thread for HTTP and signals.
 //! * [`backoff`], [`panics`]: retry delays, and panics in user code.
 
 pub(crate) mod backoff;
@@ -45,13 +45,13 @@ use signal::StopSignal;
 pub(crate) use error::ServiceError;
 pub(crate) use shutdown::ShutdownDeadline;
 
-/// The exit code after a second signal, as shells count it for SIGINT.
-const ABORTED: u8 = 130;
+/// The exit code after a second signal, by the shell convention for SIGINT.
+const ABORT_EXIT_CODE: u8 = 130;
 
-/// Handlers should not block their thread; when one does, the others have these left.
+/// The minimum number of worker threads, so that one blocking handler does not stall the others.
 const MIN_THREADS: usize = 4;
 
-/// The shared end of a service: the signal, and the first error that caused it.
+/// The shared shutdown state: the stop signal, and the first error that caused it.
 #[derive(Clone, Debug)]
 pub(crate) struct Shutdown {
     stop_signal: StopSignal,
@@ -63,21 +63,21 @@ impl Shutdown {
         Self { stop_signal: StopSignal::new(), error: Arc::default() }
     }
 
-    /// Ends the service with exit code 1. The first error counts.
+    /// Stops the service with exit code 1. Only the first error is retained.
     pub(crate) fn fail(&self, error: ServiceError) {
         let text = Chain(&error).to_string();
-        // The whole of it, with what helps, is written when the process ends.
+        // The full error, including its help, is printed when the process exits.
         tracing::error!("{}", text.lines().next().unwrap_or_default());
         self.error.set(error).ok();
         self.stop_signal.set();
     }
 
-    /// Ends the service as a signal does.
+    /// Starts a graceful shutdown, as a signal does.
     pub(crate) fn stop(&self) {
         self.stop_signal.set();
     }
 
-    /// Why the service ends, if it is not because it was asked to.
+    /// The error that caused the shutdown, if any.
     pub(crate) fn error(&self) -> Option<&ServiceError> {
         self.error.get()
     }
@@ -91,7 +91,7 @@ impl Shutdown {
     }
 }
 
-/// What the parts of a running service share.
+/// The resources shared by the components of a running service.
 #[derive(Debug)]
 pub(crate) struct Service {
     settings: Settings,
@@ -134,33 +134,33 @@ impl Service {
         self.http
     }
 
-    /// The thread whose clock runs even when handlers block all others.
+    /// The runtime of the watch thread, whose timers fire even when handlers block all other threads.
     pub(crate) fn watch(&self) -> &Handle {
         &self.watch
     }
 
-    /// Makes a reason visible in `/ready`, and in the log when it is news.
+    /// Reports a reason in `/ready`, and logs it if it has changed.
     pub(crate) fn waits(&self, need: Need, reason: &str) {
         if self.readiness.waits(need, reason) {
             tracing::warn!("{reason}");
         }
     }
 
-    /// Makes a reason visible in `/ready` that every start passes through.
+    /// Reports a reason in `/ready` without logging it, for the normal phases of startup.
     pub(crate) fn waits_quietly(&self, need: Need, reason: &str) {
         self.readiness.waits(need, reason);
     }
 
-    /// Sleeps, but not beyond the end of the service.
+    /// Sleeps until the pause elapses or shutdown starts.
     pub(crate) async fn pause(&self, pause: Duration) {
         tokio::time::timeout(pause, self.ending.wait()).await.ok();
     }
 }
 
-/// How long clients may take to end after the service. One that a hanging handler holds never does.
-const CLIENTS: Duration = Duration::from_millis(500);
+/// How long to wait for Kafka clients to close. A client held by a stuck handler never closes.
+const CLIENT_CLOSE_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// What additional routes know about the HTTP port.
+/// The properties of the HTTP port that additional routes need.
 pub(crate) struct HttpPort {
     pub(crate) bound: SocketAddr,
     /// Who may read state through it.
@@ -171,7 +171,7 @@ pub(crate) struct HttpPort {
 /// Builds the routes that a service has besides `/health`, `/ready` and `/metrics`.
 pub(crate) type Routes = Box<dyn FnOnce(HttpPort) -> Router + Send>;
 
-/// Runs a service of any kind: everything before and after `body`.
+/// Runs `body` as a service, with the startup and shutdown that all kinds of service share.
 pub(crate) fn run(info: ServiceInfo, body: impl AsyncFnOnce(Service) -> Result<(), ServiceError>) -> ExitCode {
     run_with_routes(info, Box::new(|_| Router::new()), body)
 }
@@ -204,9 +204,9 @@ where
             Err(error) => failed(&error),
         }
     });
-    // A handler that blocks its thread must not keep the process.
+    // A handler that blocks its thread must not prevent the process from exiting.
     runtime.shutdown_timeout(Duration::from_millis(200));
-    librdkafka::wait_for_clients(CLIENTS);
+    librdkafka::wait_for_clients(CLIENT_CLOSE_TIMEOUT);
     watchdog.abort();
     code
 }
@@ -260,13 +260,13 @@ async fn open(
 }
 
 fn aborted() -> ExitCode {
-    tracing::warn!("aborted by a second signal; records in work were not committed");
-    ExitCode::from(ABORTED)
+    tracing::warn!("aborted by a second signal; in-flight records were not committed");
+    ExitCode::from(ABORT_EXIT_CODE)
 }
 
-/// The one place that writes to stderr besides the log: the reason must be seen whatever `TOPOLOGY_LOG` says.
+/// Prints a fatal error directly to stderr, so that it is visible regardless of `TOPOLOGY_LOG`.
 pub(crate) fn failed(error: &ServiceError) -> ExitCode {
-    // Nothing is left to tell about a stderr that cannot be written.
+    // A failed write to stderr cannot be reported anywhere.
     writeln!(io::stderr(), "error: {}", Chain(error)).ok();
     ExitCode::FAILURE
 }

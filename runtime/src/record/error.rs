@@ -1,12 +1,12 @@
-//! The errors that cross the border to a person's code: what a handler returns and what sending returns.
+//! The errors that user code sees: those that handlers return, and those of sending a record.
 
 use std::error::Error;
 use std::fmt;
 
-/// Why a handler could not handle a record, and whether trying again can help.
+/// The error of a handler, which is either retryable or permanent.
 ///
-/// Every [`Error`] converts into one that is retried, so `?` works in handlers. Like `anyhow::Error` it does not
-/// implement `Error` itself.
+/// Every [`Error`] converts into a retryable `HandlerError`, so `?` works in handlers. Like `anyhow::Error`, this type
+/// does not implement `Error` itself.
 ///
 /// ```
 /// use topology_runtime::HandlerError;
@@ -22,22 +22,22 @@ pub struct HandlerError {
 }
 
 impl HandlerError {
-    /// A failure that may pass: the record is tried again as the service's `on_error` says.
+    /// A transient failure: the record is retried according to the service's `on_error`.
     pub fn retry(cause: impl Into<Box<dyn Error + Send + Sync>>) -> Self {
         Self { retryable: true, cause: cause.into() }
     }
 
-    /// A failure that will not pass: the record is not tried again; `on_error.then` follows at once.
+    /// A permanent failure: the record is not retried, and `on_error.then` applies immediately.
     pub fn reject(cause: impl Into<Box<dyn Error + Send + Sync>>) -> Self {
         Self { retryable: false, cause: cause.into() }
     }
 
-    /// Whether the record is tried again.
+    /// Whether the record may be retried.
     pub fn is_retryable(&self) -> bool {
         self.retryable
     }
 
-    /// What went wrong.
+    /// The underlying error.
     pub fn cause(&self) -> &(dyn Error + Send + Sync + 'static) {
         &*self.cause
     }
@@ -66,26 +66,26 @@ impl fmt::Debug for HandlerError {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum SendError {
-    /// The topic was not named with `topic` or `sink` when the service was built.
-    #[error("topic `{topic}` is not one that this service produces to")]
+    /// The topic was not declared with `topic` or `sink` when the service was built.
+    #[error("topic `{topic}` is not declared as an output of this service")]
     UndeclaredTopic {
-        /// The topic that was sent to.
+        /// The destination topic.
         topic: String,
     },
-    /// The cluster or the client refused this record: it is too large, or has a timestamp or a key that the topic
-    /// does not allow.
+    /// The cluster or the client rejected this record: it is too large, or has a timestamp or a key that the topic does
+    /// not allow.
     #[error("topic `{topic}` did not accept the record: {reason}")]
     Refused {
-        /// The topic that was sent to.
+        /// The destination topic.
         topic: String,
         /// Kafka's reason.
         reason: String,
     },
-    /// The record was not written for a reason that lies outside of it: not authorized, the topic is gone, another
-    /// record of its batch was refused.
-    #[error("topic `{topic}` cannot be written to: {reason}")]
+    /// The write failed for a reason unrelated to this record: authorization failed, the topic was deleted, or another
+    /// record in its batch was rejected.
+    #[error("cannot write to topic `{topic}`: {reason}")]
     Unavailable {
-        /// The topic that was sent to.
+        /// The destination topic.
         topic: String,
         /// Kafka's reason.
         reason: String,
@@ -93,23 +93,23 @@ pub enum SendError {
     /// The brokers did not acknowledge in time (2 minutes by default); whether the record was written is unknown.
     #[error("topic `{topic}` did not acknowledge the record in time: {reason}")]
     TimedOut {
-        /// The topic that was sent to.
+        /// The destination topic.
         topic: String,
         /// Kafka's reason.
         reason: String,
     },
-    /// Records that were queued earlier were not written. The record at hand was not queued.
+    /// Records that were queued earlier were not written. The current record was not queued.
     #[error("{records} queued {} not written: {first}", if *records == 1 { "record was" } else { "records were" })]
     Lost {
-        /// How many, since somebody was told last.
+        /// The number of records lost since the last report.
         records: u64,
-        /// Why the first one was not.
+        /// The error of the first lost record.
         first: Box<SendError>,
     },
     /// The producer was closed before the record was acknowledged.
     #[error("the producer was closed before topic `{topic}` acknowledged the record")]
     Closed {
-        /// The topic that was sent to.
+        /// The destination topic.
         topic: String,
     },
 }

@@ -1,12 +1,12 @@
 //! The names of the record headers that the runtime reads and writes. They are stored in topics, and never change.
 
-/// The header that says who waits for a command.
+/// The header that identifies the caller waiting for a command's result.
 pub(crate) const CALL: &str = "topology-call";
-/// The header with the version that an aggregate has to have.
+/// The header with the expected version of an aggregate, for optimistic concurrency control.
 pub(crate) const EXPECTS: &str = "topology-expects";
 /// The header with the id of a command, and of its events.
 pub(crate) const COMMAND: &str = "topology-command";
-/// The header of an event that says how many its aggregate has had with it.
+/// The header with the version of the aggregate after this event.
 pub(crate) const VERSION: &str = "topology-version";
 /// The header of a record in an internal topic that identifies the upstream task and its progress.
 pub(crate) const STAMP: &str = "topology-origin";

@@ -2,35 +2,35 @@
 
 use std::fmt;
 
-/// One record of a topic: its typed key and value, and where it stands.
+/// A record of a topic, with its typed key and value and its metadata.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Message<K, V> {
-    /// The key, decoded.
+    /// The decoded key.
     pub key: K,
-    /// The value, decoded.
+    /// The decoded value.
     pub value: V,
-    /// The topic that it was read from.
+    /// The source topic.
     pub topic: &'static str,
-    /// The partition that it was read from.
+    /// The source partition.
     pub partition: i32,
-    /// Its place in the partition.
+    /// The record's offset in the partition.
     pub offset: i64,
-    /// When it was created, or appended if the topic says so: milliseconds since 1970. `None` for records of brokers
-    /// before 0.10.
+    /// The create time, or the log append time if the topic uses that, in Unix milliseconds. `None` for records from
+    /// brokers before 0.10.
     pub timestamp: Option<i64>,
-    /// Its headers in the order in which they were written.
+    /// The headers, in the order in which they were written.
     pub headers: Headers,
 }
 
 /// The headers of a record: names, which may repeat, with optional bytes.
 ///
-/// Kafka lets a name be any bytes. What is not UTF-8 in one is `\u{FFFD}` here; a processor passes the bytes on as they
-/// were.
+/// Kafka allows any bytes in a name. Bytes that are not UTF-8 appear here as `\u{FFFD}`; a processor forwards the
+/// original bytes.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct Headers(Vec<(String, Option<Vec<u8>>)>);
 
 impl Headers {
-    /// The last header called `name`; the last one counts when a name repeats.
+    /// The value of the last header called `name`.
     pub fn get(&self, name: &str) -> Option<&[u8]> {
         self.0.iter().rev().find(|(key, _)| key == name).and_then(|(_, value)| value.as_deref())
     }
@@ -45,12 +45,12 @@ impl Headers {
         self.0.iter().map(|(name, value)| (name.as_str(), value.as_deref()))
     }
 
-    /// How many headers there are.
+    /// The number of headers.
     pub fn len(&self) -> usize {
         self.0.len()
     }
 
-    /// Whether there are none.
+    /// Whether the record has no headers.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }

@@ -1,6 +1,6 @@
 //! An encoded record that owns its bytes.
 
-/// A record that no client has fetched.
+/// An encoded record that does not borrow from a Kafka client.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct OwnedRecord {
     pub(crate) partition: i32,

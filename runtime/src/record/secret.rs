@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-/// A text that is never printed.
+/// A string that is never printed.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Secret(String);
 
@@ -11,7 +11,7 @@ impl Secret {
         Self(text)
     }
 
-    /// The text itself, for whoever needs it.
+    /// Returns the secret string.
     pub fn reveal(&self) -> &str {
         &self.0
     }

@@ -1,4 +1,4 @@
-//! The time that a flow goes by: that of a record, or one that its value has.
+//! Event time: the Kafka timestamp of a record, or a time extracted from its value.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -6,17 +6,17 @@ use topology_codec::{TimestampMicros, TimestampMillis, TimestampNanos};
 
 use super::error::HandlerError;
 
-/// How far ahead of this machine's clock the time of a record can be: where time is that of the records, a later one would end
-/// whatever others still belong to. Clocks and time zones differ by less.
-const AHEAD: Duration = Duration::from_hours(24);
+/// How far a record's event time may be ahead of the wall clock. A later time would close windows that other records
+/// still belong to. Clock skew and time zone differences are smaller.
+const MAX_CLOCK_SKEW: Duration = Duration::from_hours(24);
 
-/// What the `time` of a source can make.
+/// A type that the `time` expression of a source can return.
 #[diagnostic::on_unimplemented(
-    message = "`time` has to make a timestamp, or milliseconds since 1970 as an `i64`, and this makes `{Self}`",
-    note = "An `Option` of either will do: a record without one keeps the time that it was written with."
+    message = "`time` must return a timestamp or Unix milliseconds as an `i64`, but returns `{Self}`",
+    note = "An `Option` of either is also accepted: for `None`, the record's Kafka timestamp is used."
 )]
 pub trait Moment {
-    /// Milliseconds since 1970; none if it does not say.
+    /// The time in Unix milliseconds; `None` if the value is null.
     fn milliseconds(&self) -> Option<i64>;
 }
 
@@ -61,24 +61,24 @@ pub fn event_time(moment: impl Moment, timestamp: i64) -> i64 {
     moment.milliseconds().unwrap_or(timestamp)
 }
 
-/// Refuses records that are too far ahead.
+/// Rejects records whose event time is too far in the future.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct MaxClockSkew {
-    /// Up to this time, the clock of the machine need not be looked at again.
+    /// Event times up to this limit are accepted without reading the wall clock again.
     known: i64,
 }
 
 impl MaxClockSkew {
-    /// Where nothing goes by time, and in tests, which have the times that they like.
+    /// No limit: for flows that do not use event time, and for tests, which use arbitrary times.
     pub(crate) const ENDLESS: Self = Self { known: i64::MAX };
 
-    /// A day from now, whenever that is.
+    /// A limit of one day ahead of the wall clock.
     pub(crate) const TOMORROW: Self = Self { known: i64::MIN };
 
     #[inline]
     pub(crate) fn allows(&mut self, time: i64) -> bool {
         if time > self.known {
-            self.known = now().saturating_add(milliseconds(AHEAD));
+            self.known = now().saturating_add(milliseconds(MAX_CLOCK_SKEW));
         }
         time <= self.known
     }
@@ -89,24 +89,22 @@ impl MaxClockSkew {
         }
         let time = TimestampMillis(time);
         Err(HandlerError::reject(format!(
-            "its time is {time}, more than a day ahead of this machine's clock: windows, joins and timers would be over, and all \
-             records that follow too late"
+            "its time is {time}, more than a day ahead of this machine's clock: it would close windows and joins, \
+             fire timers, and make all following records late"
         )))
     }
 }
 
-/// Refuses a time that no record of Kafka can have, which is mostly a field that nobody has set.
+/// Rejects a time that is not after the Unix epoch, which usually comes from an unset field.
 pub(crate) fn check_own(time: i64) -> Result<(), HandlerError> {
     if time > 0 {
         return Ok(());
     }
     let time = TimestampMillis(time);
-    Err(HandlerError::reject(format!(
-        "`time` makes {time} of it, and a record of Kafka has a time after the beginning of 1970"
-    )))
+    Err(HandlerError::reject(format!("`time` returned {time}, but a Kafka timestamp must be after the start of 1970")))
 }
 
-/// By the clock of this machine, in milliseconds since 1970.
+/// The wall-clock time in Unix milliseconds.
 pub(crate) fn now() -> i64 {
     milliseconds(SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default())
 }

@@ -1,8 +1,9 @@
-//! How keys and values are written as bytes: one marker type per format.
+//! Defines how keys and values are serialized, with one marker type per format.
 //!
-//! The markers have no values; they stand in the types of [`Topic`](crate::Topic). What has a schema travels in
-//! Confluent's framing (a zero byte, the schema id as four bytes big endian, for Protobuf the message's place in its
-//! file, the body); everything else as Kafka's own serializers write it. The set is closed: generated code never needs another one.
+//! The markers have no values; they are type parameters of [`Topic`](crate::Topic). Formats with a schema use
+//! Confluent's wire format: a zero byte, the schema id as four big-endian bytes, the message indexes for Protobuf, and
+//! the body. The other formats match Kafka's built-in serializers. The set is closed, because generated code needs no
+//! other format.
 
 use std::borrow::Borrow;
 use std::marker::PhantomData;
@@ -11,14 +12,14 @@ use topology_codec::{Contract, Event};
 
 use super::topic_schemas::{SideSchemas, Undecodable};
 
-/// A way to write a key or a value. Implemented by the markers of this module only.
+/// A serialization format for keys or values. Only the markers in this module implement it.
 pub trait Format: private::Sealed + 'static {
-    /// What a handler gets.
+    /// The type that a handler receives.
     type Value: Borrow<Self::Borrowed> + Send + Sync + 'static;
-    /// What a producer takes.
+    /// The type that a producer accepts.
     type Borrowed: ?Sized + Sync;
 
-    /// The schemas that the registry is asked about, if any.
+    /// The schemas to look up in the registry, if any.
     #[doc(hidden)]
     const CONTRACTS: &'static [Contract] = &[];
 
@@ -30,7 +31,7 @@ pub trait Format: private::Sealed + 'static {
     #[doc(hidden)]
     fn decode(payload: Option<&[u8]>, schemas: &SideSchemas) -> Result<Self::Value, Undecodable>;
 
-    /// Reads a value for as long as `take` looks at it.
+    /// Decodes a value that lives only for the call to `take`.
     #[doc(hidden)]
     #[inline]
     fn lend<R>(
@@ -42,11 +43,11 @@ pub trait Format: private::Sealed + 'static {
     }
 }
 
-/// No key, or no value: written as null; whatever is read is ignored.
+/// No key or no value: written as null, and ignored when read.
 #[derive(Clone, Copy, Debug)]
 pub struct Nothing;
 
-/// Bytes as they are.
+/// Raw bytes.
 #[derive(Clone, Copy, Debug)]
 pub struct Bytes;
 
@@ -62,19 +63,19 @@ pub struct Int;
 #[derive(Clone, Copy, Debug)]
 pub struct Long;
 
-/// An Avro record behind its schema id.
+/// An Avro record, prefixed with its schema id.
 #[derive(Clone, Copy, Debug)]
 pub struct Avro<T>(PhantomData<fn() -> T>);
 
-/// A Protobuf message behind its schema id and its place in the schema.
+/// A Protobuf message, prefixed with its schema id and message indexes.
 #[derive(Clone, Copy, Debug)]
 pub struct Protobuf<T>(PhantomData<fn() -> T>);
 
-/// A JSON document behind its schema id.
+/// A JSON document, prefixed with its schema id.
 #[derive(Clone, Copy, Debug)]
 pub struct Json<T>(PhantomData<fn() -> T>);
 
-/// A record of one of several schemas, as an enum, behind the id of the one that it is of.
+/// An enum over several schemas, prefixed with the schema id of the variant.
 #[derive(Clone, Copy, Debug)]
 pub struct OneOf<T>(PhantomData<fn() -> T>);
 
@@ -86,9 +87,9 @@ pub struct Nullable<F>(PhantomData<fn() -> F>);
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Presence {
-    /// The record carries no bytes at all.
+    /// The payload is null.
     Null,
-    /// The record carries the bytes written, none if nothing was.
+    /// The payload is the bytes written, which may be empty.
     Bytes,
 }
 
@@ -190,7 +191,7 @@ fn fixed<const LENGTH: usize>(payload: Option<&[u8]>) -> Result<[u8; LENGTH], Un
     bytes.try_into().map_err(|_| Undecodable::Length { expected: LENGTH, found: bytes.len() })
 }
 
-/// The four formats with schemas differ in their types alone: what is different in bytes, their schemas know.
+/// Implements the four formats with schemas. They differ only in their types; the schemas define the encoding.
 macro_rules! formats_with_schemas {
     ($($marker:ident)*) => {$(
         impl<T: Event> private::Sealed for $marker<T> {}

@@ -1,10 +1,10 @@
-//! Which message of a Protobuf file a record is.
+//! Identifies the message type of a Protobuf record.
 //!
-//! A record says it by indexes: the place of the message among those of the file, then among those of the message
-//! around it. Another version of the file may have them in another order, so records of a writer's file are told apart
-//! by name; for that the names of a text's messages are all that is read.
+//! A record carries message indexes: the position of its message in the file, then within each enclosing message.
+//! Another version of the file may order the messages differently, so they are matched by name. Only the message names
+//! are parsed from the schema.
 
-/// How many indexes a record may have: messages do not nest deeper.
+/// The maximum number of indexes in a record, which limits the nesting of messages.
 const MAX_INDEXES: usize = 100;
 
 /// The messages of a file.
@@ -12,7 +12,7 @@ const MAX_INDEXES: usize = 100;
 pub(crate) struct Outline {
     package: Option<String>,
     messages: Vec<Message>,
-    /// Those of the file itself.
+    /// The top-level messages.
     outermost: Vec<usize>,
 }
 
@@ -23,7 +23,7 @@ struct Message {
 }
 
 impl Outline {
-    /// The messages of a text. What is no Protobuf has none.
+    /// Parses the messages of a schema. Text that is not Protobuf has no messages.
     pub(crate) fn of(text: &str) -> Self {
         let mut outline = Self::default();
         let mut around: Vec<Option<usize>> = Vec::new();
@@ -90,7 +90,7 @@ impl Outline {
     }
 }
 
-/// The name of the message that a block is, by what stands before its brace.
+/// The name of the message that a block declares, from the tokens before its opening brace.
 fn message_name<'a>(statement: &[&'a str]) -> Option<&'a str> {
     match statement {
         ["message", name] | ["group", name, "=", ..] | [_, "group", name, "=", ..] => Some(name),
@@ -98,7 +98,7 @@ fn message_name<'a>(statement: &[&'a str]) -> Option<&'a str> {
     }
 }
 
-/// Words, and every other character by itself; without comments, and strings as one token.
+/// Splits a schema into words, strings and single characters, skipping comments.
 struct Tokens<'a>(&'a str);
 
 impl<'a> Iterator for Tokens<'a> {
@@ -145,8 +145,8 @@ fn string_length(text: &str, quote: char) -> usize {
     text.len()
 }
 
-/// Indexes as they stand in a record: their number and each of them, as zigzag varints; the first message of a file is
-/// a zero alone.
+/// Encodes indexes as their count followed by each index, all as zigzag varints. The first message of a file is encoded
+/// as a single zero.
 pub(crate) fn indexes_to_bytes(indexes: &[u32]) -> Vec<u8> {
     if indexes == [0] {
         return vec![0];
@@ -164,7 +164,7 @@ pub(crate) fn indexes_to_bytes(indexes: &[u32]) -> Vec<u8> {
     bytes
 }
 
-/// The indexes at the begin of a record's body, and what follows them.
+/// Splits the body of a record into its indexes and the remaining bytes.
 pub(crate) fn split_indexes(body: &[u8]) -> Option<(Vec<u32>, &[u8])> {
     let (count, mut rest) = varint(body)?;
     if count == 0 {

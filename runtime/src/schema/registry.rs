@@ -1,7 +1,7 @@
-//! The schema registry as a client sees it: our schema to its id, another's id to its schema.
+//! The schema registry client: looks up the id of a local schema, and the writer schema for an id.
 //!
-//! Each function asks once and reports; who asks again is decided by the caller. Requests run on tokio's threads for
-//! blocking work, so that a slow registry delays only who asked.
+//! No function retries; that is left to the caller. Requests run on tokio's blocking threads, so a slow registry delays
+//! only the caller.
 
 #[cfg(feature = "tls")]
 mod trust;
@@ -23,9 +23,9 @@ use crate::record::secret::Secret;
 #[cfg(feature = "tls")]
 pub(crate) use trust::TrustError;
 
-/// How long one question may take.
-const TIMEOUT: Duration = Duration::from_secs(5);
-/// A schema may refer to others, those again to others; more than this many is taken for a loop.
+/// The timeout of one request.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
+/// The maximum number of transitive schema references. More are treated as a cycle.
 const MAX_REFERENCES: usize = 1000;
 /// The name of the Avro record in a partitioning subject, with the version of that format. The default of its field is the id.
 const PIN_FORMAT: &str = "TopologyPartitioning1";
@@ -43,10 +43,10 @@ struct Server {
     authorization: Option<String>,
 }
 
-/// A writer's schema as the registry keeps it.
+/// A writer schema as stored in the registry.
 #[derive(Debug)]
 pub(crate) struct WriterSchema {
-    /// The schemas that it refers to, each before those that refer to it.
+    /// The referenced schemas, dependencies first.
     pub(crate) references: Vec<String>,
     /// The schema itself.
     pub(crate) text: String,
@@ -54,24 +54,24 @@ pub(crate) struct WriterSchema {
     pub(crate) kind: String,
 }
 
-/// Why the registry did not answer as asked.
+/// The error of a registry request.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RegistryError {
-    #[error("TOPOLOGY_SCHEMA_REGISTRY_URL is not set, and a topic of this service has records of a schema")]
+    #[error("TOPOLOGY_SCHEMA_REGISTRY_URL is not set, but a topic of this service uses a schema")]
     NotConfigured,
-    #[error("no answer from {url}")]
+    #[error("no response from {url}")]
     Unreachable {
         url: String,
         #[source]
         cause: Box<ureq::Error>,
     },
-    #[error("{what} is not there")]
+    #[error("{what} was not found")]
     NotFound { what: String },
     #[error("{url} answered {status}: {message}")]
     Refused { url: String, status: u16, message: String },
-    /// Followed, a question would lose its body and its credentials on the way.
+    /// Redirects are not followed, because the request would lose its body and credentials.
     #[error(
-        "{url} has moved: it answered {status} and names {place}; set TOPOLOGY_SCHEMA_REGISTRY_URL to where it is now"
+        "{url} has moved: status {status} redirects to {place}; set TOPOLOGY_SCHEMA_REGISTRY_URL to the new address"
     )]
     Moved { url: String, status: u16, place: String },
     #[error("{url} did not answer with {expected}")]
@@ -81,12 +81,12 @@ pub(crate) enum RegistryError {
          restore the version that `topology apply` registered"
     )]
     UnknownPin { subject: &'static str },
-    #[error("the question was not asked: {reason}")]
+    #[error("the request was not sent: {reason}")]
     NotAsked { reason: String },
 }
 
 impl RegistryError {
-    /// Whether asking again cannot help before someone changes something.
+    /// Whether retrying cannot succeed without a change by the operator.
     pub(crate) fn is_permanent(&self) -> bool {
         match self {
             Self::NotConfigured | Self::NotFound { .. } | Self::Moved { .. } | Self::UnknownPin { .. } => true,
@@ -107,7 +107,7 @@ impl Registry {
         Self { agent: agent_config().build().into(), server }
     }
 
-    /// Trusts the certificate authorities of `ca_file` besides the system's, if the registry is asked over https.
+    /// Trusts the certificate authorities in `ca_file` in addition to the system's, if the registry uses HTTPS.
     #[cfg(feature = "tls")]
     pub(crate) fn trusting(self, ca_file: Option<&str>) -> Result<Self, TrustError> {
         if !self.url().starts_with("https://") {
@@ -150,7 +150,7 @@ impl Registry {
         .await
     }
 
-    /// The schema with the given id, and all that it refers to.
+    /// The schema with the given id, and all its references.
     pub(crate) async fn schema(&self, id: u32) -> Result<WriterSchema, RegistryError> {
         self.on_blocking_thread(move |this| {
             let body = this.ask(&format!("/schemas/ids/{id}"), None)?;
@@ -163,8 +163,8 @@ impl Registry {
         .await
     }
 
-    /// Adds what a schema refers to, each before those that refer to it. As registries do it, a name counts once however
-    /// often it is referred to, and a version may have been deleted since.
+    /// Adds the references of a schema, dependencies first. As in the registry, each name is included once, and a
+    /// referenced version may have been soft-deleted.
     fn references(
         &self,
         body: &Value,
@@ -192,7 +192,7 @@ impl Registry {
         body["schema"].as_str().map(str::to_owned).ok_or_else(|| self.unexpected("a schema"))
     }
 
-    /// One request and its JSON answer: POST when there is a body to send.
+    /// Sends a request and parses its JSON response. Uses POST if there is a body.
     fn ask(&self, path: &str, body: Option<Value>) -> Result<Value, RegistryError> {
         let server = self.server.as_ref().ok_or(RegistryError::NotConfigured)?;
         let url = format!("{}{path}", server.url);
@@ -211,9 +211,12 @@ impl Registry {
         let mut answer = sent.map_err(unreachable)?;
         let status = answer.status().as_u16();
         if (300..400).contains(&status) {
-            let place =
-                answer.headers().get("location").and_then(|place| place.to_str().ok()).unwrap_or("no other place");
-            // What a person sets is the address in front of the path.
+            let place = answer
+                .headers()
+                .get("location")
+                .and_then(|place| place.to_str().ok())
+                .unwrap_or("an unspecified location");
+            // The configured URL is the part before the request path.
             let place = place.strip_suffix(path).unwrap_or(place).to_owned();
             return Err(RegistryError::Moved { url: server.url.clone(), status, place });
         }
@@ -226,7 +229,7 @@ impl Registry {
         match status {
             200..300 if body.is_null() => Err(self.unexpected("JSON")),
             200..300 => Ok(body),
-            // A registry says with a code of its own what is missing; a 404 without one is a wrong address.
+            // A registry reports a missing resource with its own error code; a 404 without one means a wrong URL.
             404 if body["error_code"].is_i64() => Err(RegistryError::NotFound { what: path.to_owned() }),
             _ => Err(RegistryError::Refused {
                 url: self.url(),
@@ -256,7 +259,7 @@ impl Registry {
 }
 
 fn agent_config() -> ConfigBuilder<AgentScope> {
-    Agent::config_builder().timeout_global(Some(TIMEOUT)).http_status_as_error(false).max_redirects(0)
+    Agent::config_builder().timeout_global(Some(REQUEST_TIMEOUT)).http_status_as_error(false).max_redirects(0)
 }
 
 const ACCEPT: &str = "application/vnd.schemaregistry.v1+json, application/json";
@@ -268,7 +271,7 @@ impl std::fmt::Debug for Server {
     }
 }
 
-/// A schema to be looked up. It is found only with the references that it was registered with, versions and all.
+/// A schema to look up. It matches only with the references, and their versions, that it was registered with.
 fn question(format: SchemaFormat, text: &str, refers_to: &[&str], versions: &BTreeMap<&str, i64>) -> Value {
     let mut question = json!({ "schema": text });
     if format != SchemaFormat::Avro {
@@ -284,7 +287,7 @@ fn question(format: SchemaFormat, text: &str, refers_to: &[&str], versions: &BTr
 }
 
 impl WriterSchema {
-    /// The name of its records: of Avro the full name, of JSON Schema the title.
+    /// The record name: the full name for Avro, the title for JSON Schema.
     pub(crate) fn record_name(&self) -> Option<String> {
         let schema: Value = serde_json::from_str(&self.text).ok()?;
         if self.kind == SchemaFormat::Json.as_str() {
@@ -318,7 +321,7 @@ fn hex(nibble: u8) -> char {
     char::from_digit(nibble.into(), 16).unwrap_or('0').to_ascii_uppercase()
 }
 
-/// Where the schema registry is, and who we are to it.
+/// The URL and credentials of the schema registry.
 #[derive(Clone, Debug)]
 pub(crate) struct RegistrySettings {
     pub(crate) url: String,

@@ -1,14 +1,14 @@
-//! Reads records of another writer's Avro schema: rewrites their bytes into bytes of ours.
+//! Avro schema resolution: rewrites records from a writer schema to the reader schema.
 //!
-//! The generated decoder knows one schema. Instead of teaching it others, a [`Plan`] is compiled once per writer's
-//! schema and turns each record into what our own schema would have written, after the rules of the
+//! The generated decoder supports only the reader schema. A [`Plan`] is compiled once per writer schema and re-encodes
+//! each record for that decoder, following the
 //! [Avro 1.12 specification](https://avro.apache.org/docs/1.12.0/specification/#schema-resolution). In reading order:
 //!
 //! * [`schema`]: both schemas as one arena of nodes.
-//! * [`same`]: whether their bytes are the same anyway, the usual case.
-//! * [`compile`], with [`default`]: the steps from one to the other.
-//! * [`run`]: the steps over a record's bytes.
-//! * `shown`: records as JSON; `written`: JSON as records.
+//! * [`same`]: detects identical encodings, the usual case.
+//! * [`compile`], with [`default`]: compiles the steps of a plan.
+//! * [`run`]: executes the steps on a record.
+//! * `to_json`, `from_json`: convert between Avro records and JSON.
 //!
 //! One rule is stricter than the specification's: two different logical types of one base type (`timestamp-millis` and
 //! `timestamp-micros`, decimals of different scale) do not resolve, because the numbers would mean something else.
@@ -29,41 +29,41 @@ use schema::Arena;
 
 pub(crate) use to_json::JsonCodec;
 
-/// How deep schemas and records may nest.
+/// The maximum nesting depth of schemas and records.
 const MAX_DEPTH: usize = 128;
 
-/// Why a writer's records cannot become ours.
+/// Why a writer's records cannot be resolved to the reader schema.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ResolutionError {
     /// The text is not an Avro schema.
-    #[error("the {whose} schema cannot be understood: {what}")]
+    #[error("cannot parse the {whose} schema: {what}")]
     Schema {
         /// Writer's or reader's.
         whose: &'static str,
-        /// What is wrong with it.
+        /// The parse error.
         what: String,
     },
-    /// The two schemas differ in a way that no rule bridges.
+    /// The two schemas are incompatible.
     #[error("{0}")]
     Mismatch(String),
-    /// The bytes do not follow the writer's schema.
-    #[error("the bytes do not follow the writer's schema")]
+    /// The bytes do not match the writer's schema.
+    #[error("the bytes do not match the writer's schema")]
     Decode(#[from] DecodeError),
-    /// The bytes are fine, but hold what ours cannot.
+    /// The record is well-formed, but has a value that the reader schema cannot represent.
     #[error("at byte {offset}: {what}")]
     Unreadable {
-        /// Where the value begins.
+        /// The byte offset of the value.
         offset: usize,
-        /// What it is.
+        /// A description of the problem.
         what: String,
     },
 }
 
-/// What is to be done with records of one writer's schema.
+/// How to read the records of one writer schema.
 #[derive(Debug)]
 pub(crate) enum Resolution {
-    /// Nothing: their bytes are ours.
+    /// The encodings are identical, so no rewrite is needed.
     Same,
     Transcode(Plan),
 }
@@ -75,7 +75,7 @@ pub(crate) struct Plan {
     start: StepId,
 }
 
-/// Compares a writer's schema with ours. `references` are the schemas that the writer's refers to, in order.
+/// Compares a writer schema with the reader schema. `references` are the writer schema's references, in order.
 pub(crate) fn resolve(writer: &str, references: &[String], reader: &str) -> Result<Resolution, ResolutionError> {
     let mut arena = Arena::default();
     let writer = arena.parse("writer's", references, writer)?;
@@ -89,7 +89,7 @@ pub(crate) fn resolve(writer: &str, references: &[String], reader: &str) -> Resu
 }
 
 impl Plan {
-    /// The bytes of our schema for a record of the writer's.
+    /// Re-encodes a writer's record with the reader schema.
     pub(crate) fn transcode(&self, body: &[u8]) -> Result<Vec<u8>, ResolutionError> {
         Resolver::new(&self.steps, body).whole(self.start)
     }

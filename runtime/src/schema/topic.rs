@@ -1,4 +1,4 @@
-//! A topic as generated code names it: its name, and the formats of key and value in its type.
+//! A typed topic handle for generated code: the name, with the key and value formats as type parameters.
 
 use std::fmt;
 use std::marker::PhantomData;
@@ -24,7 +24,7 @@ pub struct Topic<K: Format, V: Format> {
 }
 
 impl<K: Format, V: Format> Topic<K, V> {
-    /// Names a topic. Its schemas are registered as `<topic>-key` and `<topic>-value`, unless it is said otherwise.
+    /// Creates a topic handle. Its subjects default to `<topic>-key` and `<topic>-value`.
     #[must_use]
     pub const fn new(name: &'static str) -> Self {
         Self {
@@ -37,19 +37,19 @@ impl<K: Format, V: Format> Topic<K, V> {
         }
     }
 
-    /// Names the subjects of the keys' schemas, in the order of the schemas.
+    /// Sets the subjects of the key schemas, in the order of the schemas.
     #[must_use]
     pub const fn with_key_subjects(self, subjects: &'static [&'static str]) -> Self {
         Self { key_subjects: subjects, ..self }
     }
 
-    /// Names the subjects of the values' schemas, in the order of the schemas.
+    /// Sets the subjects of the value schemas, in the order of the schemas.
     #[must_use]
     pub const fn with_value_subjects(self, subjects: &'static [&'static str]) -> Self {
         Self { value_subjects: subjects, ..self }
     }
 
-    /// Partitions keys by their content, so that they stay where they are when their schema gets a new id.
+    /// Partitions keys by their content, so that they stay in their partitions when their schema gets a new id.
     ///
     /// `subjects` has a name for each schema of the keys, in their order. `topology apply` registers such a subject before the
     /// schema's id first changes. It holds the earlier id, which is hashed in place of the current one from then on.
@@ -58,7 +58,7 @@ impl<K: Format, V: Format> Topic<K, V> {
         Self { partitioning_subjects: subjects, ..self }
     }
 
-    /// Names the largest batch that the topic takes, its `max.message.bytes`. Default: that of brokers, 1,048,588.
+    /// Sets the largest batch that the topic accepts (`max.message.bytes`). Default: 1,048,588, as on brokers.
     #[must_use]
     pub const fn with_max_message_bytes(self, bytes: u32) -> Self {
         Self { max_message_bytes: Some(bytes), ..self }

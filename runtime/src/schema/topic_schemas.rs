@@ -1,8 +1,7 @@
-//! The schemas of one topic's keys and values while a service runs: our ids for writing, and for each id that was
-//! read what to do with it.
+//! Caches the schema ids of one topic's keys and values: the ids to write, and how to decode each id that was read.
 //!
-//! Decoding never waits: an id that was not seen before is reported as [`Undecodable::UnknownId`], the worker asks
-//! the registry and decodes again.
+//! Decoding never blocks. A new id is reported as [`Undecodable::UnknownId`]; the worker then queries the registry and
+//! decodes the record again.
 
 mod partitioning;
 
@@ -25,62 +24,62 @@ pub(crate) use partitioning::Partitioning;
 /// The first byte of every framed payload.
 const MAGIC: u8 = 0;
 /// The magic byte and the id.
-const HEADER: usize = 5;
-/// How long an id that the registry does not know is taken for unknown before it is asked again.
-const ASK_AGAIN_AFTER: Duration = Duration::from_secs(10);
-/// How many ids that the registry does not know are remembered per subject.
+const HEADER_LENGTH: usize = 5;
+/// How long an unregistered id is cached before the registry is queried again.
+const UNREGISTERED_TTL: Duration = Duration::from_secs(10);
+/// The maximum number of unregistered ids cached per subject.
 const MAX_UNREGISTERED: usize = 1000;
 
-/// Why a payload is not a value of its topic's type.
+/// Why a payload cannot be decoded as its topic's type.
 #[doc(hidden)]
 #[derive(Debug, thiserror::Error)]
 pub enum Undecodable {
-    /// Nothing where the topic declares a value.
-    #[error("it is null, and the topic does not declare null")]
+    /// The payload is null, but the topic requires a value.
+    #[error("it is null, but the topic does not allow null")]
     Null,
-    /// Not what Confluent's serializers write.
+    /// The payload is not in Confluent's wire format.
     #[error("it is not framed: expected a zero byte and a four-byte schema id, found {0}")]
     NotFramed(String),
-    /// Not a poison record by itself: the registry has to be asked.
+    /// The id must be looked up in the registry first. This does not make the record a poison record.
     #[error("schema id {0} was not looked up yet")]
     UnknownId(u32),
     /// The registry does not know the id.
     #[error("the registry has no schema with id {0}")]
     UnregisteredId(u32),
-    /// The writer's schema cannot be read as ours.
+    /// The writer schema is incompatible with the reader schema.
     #[error("schema id {id} cannot be read as {reader}")]
     Unresolvable {
-        /// The writer's id.
+        /// The id of the writer schema.
         id: u32,
-        /// What we read.
+        /// The reader schema.
         reader: String,
-        /// The first difference that cannot be bridged.
+        /// The first incompatibility.
         #[source]
         reason: Arc<ResolutionError>,
     },
-    /// The bytes do not follow the writer's schema.
-    #[error("its bytes do not follow schema id {id}")]
+    /// The bytes do not match the writer schema.
+    #[error("its bytes do not match schema id {id}")]
     Transcode {
-        /// The writer's id.
+        /// The id of the writer schema.
         id: u32,
-        /// Where they leave it.
+        /// The decoding error.
         #[source]
         reason: ResolutionError,
     },
-    /// A Protobuf record that ends before its message, or names one in no possible way.
-    #[error("the message indexes after schema id {0} are cut off, negative or too many")]
+    /// A Protobuf record has truncated or malformed message indexes.
+    #[error("the message indexes after schema id {0} are truncated, negative or too many")]
     MessageIndexes(u32),
-    /// A Protobuf record of another message than ours.
+    /// A Protobuf record has an unexpected message type.
     #[error("it is {found} of schema id {id}, not {expected}")]
     OtherMessage {
-        /// The writer's id.
+        /// The id of the writer schema.
         id: u32,
         /// The message that the indexes lead to.
         found: String,
-        /// The messages that we read.
+        /// The expected messages.
         expected: String,
     },
-    /// The bytes behind the framing are truncated, too long or out of range.
+    /// The bytes after the framing are truncated, too long or out of range.
     #[error(transparent)]
     Body(#[from] ReadError),
     /// Text that is not UTF-8.
@@ -89,9 +88,9 @@ pub enum Undecodable {
     /// A number of the wrong width.
     #[error("expected {expected} bytes, found {found}")]
     Length {
-        /// What the format needs.
+        /// The size that the format requires.
         expected: usize,
-        /// What is there.
+        /// The size of the payload.
         found: usize,
     },
 }
@@ -99,22 +98,22 @@ pub enum Undecodable {
 /// How payloads with a certain schema id are read.
 #[derive(Debug)]
 pub(crate) enum Reading {
-    /// They were written with a schema whose bytes are those of this contract of ours.
+    /// The writer schema has the same encoding as the reader schema with this index.
     Same(usize),
-    /// They are rewritten into the bytes of this contract first.
+    /// Payloads are first resolved to the reader schema with this index.
     Resolve(usize, Plan),
-    /// They say themselves which message of their Protobuf file they are.
+    /// The message indexes in each payload identify its Protobuf message.
     Messages(Outline),
-    /// They cannot be read.
+    /// The writer schema is incompatible.
     Refused(Arc<ResolutionError>),
-    /// The registry did not know the id; from this moment on it is worth asking again.
+    /// The id was not registered. The registry may be queried again after this instant.
     Unregistered { ask_again: Instant },
 }
 
 impl Reading {
-    /// What the registry does not know now: a schema may be registered after its first records were written.
+    /// Marks an id as unregistered for now: a schema may be registered after its first records are written.
     pub(crate) fn unregistered() -> Self {
-        Self::Unregistered { ask_again: Instant::now() + ASK_AGAIN_AFTER }
+        Self::Unregistered { ask_again: Instant::now() + UNREGISTERED_TTL }
     }
 
     /// Decides how records with the given writer's schema are read as one of `side`'s.
@@ -140,16 +139,16 @@ impl Reading {
 impl fmt::Display for Reading {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Same(_) => f.write_str("its bytes are read as ours"),
-            Self::Resolve(..) => f.write_str("it is resolved into ours"),
-            Self::Messages(_) => f.write_str("its messages are read by their names"),
+            Self::Same(_) => f.write_str("it has the same encoding as the reader schema"),
+            Self::Resolve(..) => f.write_str("it is resolved to the reader schema"),
+            Self::Messages(_) => f.write_str("its messages are matched by name"),
             Self::Refused(reason) => write!(f, "it cannot be read: {reason}"),
-            Self::Unregistered { .. } => f.write_str("the registry does not know it"),
+            Self::Unregistered { .. } => f.write_str("it is not in the registry"),
         }
     }
 }
 
-/// The schemas of one side of a topic.
+/// The schemas of one side of a topic: its keys or its values.
 #[doc(hidden)]
 #[derive(Debug)]
 pub struct SideSchemas {
@@ -165,7 +164,7 @@ pub(crate) struct Registered {
     pub(crate) subject: String,
     pub(crate) contract: &'static Contract,
     id: OnceLock<u32>,
-    /// What stands between the id and the body: a Protobuf message's indexes.
+    /// The bytes between the id and the body: the indexes of a Protobuf message.
     prefix: Vec<u8>,
 }
 
@@ -178,7 +177,7 @@ impl Registered {
         Self { subject, contract, id: OnceLock::new(), prefix }
     }
 
-    /// Its id, once the registry told it.
+    /// The schema id, once it has been looked up.
     pub(crate) fn id(&self) -> Option<u32> {
         self.id.get().copied()
     }
@@ -193,17 +192,17 @@ impl SideSchemas {
         Self { name, registered, readings: RwLock::default() }
     }
 
-    /// What it is called in logs: `orders-value`.
+    /// The name used in logs, such as `orders-value`.
     pub(crate) fn name(&self) -> &str {
         &self.name
     }
 
-    /// The schemas that we read and write, by their numbers; none if the registry is not needed.
+    /// The local schemas, by index; empty if the registry is not needed.
     pub(crate) fn registered(&self) -> &[Registered] {
         &self.registered
     }
 
-    /// Takes note of the id of one of our schemas. The first one stays: ids never change.
+    /// Stores the id of a local schema. Later calls have no effect, because ids never change.
     pub(crate) fn set_id(&self, number: usize, id: u32) {
         let Some(registered) = self.registered.get(number) else { return };
         if registered.id.set(id).is_ok() {
@@ -217,9 +216,9 @@ impl SideSchemas {
         }
     }
 
-    /// Takes note of how payloads with `id` are read.
+    /// Caches how payloads with `id` are decoded.
     ///
-    /// Of the ids that the registry does not know only so many are kept: foreign bytes can look like any id.
+    /// The number of cached unregistered ids is limited, because arbitrary bytes can look like any id.
     pub(crate) fn learn(&self, id: u32, reading: Reading) {
         let mut readings = self.readings.write().unwrap_or_else(PoisonError::into_inner);
         let is_unregistered = |reading: &Reading| matches!(reading, Reading::Unregistered { .. });
@@ -231,8 +230,7 @@ impl SideSchemas {
         readings.insert(id, Arc::new(reading));
     }
 
-    /// Writes the framing in front of a body of one of our schemas. Services look ids up before they produce, so one
-    /// is there.
+    /// Writes the framing for a local schema. Its id is known, because services look up ids before they produce.
     pub(crate) fn write_frame(&self, number: usize, out: &mut Vec<u8>) {
         let registered = self.registered.get(number);
         out.push(MAGIC);
@@ -240,7 +238,7 @@ impl SideSchemas {
         out.extend_from_slice(registered.map_or(&[], |registered| &registered.prefix));
     }
 
-    /// Takes the framing off and hands the number of one of *our* schemas, and bytes of it, to `decode`.
+    /// Strips the framing, and calls `decode` with the index of a reader schema and a body encoded with that schema.
     pub(crate) fn read_frame<T>(
         &self,
         payload: &[u8],
@@ -274,7 +272,7 @@ impl SideSchemas {
         }
     }
 
-    /// Which of our schemas has the message that a writer's indexes lead to.
+    /// Finds the reader schema for the message that a writer's indexes identify.
     fn message(&self, id: u32, outline: &Outline, indexes: &[u32]) -> Result<usize, Undecodable> {
         let name = outline.message(indexes);
         let is_named =
@@ -285,7 +283,7 @@ impl SideSchemas {
         })
     }
 
-    /// Which of our schemas is for records of a writer's: the one of its format, or of those the one of its name.
+    /// Finds the reader schema for a writer schema by format and, if several match, by name.
     fn contract_for(&self, writer: &WriterSchema) -> Option<usize> {
         let has_format = |registered: &&Registered| registered.contract.format.as_str() == writer.kind;
         if let [only] = self.registered.as_slice() {
@@ -298,7 +296,7 @@ impl SideSchemas {
         })
     }
 
-    /// The names of what we read.
+    /// The names of the reader schemas.
     fn expected(&self) -> String {
         let names: Vec<String> = self.registered.iter().map(Registered::described).collect();
         names.join(", ")
@@ -319,7 +317,7 @@ impl Registered {
 }
 
 fn split_frame(payload: &[u8]) -> Result<(u32, &[u8]), Undecodable> {
-    let Some((&[magic, a, b, c, d], body)) = payload.split_first_chunk::<HEADER>() else {
+    let Some((&[magic, a, b, c, d], body)) = payload.split_first_chunk::<HEADER_LENGTH>() else {
         return Err(Undecodable::NotFramed(format!("{} bytes", payload.len())));
     };
     if magic != MAGIC {
@@ -335,7 +333,7 @@ pub(crate) struct TopicSchemas {
     pub(crate) key: Arc<SideSchemas>,
     pub(crate) value: Arc<SideSchemas>,
     pub(crate) partitioning: Arc<Partitioning>,
-    /// The largest batch that the topic takes, if it says.
+    /// The topic's `max.message.bytes`, if declared.
     pub(crate) max_message_bytes: Option<u32>,
 }
 

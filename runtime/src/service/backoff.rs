@@ -1,8 +1,8 @@
-//! Pauses between tries: each twice the last, up to a limit.
+//! Exponential backoff: each delay is twice the previous one, up to a limit.
 
 use std::time::Duration;
 
-/// The pauses of one series of tries. It never ends; the caller counts.
+/// The delays of one series of attempts. The series is endless; the caller limits the attempts.
 #[derive(Clone, Debug)]
 pub(crate) struct Backoff {
     next: Duration,
@@ -14,12 +14,12 @@ impl Backoff {
         Self { next: min.min(max), max }
     }
 
-    /// For what the service cannot do without: 0.2 s to 5 s.
+    /// The backoff for dependencies that are required at startup: 0.2 s to 5 s.
     pub(crate) fn startup() -> Self {
         Self::new(Duration::from_millis(200), Duration::from_secs(5))
     }
 
-    /// The pause before the next try.
+    /// The delay before the next attempt.
     pub(crate) fn pause(&mut self) -> Duration {
         let pause = self.next;
         self.next = self.next.saturating_mul(2).min(self.max);

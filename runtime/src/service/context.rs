@@ -1,10 +1,10 @@
-//! What a handler can ask about the process in which it runs.
+//! Gives handlers information about the process in which they run.
 
 use std::sync::Arc;
 
 use super::signal::StopSignal;
 
-/// Which service of which topology this process is; generated as a constant.
+/// Identifies a service and its topology. Generated as a constant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ServiceInfo {
     /// The topology's name in the manifest.
@@ -32,47 +32,47 @@ impl Context {
         Self { process: Arc::new(Process { service, instance, stop_signal }), attempt: 1 }
     }
 
-    /// The same context with nothing to share, so that those who clone it a million times do not wait for each other.
+    /// A deep copy with its own reference count, so that tasks that clone it per record do not contend.
     pub(crate) fn apart(&self) -> Self {
         Self { process: Arc::new(Process::clone(&self.process)), attempt: self.attempt }
     }
 
-    /// Takes note of which try of a record comes.
+    /// Sets the attempt number of the current record.
     pub(crate) fn set_attempt(&mut self, attempt: u32) {
         self.attempt = attempt;
     }
 
-    /// The same context in another try of a record, for tests that call a handler themselves.
+    /// Returns this context with another attempt number, for tests that call a handler directly.
     #[must_use]
     pub fn with_attempt(self, attempt: u32) -> Self {
         Self { attempt, ..self }
     }
 
-    /// The service that runs.
+    /// The running service.
     pub fn service(&self) -> ServiceInfo {
         self.process.service
     }
 
-    /// Which of several instances of the service this is: `TOPOLOGY_INSTANCE`, default `0`.
+    /// The name of this instance of the service: `TOPOLOGY_INSTANCE`, default `0`.
     pub fn instance(&self) -> &str {
         &self.process.instance
     }
 
-    /// Which try of this record this is: 1 at first, 2 in the first retry.
+    /// The attempt number of the current record: 1 at first, 2 in the first retry.
     ///
-    /// It does not survive a restart or a rebalance: a record that comes again after one begins at 1.
+    /// The count does not survive a restart or a rebalance: a redelivered record starts at 1.
     pub fn attempt(&self) -> u32 {
         self.attempt
     }
 
-    /// Whether the service was asked to end.
+    /// Whether the service is shutting down.
     pub fn is_stopping(&self) -> bool {
         self.process.stop_signal.is_set()
     }
 
-    /// Resolves when the service is asked to end, at once if it was. Cancel-safe.
+    /// Resolves when shutdown starts, or immediately if it already has. Cancel-safe.
     ///
-    /// The record in work is given 10 seconds from then on.
+    /// The record in flight then has 10 seconds to complete.
     pub async fn stop_signal(&self) {
         self.process.stop_signal.wait().await;
     }

@@ -8,7 +8,7 @@ use super::settings::SettingsError;
 use crate::record::error::SendError;
 use crate::schema::registry::RegistryError;
 
-/// Why a service ended with exit code 1.
+/// An error that stops a service with exit code 1.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ServiceError {
     #[error(transparent)]
@@ -19,15 +19,15 @@ pub(crate) enum ServiceError {
         #[source]
         cause: io::Error,
     },
-    #[error("cannot start threads")]
+    #[error("cannot start the service's threads")]
     Threads(#[source] io::Error),
-    #[error("the Kafka client cannot be created: {reason}")]
+    #[error("cannot create the Kafka client: {reason}")]
     Client { reason: String },
-    #[error("the Kafka client gave up: {reason}")]
+    #[error("the Kafka client reported a fatal error: {reason}")]
     Fatal { reason: String },
     #[error("schema `{schema}` is not registered under subject `{subject}`\n  help: run `topology apply`")]
     Unregistered { schema: &'static str, subject: String },
-    #[error("the schema of subject `{subject}` cannot be looked up")]
+    #[error("cannot look up the schema of subject `{subject}`")]
     Registry {
         subject: String,
         #[source]
@@ -45,27 +45,27 @@ pub(crate) enum ServiceError {
     #[error("the service's function {message}")]
     Panicked { message: String },
     #[error(
-        "topic `{topic}` holds the state of another version of this flow\n  help: what the flow keeps has changed. Give the \
-         stage another name, so that it begins anew beside the old state; make that anew with `topology replay`; empty \
-         everything with `topology processors reset`, or make an aggregate anew from its events with `topology aggregates rebuild`; or go back to the version that \
-         wrote it"
+        "topic `{topic}` holds the state of another version of this flow\n  help: the stage's state has changed \
+         incompatibly. Rename the stage to start with empty state beside the old state; rebuild the state with \
+         `topology replay`, or that of an aggregate with `topology aggregates rebuild`; delete all state with \
+         `topology processors reset`; or roll back to the version that wrote the state"
     )]
     Foreign { topic: String },
     #[error(
-        "nothing is kept of the aggregates that have their history in {events}[{partition}], so each would begin anew\n  help: their \
-         changelog was deleted, or their group is another one. The events are whole: `topology aggregates rebuild` makes it anew \
-         from them"
+        "{events}[{partition}] has events, but the state store is empty; starting would reset these aggregates\n  \
+         help: the changelog was deleted, or the consumer group has changed. The events are intact: run \
+         `topology aggregates rebuild` to rebuild the state from them"
     )]
     Forgotten { events: &'static str, partition: i32 },
     #[error(
-        "TOPOLOGY_STATE_FOLDER is not set, and this flow has its state on disk (`state: disk`)\n  help: name a folder with \
-         room for it; what is there can be deleted while the service does not run"
+        "TOPOLOGY_STATE_DIR is not set, but this flow stores its state on disk (`store: disk`)\n  help: set it to a \
+         directory with enough space for the state; its contents can be deleted while the service is stopped"
     )]
     NoStateFolder,
-    #[error("what the flow keeps is on disk, which does not do its part")]
+    #[error("cannot read or write the state store on disk (TOPOLOGY_STATE_DIR)")]
     Disk(#[source] io::Error),
     #[cfg(feature = "outbox")]
-    #[error("the address of the database is not understood: {reason}")]
+    #[error("cannot parse the database URL: {reason}")]
     Database { reason: String },
     #[error("{record}\n  help: {help}")]
     Record { record: String, help: String },

@@ -15,8 +15,8 @@ use super::ServiceError;
 use super::metrics::Metrics;
 use super::readiness::{Readiness, Report, Stuck};
 
-/// Binds the port and answers in the background until the process ends. Returns the bound address. `routes` are those beside
-/// the ones that every service has.
+/// Binds the port, serves requests in the background until the process exits, and returns the bound address. `routes`
+/// are added to the standard routes.
 pub(crate) async fn serve(
     address: String,
     readiness: Arc<Readiness>,
@@ -33,7 +33,7 @@ pub(crate) async fn serve(
         .merge(routes(bound));
     tokio::spawn(async move {
         if let Err(error) = axum::serve(listener, router).await {
-            tracing::error!("the HTTP port failed: {error}");
+            tracing::error!("the HTTP server failed: {error}");
         }
     });
     Ok(bound)

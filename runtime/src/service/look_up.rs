@@ -1,4 +1,4 @@
-//! Asks the registry for the ids of a service's own schemas, at its start.
+//! Looks up the ids of a service's schemas in the registry at startup.
 
 use std::time::{Duration, Instant};
 
@@ -9,21 +9,21 @@ use crate::record::error::Chain;
 use crate::schema::registry::RegistryError;
 use crate::schema::topic_schemas::{Registered, SideSchemas, TopicSchemas};
 
-/// For how long a schema that is written is asked for when it is not there: one that was just registered reaches the
-/// followers of a registry after its leader.
-const PATIENCE: Duration = Duration::from_secs(5);
-/// A pause between such questions.
-const SOON: Duration = Duration::from_millis(500);
+/// How long to retry the lookup of a missing writer schema. A newly registered schema reaches the followers of a
+/// registry later than its leader.
+const REGISTRATION_TIMEOUT: Duration = Duration::from_secs(5);
+/// The delay between those lookups.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 impl Service {
-    /// Looks up the ids of all schemas that are written, waiting while the registry does not answer.
+    /// Looks up the ids of all writer schemas, retrying while the registry is unavailable.
     ///
     /// # Errors
     ///
-    /// When one is not registered: nothing could be written.
+    /// Fails if a schema is not registered, because its records could not be produced.
     pub(crate) async fn look_up(&self, topics: &[TopicSchemas]) -> Result<(), ServiceError> {
         for (side, number) in written_or_read(topics) {
-            self.look_up_one(side, number, PATIENCE).await?;
+            self.look_up_one(side, number, REGISTRATION_TIMEOUT).await?;
         }
         for topic in topics {
             for number in 0..topic.key.registered().len() {
@@ -34,13 +34,13 @@ impl Service {
         Ok(())
     }
 
-    /// Looks up the ids of all schemas that are read. One that is not registered is no obstacle: the ids in the
-    /// records name their writers' schemas.
+    /// Looks up the ids of all reader schemas. These need not be registered, because each record carries the id of its
+    /// writer schema.
     pub(crate) async fn look_up_optional(&self, topics: &[TopicSchemas]) -> Result<(), ServiceError> {
         for (side, number) in written_or_read(topics) {
             match self.look_up_one(side, number, Duration::ZERO).await {
                 Err(ServiceError::Unregistered { subject, .. }) => {
-                    tracing::warn!(subject, "our own schema is not registered");
+                    tracing::warn!(subject, "the service's reader schema is not registered");
                 }
                 outcome => outcome?,
             }
@@ -70,7 +70,7 @@ impl Service {
         self.pause(backoff.pause()).await;
     }
 
-    async fn look_up_one(&self, side: &SideSchemas, number: usize, patience: Duration) -> Result<(), ServiceError> {
+    async fn look_up_one(&self, side: &SideSchemas, number: usize, timeout: Duration) -> Result<(), ServiceError> {
         let Registered { subject, contract, .. } = &side.registered()[number];
         let began = Instant::now();
         let mut backoff = Backoff::startup();
@@ -81,10 +81,10 @@ impl Service {
                     tracing::debug!(subject, id, "schema id");
                     return Ok(());
                 }
-                Err(RegistryError::NotFound { .. }) if began.elapsed() < patience => {
+                Err(RegistryError::NotFound { .. }) if began.elapsed() < timeout => {
                     let reason = format!("schema `{}` is not registered under subject `{subject}` yet", contract.name);
                     self.waits(Need::Schemas, &reason);
-                    self.pause(SOON).await;
+                    self.pause(POLL_INTERVAL).await;
                 }
                 Err(RegistryError::NotFound { .. }) => {
                     return Err(ServiceError::Unregistered { schema: contract.name, subject: subject.clone() });
@@ -99,7 +99,7 @@ impl Service {
     }
 }
 
-/// Every schema of these topics: its side, and its number there.
+/// Every schema of these topics, as its side (key or value) and its index in that side.
 fn written_or_read(topics: &[TopicSchemas]) -> impl Iterator<Item = (&SideSchemas, usize)> {
     let sides = topics.iter().flat_map(TopicSchemas::sides);
     sides.flat_map(|side| (0..side.registered().len()).map(|number| (&**side, number)))

@@ -1,4 +1,4 @@
-//! Counters of a service in Prometheus' text format, by hand: a dozen series do not need a library.
+//! Collects the metrics of a service and encodes them in the Prometheus text format for `/metrics`.
 
 pub(crate) mod watermarks;
 
@@ -14,7 +14,7 @@ use std::time::Duration;
 use std::time::UNIX_EPOCH;
 
 /// Upper bounds of the handler histogram in microseconds: 100 µs to 60 s.
-const BOUNDS: [u64; 13] = [
+const BUCKET_BOUNDS_MICROS: [u64; 13] = [
     100, 500, 1_000, 5_000, 10_000, 50_000, 100_000, 500_000, 1_000_000, 5_000_000, 10_000_000, 30_000_000, 60_000_000,
 ];
 
@@ -27,17 +27,17 @@ pub(crate) struct Metrics {
     consumed: Series<&'static str, ConsumedTopic>,
     produced: Series<&'static str, ProducedTopic>,
     lag: Series<(&'static str, i32), Lag>,
-    /// By the stage of a flow.
+    /// Records received, by stage.
     stages: Series<&'static str, AtomicU64>,
-    /// By the stage of a flow that left records out.
+    /// Late records dropped, by stage.
     late: Series<&'static str, AtomicU64>,
     /// The watermarks of the tasks that this instance runs.
     pub(crate) watermarks: watermarks::Watermarks,
-    /// Commands that an aggregate has refused.
+    /// Commands rejected by an aggregate.
     refused: AtomicU64,
-    /// By changelog and partition.
+    /// Keys in state stores, by changelog and partition.
     keys: Series<(&'static str, i32), AtomicI64>,
-    /// When the first record was inserted that waits in the outbox, in milliseconds since 1970; 0 where none does.
+    /// When the first record waiting in the outbox was inserted, in Unix milliseconds; 0 if the outbox is empty.
     #[cfg(feature = "outbox")]
     outbox: AtomicI64,
     rebalances: AtomicU64,
@@ -45,7 +45,7 @@ pub(crate) struct Metrics {
     purges_failed: AtomicU64,
 }
 
-/// What happened to the records of a consumed topic.
+/// The counters of a consumed topic.
 #[derive(Debug, Default)]
 pub(crate) struct ConsumedTopic {
     consumed: AtomicU64,
@@ -58,14 +58,14 @@ pub(crate) struct ConsumedTopic {
     handler: Histogram,
 }
 
-/// What waits in a partition.
+/// The consumer lag of a partition.
 #[derive(Debug, Default)]
 struct Lag {
     records: AtomicI64,
     millis: AtomicU64,
 }
 
-/// What happened to the records sent to a topic.
+/// The counters of an output topic.
 #[derive(Debug, Default)]
 pub(crate) struct ProducedTopic {
     delivered: AtomicU64,
@@ -85,7 +85,7 @@ impl Metrics {
         self.produced.get(topic)
     }
 
-    /// The records that a stage of a flow has taken.
+    /// The counter of the records that a stage has received.
     pub(crate) fn stage(&self, stage: &'static str) -> Arc<AtomicU64> {
         self.stages.get(stage)
     }
@@ -102,7 +102,7 @@ impl Metrics {
         self.commits_failed.fetch_add(1, Relaxed);
     }
 
-    /// `behind` is how long ago the record was written that was taken last, as far as that is known.
+    /// Sets the lag of a partition. `behind` is the age of the last consumed record, if known.
     pub(crate) fn set_lag(&self, topic: &'static str, partition: i32, records: i64, behind: Option<Duration>) {
         let lag = self.lag.get((topic, partition));
         lag.records.store(records, Relaxed);
@@ -110,22 +110,22 @@ impl Metrics {
         lag.millis.store(u64::try_from(behind.as_millis()).unwrap_or(u64::MAX), Relaxed);
     }
 
-    /// A partition that moved away has no lag here any more.
+    /// Removes the lag series of a revoked partition.
     pub(crate) fn forget_lag(&self, topic: &'static str, partition: i32) {
         self.lag.remove(&(topic, partition));
     }
 
-    /// The records of all assigned partitions that are not handled yet; none before any is known.
+    /// The total lag of all assigned partitions; `None` until the lag of one is known.
     pub(crate) fn lag(&self) -> Option<i64> {
         self.lag.all().iter().map(|(_, lag)| lag.records.load(Relaxed)).reduce(|sum, lag| sum + lag)
     }
 
-    /// An aggregate has refused a command.
+    /// Counts a command that an aggregate rejected.
     pub(crate) fn refused(&self) {
         self.refused.fetch_add(1, Relaxed);
     }
 
-    /// A stage has left out a record that came too late. Says whether it was the first.
+    /// Counts a late record that a stage dropped. Returns whether it was the first.
     pub(crate) fn late(&self, stage: &'static str) -> bool {
         self.late.get(stage).fetch_add(1, Relaxed) == 0
     }
@@ -135,7 +135,7 @@ impl Metrics {
         self.late.get(stage);
     }
 
-    /// How many keys a store has in a partition; none when that is gone.
+    /// Sets the number of keys in a store partition. `None` removes the series.
     pub(crate) fn set_keys(&self, changelog: &'static str, partition: i32, keys: Option<usize>) {
         match keys {
             Some(keys) => {
@@ -146,13 +146,13 @@ impl Metrics {
         }
     }
 
-    /// Since when a record waits in the outbox, in milliseconds since 1970; none if none does.
+    /// Sets the insertion time of the first record in the outbox, in Unix milliseconds; `None` if the outbox is empty.
     #[cfg(feature = "outbox")]
     pub(crate) fn set_outbox(&self, since: Option<i64>) {
         self.outbox.store(since.unwrap_or_default(), Relaxed);
     }
 
-    /// The answer of `/metrics`.
+    /// The response body of `/metrics`.
     pub(crate) fn text(&self) -> String {
         let mut text = String::new();
         // Writing to a String cannot fail.
@@ -163,18 +163,16 @@ impl Metrics {
     fn write(&self, out: &mut String) -> fmt::Result {
         let consumed = self.consumed.all();
         let counters: [(&str, &str, Counter); 7] = [
-            ("topology_records_consumed_total", "Records handled and done with, skipped ones included.", |t| {
-                &t.consumed
-            }),
+            ("topology_records_consumed_total", "Records processed, including skipped records.", |t| &t.consumed),
             (
                 "topology_records_failed_total",
-                "Failed tries of records, poison records and unwritten outputs included.",
+                "Failed processing attempts, including poison records and failed output writes.",
                 |t| &t.failed,
             ),
-            ("topology_records_retried_total", "Tries after the first one.", |t| &t.retried),
-            ("topology_records_skipped_total", "Records left behind by `on_error: then: skip`.", |t| &t.skipped),
-            ("topology_records_postponed_total", "Records set aside to be tried again later.", |t| &t.postponed),
-            ("topology_records_dead_total", "Records given up and written to the dead letters.", |t| &t.dead),
+            ("topology_records_retried_total", "Processing attempts after the first.", |t| &t.retried),
+            ("topology_records_skipped_total", "Records skipped by `on_error: then: skip`.", |t| &t.skipped),
+            ("topology_records_postponed_total", "Records sent to a retry topic.", |t| &t.postponed),
+            ("topology_records_dead_total", "Records written to the dead-letter queue (DLQ).", |t| &t.dead),
             ("topology_records_lost_total", "Offsets that were deleted before the service read them.", |t| &t.lost),
         ];
         for (name, help, counter) in counters {
@@ -188,7 +186,7 @@ impl Metrics {
         write_counter(
             out,
             "topology_records_unproduced_total",
-            "Records that Kafka refused or did not acknowledge.",
+            "Produce errors: records that Kafka rejected or did not acknowledge.",
             rows,
         )?;
         self.write_histogram(out)?;
@@ -197,19 +195,19 @@ impl Metrics {
         self.write_state(out)?;
         #[cfg(feature = "outbox")]
         self.write_outbox(out)?;
-        write_single(out, "topology_rebalances_total", "Assignments and revocations.", &self.rebalances)?;
+        write_single(out, "topology_rebalances_total", "Partition assignments and revocations.", &self.rebalances)?;
         write_single(out, "topology_commits_failed_total", "Offset commits that failed.", &self.commits_failed)
     }
 
     fn write_histogram(&self, out: &mut String) -> fmt::Result {
         const NAME: &str = "topology_handler_seconds";
-        header(out, NAME, "histogram", "How long one try of a record takes.")?;
+        header(out, NAME, "histogram", "Duration of one attempt to process a record.")?;
         self.consumed.all().iter().try_for_each(|(topic, series)| series.handler.write(out, NAME, topic))
     }
 
     fn write_state(&self, out: &mut String) -> fmt::Result {
-        write_single(out, "topology_commands_refused_total", "Commands that an aggregate has refused.", &self.refused)?;
-        let help = "Attempts to delete the processed records of a repartition topic partition that have failed.";
+        write_single(out, "topology_commands_refused_total", "Commands rejected by an aggregate.", &self.refused)?;
+        let help = "Failed attempts to delete processed records from a partition of a repartition topic.";
         write_single(out, "topology_purges_failed_total", help, &self.purges_failed)?;
         const LATE: &str = "topology_records_late_total";
         const KEYS: &str = "topology_state_keys";
@@ -218,7 +216,7 @@ impl Metrics {
             writeln!(out, "{LATE}{{stage=\"{stage}\"}} {}", late.load(Relaxed))?;
         }
         self.watermarks.write(out)?;
-        header(out, KEYS, "gauge", "Keys that a stage keeps something for.")?;
+        header(out, KEYS, "gauge", "Keys in one partition of a state store.")?;
         self.keys.all().iter().try_for_each(|((changelog, partition), keys)| {
             writeln!(out, "{KEYS}{{changelog=\"{changelog}\",partition=\"{partition}\"}} {}", keys.load(Relaxed))
         })
@@ -226,7 +224,7 @@ impl Metrics {
 
     fn write_stages(&self, out: &mut String) -> fmt::Result {
         const NAME: &str = "topology_stage_records_total";
-        header(out, NAME, "counter", "Records that came to a stage of the flow, again at each try.")?;
+        header(out, NAME, "counter", "Records received by a stage of the flow, counted once per attempt.")?;
         let stages = self.stages.all();
         stages
             .iter()
@@ -238,18 +236,18 @@ impl Metrics {
         const NAME: &str = "topology_outbox_seconds";
         let since = u64::try_from(self.outbox.load(Relaxed)).ok().filter(|since| *since > 0);
         let age = since.and_then(|since| (UNIX_EPOCH + Duration::from_millis(since)).elapsed().ok());
-        header(out, NAME, "gauge", "For how long the first record has waited in the outbox.")?;
+        header(out, NAME, "gauge", "Age of the first record waiting in the outbox.")?;
         writeln!(out, "{NAME} {}", age.unwrap_or_default().as_secs_f64())
     }
 
     fn write_lag(&self, out: &mut String) -> fmt::Result {
         const NAME: &str = "topology_consumer_lag";
         const SECONDS: &str = "topology_consumer_lag_seconds";
-        header(out, NAME, "gauge", "Records of assigned partitions that are not handled yet.")?;
+        header(out, NAME, "gauge", "Records in an assigned partition that are not yet processed.")?;
         self.lag.all().iter().try_for_each(|((topic, partition), lag)| {
             writeln!(out, "{NAME}{{topic=\"{topic}\",partition=\"{partition}\"}} {}", lag.records.load(Relaxed))
         })?;
-        header(out, SECONDS, "gauge", "How old the last record was that was taken, where others wait behind it.")?;
+        header(out, SECONDS, "gauge", "Age of the last record consumed from a partition; 0 without lag.")?;
         self.lag.all().iter().try_for_each(|((topic, partition), lag)| {
             let seconds = Duration::from_millis(lag.millis.load(Relaxed)).as_secs_f64();
             writeln!(out, "{SECONDS}{{topic=\"{topic}\",partition=\"{partition}\"}} {seconds}")
@@ -258,7 +256,7 @@ impl Metrics {
 }
 
 impl ConsumedTopic {
-    /// So many records are done with: their offsets may be committed.
+    /// Counts processed records, whose offsets may be committed.
     pub(crate) fn done(&self, records: u64) {
         self.consumed.fetch_add(records, Relaxed);
     }
@@ -291,14 +289,14 @@ impl ConsumedTopic {
         self.dead.fetch_add(1, Relaxed);
     }
 
-    /// So many offsets were deleted before they were read.
+    /// Counts offsets that were deleted before they were read.
     pub(crate) fn lost(&self, offsets: u64) {
         self.lost.fetch_add(offsets, Relaxed);
     }
 
-    /// So many tries took this long together.
-    pub(crate) fn took(&self, tries: u32, time: Duration) {
-        self.handler.observe(tries, time);
+    /// Records the total duration of a number of attempts.
+    pub(crate) fn took(&self, attempts: u32, time: Duration) {
+        self.handler.observe(attempts, time);
     }
 }
 
@@ -312,7 +310,7 @@ impl ProducedTopic {
     }
 }
 
-/// Series by label. The lock is taken to find one, not to count.
+/// Series by label. The lock is needed only to look up a series, not to update it.
 #[derive(Debug)]
 struct Series<L, T>(Mutex<BTreeMap<L, Arc<T>>>);
 
@@ -339,25 +337,25 @@ impl<L: Ord + Copy, T: Default> Series<L, T> {
 
 #[derive(Debug, Default)]
 struct Histogram {
-    /// One more than there are bounds: the last counts what exceeds them all.
-    buckets: [AtomicU64; BOUNDS.len() + 1],
+    /// One bucket per bound, and a last one for `+Inf`.
+    buckets: [AtomicU64; BUCKET_BOUNDS_MICROS.len() + 1],
     sum_micros: AtomicU64,
 }
 
 impl Histogram {
-    fn observe(&self, tries: u32, time: Duration) {
+    fn observe(&self, attempts: u32, time: Duration) {
         let micros = u64::try_from(time.as_micros()).unwrap_or(u64::MAX);
-        let each = micros / u64::from(tries.max(1));
-        let bucket = BOUNDS.partition_point(|bound| *bound < each);
+        let each = micros / u64::from(attempts.max(1));
+        let bucket = BUCKET_BOUNDS_MICROS.partition_point(|bound| *bound < each);
         if let Some(count) = self.buckets.get(bucket) {
-            count.fetch_add(tries.into(), Relaxed);
+            count.fetch_add(attempts.into(), Relaxed);
         }
         self.sum_micros.fetch_add(micros, Relaxed);
     }
 
     fn write(&self, out: &mut String, name: &str, topic: &str) -> fmt::Result {
         let mut count = 0;
-        for (bucket, bound) in self.buckets.iter().zip(BOUNDS.map(Some).into_iter().chain([None])) {
+        for (bucket, bound) in self.buckets.iter().zip(BUCKET_BOUNDS_MICROS.map(Some).into_iter().chain([None])) {
             count += bucket.load(Relaxed);
             let bound = bound.map_or_else(|| "+Inf".to_owned(), |micros| seconds(micros).to_string());
             writeln!(out, "{name}_bucket{{topic=\"{topic}\",le=\"{bound}\"}} {count}")?;

@@ -1,5 +1,5 @@
-//! The settings that a service has of its own: variables `TOPOLOGY_SETTING_<NAME>`, or files that
-//! `TOPOLOGY_SETTING_<NAME>_FILE` names.
+//! Reads a service's custom settings from `TOPOLOGY_SETTING_<NAME>`, or from the file named by
+//! `TOPOLOGY_SETTING_<NAME>_FILE`.
 
 use std::collections::BTreeMap;
 use std::process::ExitCode;
@@ -8,23 +8,23 @@ use std::time::Duration;
 use super::settings::{Secret, Settings, SettingsError, duration};
 use crate::service;
 
-/// How the variables begin.
+/// The prefix of the variables.
 pub(crate) const PREFIX: &str = "TOPOLOGY_SETTING_";
 
-/// The settings that were not read yet, and what was wrong so far.
+/// The unread settings, and the problems found so far.
 #[derive(Debug)]
 pub struct OwnSettings {
     variables: BTreeMap<String, String>,
     problems: SettingsError,
 }
 
-/// What a setting can be. Implemented for what generated code has.
+/// A type that a setting can have. Implemented for the types that generated code uses.
 pub trait Value: Sized {
-    /// Reads it from a text, or says what was expected.
+    /// Parses a value, or returns a description of what was expected.
     #[doc(hidden)]
     fn parse(text: String) -> Result<Self, &'static str>;
 
-    /// Stands in for one that is missing: the service does not run then.
+    /// A placeholder for a missing or unparsable value. The service does not start in that case.
     #[doc(hidden)]
     fn absent() -> Self;
 }
@@ -46,7 +46,7 @@ macro_rules! values {
 
 values! {
     String: Ok, String::new();
-    i64: |text| text.trim().parse().map_err(|_| "a whole number"), 0;
+    i64: |text| text.trim().parse().map_err(|_| "an integer"), 0;
     f64: |text| text.trim().parse().map_err(|_| "a number"), 0.0;
     bool: |text| text.trim().parse().map_err(|_| "`true` or `false`"), false;
     Duration: |text| duration(text.trim()).ok_or("a duration such as `30s`"), Duration::ZERO;
@@ -59,17 +59,17 @@ impl OwnSettings {
         Self { variables: own.filter(|(_, value)| !value.is_empty()).collect(), problems: SettingsError::default() }
     }
 
-    /// The value of a setting: that of its variable, of the file that is named, or the default.
+    /// Reads a setting from its variable or its file, or else uses the default.
     pub fn take<T: Value>(&mut self, name: &str, default: Option<&str>) -> T {
         let upper = name.to_uppercase();
         let (variable, file) = (self.variables.remove(&upper), self.variables.remove(&format!("{upper}_FILE")));
         let text = match (variable, file) {
             (Some(_), Some(_)) => {
-                self.problems.add(&format!("{PREFIX}{upper}"), "it is set, and its `_FILE` too: which one counts?");
+                self.problems.add(&format!("{PREFIX}{upper}"), "set together with its `_FILE` variable; set only one");
                 return T::absent();
             }
             (None, Some(path)) => match std::fs::read_to_string(&path) {
-                // Files that hold one value end with a line end that is not part of it.
+                // A trailing newline is not part of the value.
                 Ok(text) => Some(text.trim_end_matches(['\r', '\n']).to_owned()),
                 Err(error) => {
                     self.problems.add(&format!("{PREFIX}{upper}_FILE"), &format!("cannot read `{path}`: {error}"));
@@ -79,7 +79,7 @@ impl OwnSettings {
             (variable, None) => variable.or_else(|| default.map(str::to_owned)),
         };
         let Some(text) = text else {
-            self.problems.add(&format!("{PREFIX}{upper}"), "it is not set, and the setting has no default");
+            self.problems.add(&format!("{PREFIX}{upper}"), "not set, and the setting has no default");
             return T::absent();
         };
         T::parse(text).unwrap_or_else(|expected| {
@@ -89,7 +89,7 @@ impl OwnSettings {
         })
     }
 
-    /// Everything that was wrong; names that nobody has read, too.
+    /// Returns all problems, including unknown settings.
     fn into_problems(mut self) -> SettingsError {
         for name in self.variables.into_keys() {
             self.problems.add(&format!("{PREFIX}{name}"), "the service has no such setting");
@@ -98,7 +98,7 @@ impl OwnSettings {
     }
 }
 
-/// Reads settings and runs the service with them, unless anything in the environment is wrong.
+/// Reads the settings and runs the service with them, or reports the problems in the environment.
 #[doc(hidden)]
 pub fn read<S>(settings: impl FnOnce(&mut OwnSettings) -> S, run: impl FnOnce(S) -> ExitCode) -> ExitCode {
     let text = |(name, value): (std::ffi::OsString, std::ffi::OsString)| {
@@ -110,7 +110,7 @@ pub fn read<S>(settings: impl FnOnce(&mut OwnSettings) -> S, run: impl FnOnce(S)
     if problems.is_empty() {
         return run(settings);
     }
-    // The service would tell the rest only after these are mended.
+    // Also report the problems with the runtime's variables, so that all can be fixed in one pass.
     if let Err(others) = Settings::from_env() {
         problems.extend(others);
     }
@@ -147,10 +147,10 @@ mod tests {
         own.take::<String>("both", None);
         let text = own.into_problems().to_string();
         for expected in [
-            "RATE: expected a whole number",
+            "RATE: expected an integer",
             "KEY_FILE: cannot read",
-            "HOST: it is not set",
-            "BOTH: it is set",
+            "HOST: not set",
+            "BOTH: set together",
             "RTAE: the service has no such setting",
         ] {
             assert!(text.contains(&format!("{PREFIX}{expected}")), "{expected}: {text}");

@@ -1,4 +1,4 @@
-//! Panics in a person's code become errors with their message.
+//! Converts panics in user code to errors that carry the panic message.
 
 use std::any::Any;
 use std::future::{Future, poll_fn};
@@ -8,7 +8,7 @@ use std::task::Poll;
 
 /// Runs `future`; a panic in it becomes the error.
 ///
-/// The future is not polled again after a panic, so what it left half done is only ever dropped.
+/// The future is not polled again after a panic, so its inconsistent state is only dropped.
 pub(crate) async fn caught<T>(future: impl Future<Output = T>) -> Result<T, String> {
     let mut future = pin!(future);
     poll_fn(|context| match catch_unwind(AssertUnwindSafe(|| future.as_mut().poll(context))) {
@@ -19,7 +19,7 @@ pub(crate) async fn caught<T>(future: impl Future<Output = T>) -> Result<T, Stri
     .await
 }
 
-/// The text that a panic was raised with.
+/// The message of a panic.
 pub(crate) fn message(payload: &(dyn Any + Send)) -> String {
     let text = payload
         .downcast_ref::<&str>()

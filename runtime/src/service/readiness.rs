@@ -1,21 +1,21 @@
-//! Whether the service does its work, and if not, what it waits for: the answer of `/ready`.
+//! Tracks whether the service is ready and, if not, what it is waiting for. `/ready` reports this state.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-/// What a service can wait for. The order is the order in which they are met.
+/// A precondition of readiness, in the order in which the preconditions are met.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Need {
     Start,
     Schemas,
     Topics,
     Group,
-    /// What the flow keeps is back.
+    /// The state stores are restored.
     State,
     Brokers,
-    /// What is committed in a database is on its way.
+    /// The outbox relay is publishing committed records.
     #[cfg_attr(not(feature = "outbox"), expect(dead_code, reason = "only services with an outbox have it"))]
     Outbox,
     Stop,
@@ -35,7 +35,7 @@ struct State {
     next_stall: u64,
     last_error: Option<String>,
     stuck: Vec<Stuck>,
-    /// When any client last told of a connection to a broker.
+    /// When any client last reported a broker connection.
     connected: Option<Instant>,
 }
 
@@ -53,7 +53,7 @@ impl Drop for Stall {
     }
 }
 
-/// A record that its handler has been at for too long.
+/// A record that has been in its handler for too long.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Stuck {
     pub(crate) topic: &'static str,
@@ -66,11 +66,11 @@ impl fmt::Display for Stuck {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { topic, partition, offset, since } = self;
         let seconds = since.elapsed().as_secs();
-        write!(f, "the record at {topic}[{partition}] offset {offset} has been in work for {seconds} s")
+        write!(f, "the record at {topic}[{partition}] offset {offset} has been in flight for {seconds} s")
     }
 }
 
-/// What is told to whoever asks.
+/// A snapshot of the readiness state.
 #[derive(Debug)]
 pub(crate) struct Report {
     /// Why the service is not ready, in the order in which needs are met.
@@ -100,21 +100,21 @@ impl Readiness {
         Stall { readiness: Arc::clone(self), number }
     }
 
-    /// Takes note of what the service waits for. Says whether that is news, so that it is logged once.
+    /// Records what the service is waiting for. Returns whether the reason has changed, so that it is logged once.
     pub(crate) fn waits(&self, need: Need, reason: impl Into<String>) -> bool {
         let reason = reason.into();
         let mut state = self.state();
-        let news = state.unmet.get(&need) != Some(&reason);
+        let changed = state.unmet.get(&need) != Some(&reason);
         state.unmet.insert(need, reason);
-        news
+        changed
     }
 
-    /// Takes note that a need is met. Says whether it was unmet until now.
+    /// Marks a precondition as met. Returns whether it was unmet before.
     pub(crate) fn met(&self, need: Need) -> bool {
         self.state().unmet.remove(&need).is_some()
     }
 
-    /// The service has everything that it needs at the beginning.
+    /// Marks startup as complete.
     pub(crate) fn started(&self) {
         self.met(Need::Start);
         if !self.state().unmet.contains_key(&Need::Stop) {
@@ -122,22 +122,22 @@ impl Readiness {
         }
     }
 
-    /// Takes note that a client has a connection to a broker.
+    /// Records that a client is connected to a broker.
     pub(crate) fn note_connection(&self) {
         self.state().connected = Some(Instant::now());
     }
 
-    /// Whether any has had one within this time.
+    /// Whether any client was connected within this duration.
     pub(crate) fn was_connected(&self, within: Duration) -> bool {
         self.state().connected.is_some_and(|connected| connected.elapsed() < within)
     }
 
-    /// Keeps the last error of a record or the client for whoever asks `/ready`.
+    /// Records the latest record or client error for `/ready`.
     pub(crate) fn note_error(&self, error: impl Into<String>) {
         self.state().last_error = Some(error.into());
     }
 
-    /// Takes note of all records whose handlers hang now, and gives those of the last time.
+    /// Replaces the list of stuck records, and returns the previous list.
     pub(crate) fn set_stuck(&self, stuck: Vec<Stuck>) -> Vec<Stuck> {
         std::mem::replace(&mut self.state().stuck, stuck)
     }

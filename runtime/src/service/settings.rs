@@ -1,11 +1,11 @@
-//! The environment variables that configure a service, read once and all problems at once.
+//! Reads the environment variables that configure a service, and reports all problems together.
 //!
 //! Secrets never reach a log: the types that hold them do not print them. In reading order:
 //!
-//! * [`environment`]: the variables, each with what it can be.
-//! * [`properties`]: those that pass a librdkafka property.
-//! * [`log_filter`]: which log lines are wanted.
-//! * [`near`]: names that nobody reads, and which one was meant.
+//! * [`environment`]: parses and validates each variable.
+//! * [`properties`]: variables that set a librdkafka property.
+//! * [`log_filter`]: validates the log filter.
+//! * [`near`]: suggestions for misspelt names.
 
 mod environment;
 mod log_filter;
@@ -27,7 +27,7 @@ pub(crate) use crate::record::secret::Secret;
 pub(crate) use crate::schema::registry::RegistrySettings;
 pub(crate) use environment::duration;
 
-/// What the environment says.
+/// The configuration read from the environment.
 #[derive(Debug)]
 pub(crate) struct Settings {
     bootstrap_servers: String,
@@ -55,20 +55,20 @@ pub(crate) enum OnGap {
     Stop,
 }
 
-/// Who may ask what a processor keeps.
+/// Which clients may run interactive queries on a processor's state.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) enum StateAccess {
-    /// Whoever is on this machine.
+    /// Only clients on this machine.
     #[default]
     Local,
-    /// Whoever reaches the HTTP port. Other instances find it at this address, if there is one.
+    /// Any client that can reach the HTTP port. The address, if given, is advertised to other instances.
     On(Option<String>),
-    /// Nobody.
+    /// Queries are disabled.
     Off,
 }
 
 impl StateAccess {
-    /// Whether whoever reaches the port may ask.
+    /// Whether queries are allowed on a port bound to this address.
     pub(crate) fn is_open(&self, bound: SocketAddr) -> bool {
         match self {
             Self::Local => bound.ip().is_loopback(),
@@ -78,7 +78,7 @@ impl StateAccess {
     }
 }
 
-/// How brokers are spoken to, in librdkafka's words.
+/// The security settings for broker connections, as librdkafka values.
 #[derive(Debug, Default)]
 pub(crate) struct Security {
     pub(crate) protocol: Option<String>,
@@ -88,7 +88,7 @@ pub(crate) struct Security {
     pub(crate) ca_file: Option<String>,
 }
 
-/// Everything that is wrong with the environment.
+/// All problems found in the environment.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct SettingsError(Vec<Problem>);
 
@@ -106,7 +106,7 @@ impl SettingsError {
     }
 }
 
-/// One variable that cannot be used as it is.
+/// A problem with one variable.
 #[derive(Debug, PartialEq, Eq)]
 struct Problem {
     variable: String,
@@ -115,7 +115,7 @@ struct Problem {
 
 impl fmt::Display for SettingsError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("the environment does not configure the service:")?;
+        f.write_str("the service's environment variables are not valid:")?;
         self.0.iter().try_for_each(|problem| write!(f, "\n  {}: {}", problem.variable, problem.what))
     }
 }
@@ -148,7 +148,8 @@ impl Settings {
         if problems.is_empty() { Ok(settings) } else { Err(SettingsError(problems)) }
     }
 
-    /// For how long the group keeps the partitions of this instance when it is gone; none if they move at once.
+    /// The session timeout for static membership: how long the group reserves the partitions of an absent instance.
+    /// `None` if they are reassigned immediately.
     pub(crate) fn rejoin_within(&self) -> Option<Duration> {
         self.rejoin_within
     }
@@ -182,7 +183,7 @@ impl Settings {
         &self.instance
     }
 
-    /// How long a handler may be at one record before it counts as stuck; none if that is not looked at.
+    /// How long a handler may process one record before it counts as stuck; `None` if the check is disabled.
     pub(crate) fn stuck_after(&self) -> Option<Duration> {
         self.stuck_after
     }
@@ -191,12 +192,12 @@ impl Settings {
         self.on_gap
     }
 
-    /// Where what a processor keeps is also written to files, if anywhere.
+    /// The state directory, if one is configured.
     pub(crate) fn state_folder(&self) -> Option<&Path> {
         self.state_folder.as_deref()
     }
 
-    /// Which log lines are written. It was parsed before, so the fallback is never seen.
+    /// The log filter. It has already been validated, so the fallback is unreachable.
     pub(crate) fn log_filter(&self) -> EnvFilter {
         EnvFilter::try_new(&self.log).unwrap_or_else(|_| EnvFilter::new("info"))
     }

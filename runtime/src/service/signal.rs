@@ -1,4 +1,4 @@
-//! The one signal that says "end": set once, never taken back, seen by everyone who holds a clone.
+//! The stop signal of a service: a flag that is set once, never cleared, and shared by all clones.
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ impl StopSignal {
         Self(Arc::new(watch::Sender::new(false)))
     }
 
-    /// Sets the flag and wakes everyone who waits for it.
+    /// Sets the flag and wakes all waiting tasks.
     pub(crate) fn set(&self) {
         self.0.send_replace(true);
     }
@@ -22,7 +22,7 @@ impl StopSignal {
         *self.0.borrow()
     }
 
-    /// Resolves when the flag is set, at once if it is. Cancel-safe.
+    /// Resolves when the flag is set, or immediately if it already is. Cancel-safe.
     pub(crate) async fn wait(&self) {
         // `wait_for` fails only when the sender is gone, and `self` holds it.
         self.0.subscribe().wait_for(|stop_signal| *stop_signal).await.ok();

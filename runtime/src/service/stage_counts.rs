@@ -1,7 +1,7 @@
-//! Counts the records that come to each stage of a flow.
+//! Counts the records that each stage of a flow receives.
 //!
-//! A task counts for itself, with plain numbers, and adds them to those of the service after each batch of records: one more
-//! stage costs no atomic operation for a record.
+//! Each task counts in plain integers and adds them to the service's metrics after each batch, so a stage costs no
+//! atomic operation per record.
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
@@ -9,23 +9,23 @@ use std::sync::atomic::Ordering::Relaxed;
 
 use super::metrics::Metrics;
 
-/// What one task has counted since it was last told.
+/// The counts of one task that are not yet published.
 #[derive(Debug, Default)]
 pub(crate) struct StageCounts(Vec<Count>);
 
 #[derive(Debug)]
 struct Count {
     records: u64,
-    told: Arc<AtomicU64>,
+    published: Arc<AtomicU64>,
 }
 
 impl StageCounts {
-    /// For the stages of these names.
+    /// Creates a counter for each named stage.
     pub(crate) fn new(stages: &[&'static str], metrics: &Metrics) -> Self {
-        Self(stages.iter().map(|stage| Count { records: 0, told: metrics.stage(stage) }).collect())
+        Self(stages.iter().map(|stage| Count { records: 0, published: metrics.stage(stage) }).collect())
     }
 
-    /// A record has come to the stage at this place.
+    /// Counts a record for the stage with this index.
     #[inline]
     pub(crate) fn count(&mut self, stage: usize) {
         if let Some(count) = self.0.get_mut(stage) {
@@ -35,7 +35,7 @@ impl StageCounts {
 
     pub(crate) fn tell(&mut self) {
         for count in self.0.iter_mut().filter(|count| count.records > 0) {
-            count.told.fetch_add(std::mem::take(&mut count.records), Relaxed);
+            count.published.fetch_add(std::mem::take(&mut count.records), Relaxed);
         }
     }
 }

@@ -1,7 +1,7 @@
-//! The thread that is never a handler's: it serves HTTP and receives signals.
+//! Runs a dedicated thread that serves HTTP and receives signals, and never runs a handler.
 //!
-//! Handlers should not block their threads, and some do. When all threads are blocked, `/ready` has to say so, and the
-//! service has to hear that it should end.
+//! Handlers should not block their threads, but some do. Even when all worker threads are blocked, `/ready` must
+//! respond and the service must react to signals.
 
 use std::future::pending;
 use std::io;
@@ -15,10 +15,10 @@ use tokio::signal::unix::{SignalKind, signal};
 use super::Shutdown;
 use super::readiness::{Need, Readiness};
 
-/// Signals that follow the first within this time are the same wish: a terminal and a supervisor often both tell.
-const REPEATED_SIGNAL: Duration = Duration::from_millis(500);
+/// Signals within this time of the first count as duplicates: a terminal and a supervisor often both send one.
+const SIGNAL_DEBOUNCE: Duration = Duration::from_millis(500);
 
-/// Starts the thread. Whatever is spawned on it must not block; it ends with the process.
+/// Starts the thread, which runs until the process exits. Tasks spawned on it must not block.
 pub(super) fn begin() -> io::Result<Handle> {
     let runtime = Builder::new_current_thread().enable_all().build()?;
     let handle = runtime.handle().clone();
@@ -32,11 +32,11 @@ pub(super) async fn report_stopping(ending: Shutdown, readiness: Arc<Readiness>)
     readiness.waits(Need::Stop, "stopping");
 }
 
-/// The first signal begins the graceful end; this resolves with the second.
+/// Starts a graceful shutdown on the first signal, and resolves on the second.
 pub(super) async fn second_signal(ending: Shutdown, readiness: Arc<Readiness>) {
     let (Ok(mut terminate), Ok(mut interrupt)) = (signal(SignalKind::terminate()), signal(SignalKind::interrupt()))
     else {
-        tracing::warn!("signals cannot be received; the service ends only when killed");
+        tracing::warn!("cannot install signal handlers; the service cannot shut down gracefully");
         return std::future::pending().await;
     };
     let mut received = async || tokio::select! { _ = terminate.recv() => {}, _ = interrupt.recv() => {} };
@@ -49,6 +49,6 @@ pub(super) async fn second_signal(ending: Shutdown, readiness: Arc<Readiness>) {
             received().await;
         }
     };
-    tokio::time::timeout(REPEATED_SIGNAL, repeated).await.ok();
+    tokio::time::timeout(SIGNAL_DEBOUNCE, repeated).await.ok();
     received().await;
 }

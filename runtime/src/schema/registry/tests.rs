@@ -131,5 +131,5 @@ async fn refuses_to_follow_to_another_address_and_names_it() {
     let error = registry.look_up("b", &CONTRACT).await.unwrap_err();
     assert!(error.is_permanent());
     let told = error.to_string();
-    assert!(told.contains("names https://new.example.com/registry; set TOPOLOGY_SCHEMA_REGISTRY_URL"), "{told}");
+    assert!(told.contains("redirects to https://new.example.com/registry; set TOPOLOGY_SCHEMA_REGISTRY_URL"), "{told}");
 }

@@ -1,5 +1,5 @@
-//! Which certificate authorities an https registry may be certified by: the system's, and those of
-//! `TOPOLOGY_SSL_CA_FILE`, which brokers are checked against too.
+//! Loads the certificate authorities trusted for an HTTPS registry: the system's, and those in `TOPOLOGY_SSL_CA_FILE`,
+//! which is also used for brokers.
 
 use std::fs;
 use std::io;
@@ -36,7 +36,7 @@ fn certificates(file: &str) -> io::Result<Vec<Certificate<'static>>> {
         })
         .collect();
     if certificates.is_empty() {
-        return Err(io::Error::new(io::ErrorKind::InvalidData, "it holds no PEM certificate"));
+        return Err(io::Error::new(io::ErrorKind::InvalidData, "the file contains no PEM certificate"));
     }
     Ok(certificates)
 }
@@ -51,6 +51,6 @@ mod tests {
         let told = |file| Chain(&config(Some(file)).unwrap_err()).to_string();
         assert!(told("/no/such/file").starts_with("cannot use `/no/such/file` (TOPOLOGY_SSL_CA_FILE): No such file"));
         let manifest = concat!(env!("CARGO_MANIFEST_DIR"), "/Cargo.toml");
-        assert!(told(manifest).ends_with(": it holds no PEM certificate"));
+        assert!(told(manifest).ends_with(": the file contains no PEM certificate"));
     }
 }

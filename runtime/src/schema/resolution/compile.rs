@@ -1,4 +1,4 @@
-//! From two schemas to the steps between them.
+//! Compiles a writer schema and a reader schema into resolution steps.
 
 use std::collections::HashMap;
 
@@ -7,15 +7,14 @@ use super::same::fit;
 use super::schema::{Arena, Field, Name, Node, NodeId, Primitive, simple};
 use super::{MAX_DEPTH, ResolutionError, default};
 
-/// More pairs of types than this are taken for an attack on our memory.
+/// The maximum number of type pairs, which bounds the memory that an untrusted schema can use.
 const MAX_STEPS: usize = 100_000;
 
 /// Compiles pairs of types to steps, each pair once.
 pub(super) struct Compiler<'a> {
     arena: &'a Arena,
     steps: Vec<Step>,
-    /// The steps that exist or are being compiled; in the order in which they began, so that a failed branch of a
-    /// union can take its own back.
+    /// The steps that are compiled or in progress, in starting order, so that a failed union branch can be rolled back.
     known: HashMap<(NodeId, NodeId), StepId>,
     order: Vec<(NodeId, NodeId)>,
     path: Vec<String>,
@@ -52,7 +51,7 @@ impl<'a> Compiler<'a> {
         Ok(id)
     }
 
-    /// Like `step`, for one way among several: a failure leaves nothing behind.
+    /// Like `step`, for one of several alternatives: a failure is rolled back.
     fn try_step(&mut self, writer: NodeId, reader: NodeId) -> Result<StepId, ResolutionError> {
         let (mark, path) = (self.order.len(), self.path.len());
         let step = self.step(writer, reader);
@@ -92,7 +91,7 @@ impl<'a> Compiler<'a> {
             (Node::Array(from), Node::Array(to)) => self.step(*from, *to).map(Step::Array),
             (Node::Map(from), Node::Map(to)) => self.step(*from, *to).map(Step::Map),
             (Node::Record { name: from, fields: written }, Node::Record { name: to, fields: read }) => {
-                // The outermost names are those of the topic's type: the subject already says that they belong together.
+                // Top-level names are not compared: the subject already establishes that the types correspond.
                 if self.depth > 1 && !names_match(from, to) {
                     return Err(self.differ(writer, reader));
                 }
@@ -104,7 +103,7 @@ impl<'a> Compiler<'a> {
 
     fn read_union(&mut self, branches: &[NodeId], reader: NodeId) -> Result<Step, ResolutionError> {
         let steps: Vec<_> = branches.iter().map(|branch| self.try_step(*branch, reader)).collect();
-        // A branch that does not fit is an error for the records that use it; none that fits is one for all.
+        // An incompatible branch fails only the records that use it. If no branch is compatible, the schema fails.
         if steps.iter().any(Result::is_ok) {
             return Ok(Step::FromUnion(
                 steps.into_iter().map(|step| step.map_err(|error| error.to_string())).collect(),
@@ -124,7 +123,7 @@ impl<'a> Compiler<'a> {
                 return Ok(Step::ToUnion(index, step));
             }
         }
-        Err(self.mismatch(format!("no branch of the reader's union takes {}", self.describe(writer))))
+        Err(self.mismatch(format!("no branch of the reader's union matches {}", self.describe(writer))))
     }
 
     fn record(&mut self, written: &[Field], read: &[Field]) -> Result<Step, ResolutionError> {
@@ -140,7 +139,7 @@ impl<'a> Compiler<'a> {
                     }
                     self.step(field.node, reader.node)?
                 }
-                // Read as what it is and thrown away.
+                // The field is decoded with the writer's type and discarded.
                 None => self.step(field.node, field.node)?,
             };
             self.path.pop();
@@ -156,7 +155,9 @@ impl<'a> Compiler<'a> {
 
     fn default(&self, field: &Field) -> Result<Vec<u8>, ResolutionError> {
         let Some(value) = &field.default else {
-            return Err(self.mismatch(format!("the writer has no field `{}`, and ours has no default", field.name)));
+            return Err(
+                self.mismatch(format!("the writer has no field `{}`, and the reader has no default", field.name))
+            );
         };
         let mut bytes = Vec::new();
         default::encode(self.arena, field.node, value, &mut bytes)
@@ -169,7 +170,7 @@ impl<'a> Compiler<'a> {
             return Ok(());
         }
         let name = |logical: Option<&String>| logical.cloned().unwrap_or_default();
-        Err(self.mismatch(format!("the writer's is {}, ours is {}", name(written), name(read))))
+        Err(self.mismatch(format!("the writer has {}, the reader has {}", name(written), name(read))))
     }
 
     fn differ(&self, writer: NodeId, reader: NodeId) -> ResolutionError {
@@ -225,7 +226,7 @@ fn enumeration(symbols: &[String], known: &[String], default: Option<&str>) -> S
     let table = symbols.iter().map(|symbol| {
         index(symbol)
             .or_else(|| default.and_then(index))
-            .ok_or_else(|| format!("our enum has no symbol `{symbol}` and no default"))
+            .ok_or_else(|| format!("the reader's enum has no symbol `{symbol}` and no default"))
     });
     Step::Enum(table.collect())
 }

@@ -1,4 +1,4 @@
-//! The JSON default of a field as bytes of its type.
+//! Encodes the JSON default of a field as Avro bytes.
 
 use serde_json::Value;
 use topology_codec::encode;
@@ -61,7 +61,7 @@ fn collection(
     Ok(())
 }
 
-/// The first branch that takes the value. Before 1.12 only the first branch was allowed, and it still wins.
+/// Encodes the value with the first branch that accepts it. Before Avro 1.12, only the first branch was allowed.
 fn union(arena: &Arena, branches: &[NodeId], value: &Value, out: &mut Vec<u8>) -> Option<()> {
     let mark = out.len();
     for (index, branch) in branches.iter().enumerate() {
@@ -89,7 +89,7 @@ fn encode_primitive(primitive: Primitive, value: &Value, out: &mut Vec<u8>) -> O
     Some(())
 }
 
-/// JSON has no word for the special numbers; Java's library writes them as text.
+/// JSON has no NaN or infinity; the Java library writes them as strings.
 fn number(value: &Value) -> Option<f64> {
     match value.as_str() {
         Some("NaN") => Some(f64::NAN),

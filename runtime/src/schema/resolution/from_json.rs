@@ -1,6 +1,6 @@
-//! JSON that people write as Avro records: the way back from what `shown` shows.
+//! Encodes JSON as Avro records: the inverse of `to_json`.
 //!
-//! The schema decides. What it does not know is refused, with the place in the JSON, so that a misspelt field is no default.
+//! Unknown fields are rejected with their JSON path, so that a misspelt field does not silently get its default.
 
 use std::str::FromStr;
 
@@ -17,7 +17,7 @@ use super::schema::{Field, Node, NodeId, Primitive, simple};
 use super::to_json::JsonCodec;
 
 impl JsonCodec {
-    /// The bytes of a record that somebody has written; or what is wrong with it, and where.
+    /// Encodes a JSON value as a record, or returns the problem and its path.
     pub(crate) fn bytes(&self, written: &Value) -> Result<Vec<u8>, String> {
         let mut out = Vec::new();
         self.write(self.root, written, "", &mut out)?;
@@ -91,7 +91,7 @@ impl JsonCodec {
         })
     }
 
-    /// A union of null and one type is written as either; of another the type is named: `{"string": "tea"}`.
+    /// A union of null and one type is written as a plain value. Other unions name the branch: `{"string": "tea"}`.
     fn write_branch(&self, branches: &[NodeId], value: &Value, place: &str, out: &mut Vec<u8>) -> Result<(), String> {
         let is_optional = branches.len() == 2 && branches.iter().any(|branch| self.is_null(*branch));
         let named = value.as_object().filter(|object| object.len() == 1).and_then(|object| object.iter().next());
@@ -113,7 +113,7 @@ impl JsonCodec {
     }
 }
 
-/// The beginning of a message about a place; none at the top.
+/// The path prefix of an error message; empty at the top level.
 fn at(place: &str) -> String {
     if place.is_empty() { String::new() } else { format!("`{place}`: ") }
 }
@@ -201,7 +201,7 @@ fn fixed(logical: Option<&str>, size: usize, value: &Value) -> Option<Vec<u8>> {
     (bytes.len() == size).then_some(bytes)
 }
 
-/// A number in so many bytes; none if it needs more.
+/// Encodes a number in a fixed size; `None` if it does not fit.
 fn widened(number: i128, size: usize) -> Option<Vec<u8>> {
     let (bytes, sign) = (number.to_be_bytes(), if number < 0 { 0xff } else { 0 });
     let Some(spare) = bytes.len().checked_sub(size) else {

@@ -1,22 +1,22 @@
-//! The steps over a record's bytes.
+//! Executes resolution steps on the bytes of a record.
 //!
-//! The bytes are not trusted: nesting, items without bytes and the size of the result are limited, so that a small
-//! record cannot ask for much.
+//! The input is untrusted. Nesting, zero-length items and the output size are limited, so that a small record cannot
+//! consume unbounded resources.
 
 use topology_codec::{Cursor, encode};
 
 use super::{MAX_DEPTH, ResolutionError};
 
-/// How many items without bytes one record may hold, as in the decoder.
+/// The maximum number of zero-length items in a record, as in the decoder.
 const MAX_EMPTY_ITEMS: usize = 65_536;
-/// How large a rewritten record may become: defaults can make it larger than what was read.
+/// The maximum size of a resolved record. Defaults can make it larger than the input.
 const MAX_OUTPUT: usize = 64 << 20;
 
-/// The place of a step in its plan.
+/// The index of a step in its plan.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct StepId(pub(super) usize);
 
-/// Reads one value of the writer's and writes it as ours.
+/// Reads one value with the writer schema and writes it with the reader schema.
 #[derive(Debug)]
 pub(super) enum Step {
     Nothing,
@@ -29,13 +29,13 @@ pub(super) enum Step {
     Bytes,
     String,
     Fixed(usize),
-    /// Ours for each of the writer's symbols.
+    /// The reader's symbol for each of the writer's symbols.
     Enum(Vec<Result<usize, String>>),
     Array(StepId),
     Map(StepId),
     /// A step for each of the writer's branches, or why there is none.
     FromUnion(Vec<Result<StepId, String>>),
-    /// Our branch, and the step of its value.
+    /// The reader's branch, and the step for its value.
     ToUnion(usize, StepId),
     Record(Record),
 }
@@ -43,20 +43,20 @@ pub(super) enum Step {
 /// The fields of a record.
 #[derive(Debug)]
 pub(super) struct Record {
-    /// In the writer's order, each with the place among ours that it goes to.
+    /// The writer's fields in order, each with the index of its reader field.
     fields: Vec<(StepId, Option<usize>)>,
-    /// In our order.
+    /// The reader's fields in order.
     slots: Vec<Slot>,
-    /// Whether the fields that stay have the same order, so that nothing needs to be moved.
+    /// Whether the shared fields have the same order, so that no reordering is needed.
     is_in_order: bool,
 }
 
-/// Where a field of ours comes from.
+/// The source of a reader field's value.
 #[derive(Debug)]
 pub(super) enum Slot {
-    /// From the writer's field at this place.
+    /// The writer's field with this index.
     Written(usize),
-    /// From its default.
+    /// The field's default.
     Default(Vec<u8>),
 }
 
@@ -67,7 +67,7 @@ impl Record {
     }
 }
 
-/// One record on its way.
+/// The state of resolving one record.
 pub(super) struct Resolver<'a> {
     steps: &'a [Step],
     cursor: Cursor<'a>,
@@ -82,7 +82,7 @@ impl<'a> Resolver<'a> {
         Self { steps, cursor: Cursor::new(body), out, depth: 0, empty_items: 0 }
     }
 
-    /// Rewrites the whole record; bytes behind it are an error.
+    /// Rewrites the whole record. Trailing bytes are an error.
     pub(super) fn whole(mut self, start: StepId) -> Result<Vec<u8>, ResolutionError> {
         self.step(start)?;
         self.cursor.finish()?;
@@ -131,7 +131,7 @@ impl<'a> Resolver<'a> {
         Ok(())
     }
 
-    /// Reads an index and takes what the plan has for it.
+    /// Reads an index and returns the plan's entry for it.
     fn choice<T>(&mut self, table: &'a [Result<T, String>], what: &str) -> Result<&'a T, ResolutionError> {
         let offset = self.cursor.offset();
         let index = self.cursor.long()?;
@@ -150,7 +150,7 @@ impl<'a> Resolver<'a> {
             self.record_moved(record)?;
         }
         if self.out.len() > MAX_OUTPUT {
-            let what = format!("our form of the record has more than {MAX_OUTPUT} bytes");
+            let what = format!("the resolved record has more than {MAX_OUTPUT} bytes");
             return Err(ResolutionError::Unreadable { offset: self.cursor.offset(), what });
         }
         Ok(())
@@ -195,7 +195,7 @@ impl<'a> Resolver<'a> {
         Ok(())
     }
 
-    /// Reads a field that we do not have.
+    /// Skips a field that the reader does not have.
     fn skip(&mut self, step: StepId) -> Result<(), ResolutionError> {
         let mark = self.out.len();
         self.step(step)?;

@@ -1,7 +1,7 @@
-//! Whether two schemas write the same bytes.
+//! Detects whether two schemas have the same encoding.
 //!
-//! Names and documentation may differ; the shape may not. A reader may know more symbols and branches behind those of
-//! the writer.
+//! Names and documentation may differ, but the structure may not. A reader may have additional symbols and branches
+//! after those of the writer.
 
 use std::collections::HashSet;
 
@@ -15,7 +15,7 @@ pub(super) fn are_same(arena: &Arena, writer: NodeId, reader: NodeId) -> bool {
 
 struct Comparison<'a> {
     arena: &'a Arena,
-    /// Pairs that are being compared or were: a recursive type is the same unless a difference is found.
+    /// The pairs already visited. Recursive types are assumed equal unless a difference is found.
     assumed: HashSet<(NodeId, NodeId)>,
 }
 
@@ -50,7 +50,7 @@ impl Comparison<'_> {
     }
 }
 
-/// Whether the numbers mean the same. A side without a logical type does not say.
+/// Whether the logical types are compatible. A missing logical type matches any other.
 pub(super) fn fit(writer: Option<&String>, reader: Option<&String>) -> bool {
     match (writer, reader) {
         (Some(writer), Some(reader)) => writer == reader,

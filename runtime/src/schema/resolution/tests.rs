@@ -146,7 +146,7 @@ fn takes_the_default_for_a_symbol_that_we_do_not_have() {
     let strict = plan(&record(writer), &record(r#"{"name":"e","type":{"type":"enum","name":"E","symbols":["B"]}}"#));
     assert_eq!(strict.transcode(&[2]).unwrap(), [0]);
     let error = strict.transcode(&[0]).unwrap_err();
-    assert_eq!(error.to_string(), "at byte 0: our enum has no symbol `A` and no default");
+    assert_eq!(error.to_string(), "at byte 0: the reader's enum has no symbol `A` and no default");
 }
 
 #[test]
@@ -243,12 +243,12 @@ fn says_where_two_schemas_differ() {
     assert_mismatch(
         r#"{"name":"x","type":"int"}"#,
         r#"{"name":"x","type":"int"},{"name":"y","type":"int"}"#,
-        "the writer has no field `y`, and ours has no default",
+        "the writer has no field `y`, and the reader has no default",
     );
     assert_mismatch(
         r#"{"name":"x","type":{"type":"long","logicalType":"timestamp-millis"}}"#,
         r#"{"name":"x","type":{"type":"long","logicalType":"timestamp-micros"}}"#,
-        "at `x`: the writer's is timestamp-millis, ours is timestamp-micros",
+        "at `x`: the writer has timestamp-millis, the reader has timestamp-micros",
     );
 }
 
@@ -256,7 +256,7 @@ fn says_where_two_schemas_differ() {
 fn reports_a_writer_schema_that_is_none() {
     let error =
         resolve(r#"{"type":"record","name":"R","fields":[{"name":"x","type":"Gone"}]}"#, &[], &record("")).unwrap_err();
-    assert_eq!(error.to_string(), "the writer's schema cannot be understood: the type `Gone` is not defined");
+    assert_eq!(error.to_string(), "cannot parse the writer's schema: the type `Gone` is not defined");
 }
 
 #[test]

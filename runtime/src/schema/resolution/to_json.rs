@@ -1,7 +1,7 @@
-//! Avro records as JSON, in the words of their schema.
+//! Converts Avro records to JSON according to their schema.
 //!
-//! The JSON is what `topology topic tail` prints for the same record. That has the compiler's schemas, which services do not
-//! link; `streams::queries` holds both against the same records.
+//! The JSON matches the output of `topology topic tail`. That command uses the compiler's schema crate, which services
+//! do not link; `streams::queries` tests both on the same records.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
@@ -14,7 +14,7 @@ use topology_codec::{
 use super::ResolutionError;
 use super::schema::{Arena, Node, NodeId, Primitive};
 
-/// A schema whose records are shown.
+/// Converts the records of one schema to and from JSON.
 #[derive(Debug)]
 pub(crate) struct JsonCodec {
     pub(super) arena: Arena,
@@ -22,21 +22,21 @@ pub(crate) struct JsonCodec {
 }
 
 impl JsonCodec {
-    /// For records of a schema that defines every type it uses.
+    /// Creates a codec for a schema that defines every type it uses.
     pub(crate) fn of(schema: &str) -> Result<Self, ResolutionError> {
         let mut arena = Arena::default();
         let root = arena.parse("own", &[], schema)?;
         Ok(Self { arena, root })
     }
 
-    /// The record that these bytes are.
+    /// Decodes a record as JSON.
     pub(crate) fn json(&self, bytes: &[u8]) -> Result<String, DecodeError> {
         let mut cursor = Cursor::new(bytes);
         let json = self.node(self.root, &mut cursor)?;
         cursor.finish().map(|()| json)
     }
 
-    /// A text and no value: members stand in the order of the schema.
+    /// Returns a string rather than a JSON value, so that fields stay in schema order.
     fn node(&self, id: NodeId, cursor: &mut Cursor<'_>) -> Result<String, DecodeError> {
         Ok(match self.arena.node(id) {
             Node::Primitive { primitive, logical } => leaf(*primitive, logical.as_deref(), cursor)?.to_string(),
@@ -71,7 +71,7 @@ impl JsonCodec {
         matches!(self.arena.node(id), Node::Primitive { primitive: Primitive::Null, .. })
     }
 
-    /// The name by which Avro's JSON tells a branch of a union.
+    /// The name of a union branch in Avro's JSON encoding.
     pub(super) fn name(&self, id: NodeId) -> &str {
         match self.arena.node(id) {
             Node::Primitive { primitive, .. } => primitive.name(),
@@ -87,7 +87,7 @@ fn text(text: &str) -> String {
     Value::from(text).to_string()
 }
 
-/// An object of members whose values are JSON.
+/// Builds an object from fields whose values are already JSON.
 fn object<'a>(members: impl IntoIterator<Item = (&'a str, &'a String)>) -> String {
     let members = members.into_iter().map(|(name, value)| format!("{}:{value}", text(name)));
     format!("{{{}}}", members.collect::<Vec<_>>().join(","))
@@ -101,7 +101,7 @@ fn leaf(primitive: Primitive, logical: Option<&str>, cursor: &mut Cursor<'_>) ->
         (Primitive::Int, Some("time-millis")) => TimeMillis(cursor.int()?).to_string().into(),
         (Primitive::Int, _) => cursor.int()?.into(),
         (Primitive::Long, logical) => moment(logical, cursor.long()?),
-        // By its own digits: as a double, 0.1 would be 0.10000000149011612.
+        // Formatted as a float: as a double, 0.1 would be 0.10000000149011612.
         (Primitive::Float, _) => number(cursor.float()?.to_string().parse().unwrap_or(f64::NAN)),
         (Primitive::Double, _) => number(cursor.double()?),
         (Primitive::Bytes, logical) => decimal(logical, cursor.byte_slice()?),
@@ -143,7 +143,7 @@ fn decimal(logical: Option<&str>, bytes: &[u8]) -> Value {
     format!("{sign}{whole}{point}{fraction}").into()
 }
 
-/// Numbers that JSON does not have are texts.
+/// NaN and infinities are written as strings.
 fn number(number: f64) -> Value {
     match number {
         number if number.is_nan() => "NaN".into(),

@@ -140,7 +140,7 @@ fn tells_the_messages_of_another_version_apart_by_name() {
     let told = |payload: &[u8]| numbered(&several, payload).unwrap_err().to_string();
     assert!(told(&[0, 0, 0, 0, 9, 0]).starts_with("it is `p.New` of schema id 9, not the Avro record `a.R`, "));
     assert!(told(&[0, 0, 0, 0, 9, 2, 8]).starts_with("it is message [4] of schema id 9, not "));
-    assert!(told(&[0, 0, 0, 0, 9, 2]).starts_with("the message indexes after schema id 9 are cut off"));
+    assert!(told(&[0, 0, 0, 0, 9, 2]).starts_with("the message indexes after schema id 9 are truncated"));
 }
 
 #[test]

@@ -33,7 +33,7 @@ pub(crate) struct StageWatermark {
 pub(crate) struct Watermarks(Mutex<Vec<Weak<dyn WatermarkSource>>>);
 
 impl Watermarks {
-    /// Shows a report for as long as its task runs.
+    /// Registers a task's watermarks, which are reported until the task is dropped.
     pub(crate) fn add(&self, report: Weak<dyn WatermarkSource>) {
         let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         all.retain(|report| report.strong_count() > 0);

@@ -1,6 +1,6 @@
-//! The variables as they are read: each is taken out, judged, and what is wrong with it noted.
+//! Parses and validates environment variables, and collects their problems.
 //!
-//! What nobody has taken in the end is a name of somebody else, or a misspelt one of ours.
+//! Each variable is removed when it is read. A variable that remains is either unrelated or misspelt.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,20 +10,20 @@ use ureq::http::Uri;
 use super::{OnGap, Problem, RegistrySettings, Secret, Security, StateAccess, log_filter, near, properties};
 use crate::service::logging::LogFormat;
 
-/// Every variable of ours begins with it.
+/// The prefix of all the runtime's variables.
 const PREFIX: &str = "TOPOLOGY_";
 /// Variables that pass a librdkafka property: upper case, dots as underscores.
 const KAFKA_PREFIX: &str = "TOPOLOGY_KAFKA_";
-/// How long a handler may be at one record before it counts as stuck.
-const STUCK_AFTER: Duration = Duration::from_mins(1);
+/// The default time that a handler may process one record before it counts as stuck.
+const DEFAULT_STUCK_AFTER: Duration = Duration::from_mins(1);
 
-/// The variables that were not read yet, and what was wrong so far.
+/// The unread variables, and the problems found so far.
 #[derive(Debug, Default)]
 pub(super) struct Environment {
     variables: BTreeMap<String, String>,
-    /// The names of all others, which may be misspelt.
+    /// The names of variables without the prefix, which may be misspelt.
     others: Vec<String>,
-    /// The names that were asked for: all that there are, once everything is read.
+    /// The names looked up so far. After all settings are read, these are all known names.
     asked: Vec<&'static str>,
     problems: Vec<Problem>,
 }
@@ -34,13 +34,13 @@ impl Environment {
         for (name, value) in std::env::vars_os() {
             let Ok(name) = name.into_string() else { continue };
             if name.starts_with(crate::service::own_settings::PREFIX) {
-                // The service's own business.
+                // Read by `own_settings`.
             } else if !name.starts_with(PREFIX) {
                 env.others.push(name);
             } else if let Ok(value) = value.into_string() {
                 env.variables.insert(name, value);
             } else {
-                env.problem(&name, "it is not UTF-8");
+                env.problem(&name, "the value is not UTF-8");
             }
         }
         env
@@ -57,12 +57,12 @@ impl Environment {
         }
     }
 
-    /// Everything that was wrong, misspelt names too.
+    /// Returns all problems, including misspelt names.
     pub(super) fn into_problems(mut self) -> Vec<Problem> {
         let unread = std::mem::take(&mut self.variables).into_keys().chain(std::mem::take(&mut self.others));
         for name in unread {
             if let Some(meant) = near::meant(&name, &self.asked, KAFKA_PREFIX) {
-                self.problem(&name, format!("no setting has this name; was `{meant}` meant?"));
+                self.problem(&name, format!("unknown variable; did you mean `{meant}`?"));
             }
         }
         self.problems
@@ -81,7 +81,7 @@ impl Environment {
     pub(super) fn bootstrap_servers(&mut self) -> String {
         const SERVERS: &str = "TOPOLOGY_BOOTSTRAP_SERVERS";
         let Some(servers) = self.take(SERVERS) else {
-            self.problem(SERVERS, "it is not set; it names the brokers to begin with, host:port,...");
+            self.problem(SERVERS, "not set; expected the bootstrap brokers as host:port,...");
             return String::new();
         };
         if let Some(server) = servers.split(',').map(str::trim).find(|server| !is_server(server)) {
@@ -136,7 +136,7 @@ impl Environment {
         security
     }
 
-    /// librdkafka properties, each under the one name that this crate has for it.
+    /// The librdkafka properties, by canonical name.
     pub(super) fn kafka_properties(&mut self) -> BTreeMap<String, Secret> {
         let names: Vec<String> = self.variables.keys().filter(|name| name.starts_with(KAFKA_PREFIX)).cloned().collect();
         let mut properties: BTreeMap<String, (Secret, String)> = BTreeMap::new();
@@ -149,7 +149,7 @@ impl Environment {
             } else if let Some(why) = properties::fault(&written, &value) {
                 self.problem(&variable, why);
             } else if let Some((_, other)) = properties.get(property) {
-                let what = format!("it sets the same as {other}, which is `{property}`; set one of them");
+                let what = format!("sets the same property as {other} (`{property}`); set only one of them");
                 self.problem(&variable, what);
             } else {
                 properties.insert(property.to_owned(), (Secret::new(value), variable));
@@ -185,12 +185,12 @@ impl Environment {
 
     pub(super) fn rejoin_within(&mut self) -> Option<Duration> {
         const WITHIN: &str = "TOPOLOGY_REJOIN_WITHIN";
-        // What brokers take by default.
+        // The range of session timeouts that brokers accept by default.
         let possible = Duration::from_secs(6)..=Duration::from_mins(30);
         let text = self.take(WITHIN)?;
         let time = duration(&text).filter(|time| possible.contains(time));
         if time.is_none() {
-            self.problem(WITHIN, format!("expected a time from 6s to 30m, such as 2m, found `{text}`"));
+            self.problem(WITHIN, format!("expected a duration from 6s to 30m, such as 2m, found `{text}`"));
         }
         time
     }
@@ -198,12 +198,12 @@ impl Environment {
     pub(super) fn stuck_after(&mut self) -> Option<Duration> {
         const AFTER: &str = "TOPOLOGY_STUCK_AFTER";
         match self.take(AFTER).as_deref() {
-            None => Some(STUCK_AFTER),
+            None => Some(DEFAULT_STUCK_AFTER),
             Some("off") => None,
             Some(text) => {
                 let time = duration(text);
                 if time.is_none() {
-                    self.problem(AFTER, format!("expected a time such as 90s or 5m, or off, found `{text}`"));
+                    self.problem(AFTER, format!("expected a duration such as 90s or 5m, or off, found `{text}`"));
                 }
                 time
             }
@@ -244,18 +244,18 @@ impl Environment {
     }
 }
 
-/// Whether librdkafka can take it for a broker: a host, with a port or without, and a protocol in front or none.
+/// Whether `text` is a broker address for librdkafka: a host, with an optional protocol and port.
 fn is_server(text: &str) -> bool {
     let address = text.split_once("://").map_or(text, |(_, address)| address);
     let (host, port) = match address.rsplit_once(':') {
-        // The colons of an address of IPv6 are in brackets, or there is no port.
+        // An IPv6 address has a port only if the address is in brackets.
         Some((host, port)) if !host.contains(':') || host.ends_with(']') => (host, Some(port)),
         _ => (address, None),
     };
     !host.is_empty() && !host.contains(char::is_whitespace) && port.is_none_or(|port| port.parse::<u16>().is_ok())
 }
 
-/// Parses a duration as manifests write it. Zero is not a time to wait for.
+/// Parses a duration in the manifest's syntax, such as `1h30m`. Zero is rejected.
 pub(crate) fn duration(text: &str) -> Option<Duration> {
     topology_codec::duration::parse(text).ok().filter(|duration| !duration.is_zero())
 }

@@ -1,22 +1,22 @@
-//! Whether a text says which log lines are wanted.
+//! Validates the log filter in `TOPOLOGY_LOG`.
 //!
-//! The library behind it takes any word that is not a level for the name of a crate. A misspelt level then turns every
-//! line off, errors too, so words are looked at here before.
+//! `EnvFilter` treats any word that is not a level as a crate name. A misspelt level would then disable all logging,
+//! including errors, so bare words are checked first.
 
 use tracing_subscriber::EnvFilter;
 
 use super::near;
 
 const LEVELS: [&str; 6] = ["off", "error", "warn", "info", "debug", "trace"];
-const EXPECTED: &str = "expected off, error, warn, info, debug or trace, or such a level for single parts, as in \
+const EXPECTED: &str = "expected off, error, warn, info, debug or trace, optionally with levels per target, as in \
                         `info,kafka=debug`";
 
-/// What is wrong with the text, if anything is.
+/// The problem with the filter, if any.
 pub(super) fn fault(text: &str) -> Option<String> {
     let is_lone = |word: &&str| !word.is_empty() && (!word.contains(['=', '[']) || word.ends_with('='));
     let words = || text.split(',').filter(is_lone);
     let has_level = words().any(is_level);
-    // A crate alone means all of its lines, which is worth something only beside a level for the rest.
+    // A bare crate name enables all of its logs. It is accepted only together with a default level.
     let is_understood = |word: &str| is_level(word) || (has_level && is_crate(word) && !is_nearly_a_level(word));
     if let Some(word) = words().find(|word| !is_understood(word)) {
         return Some(format!("{EXPECTED}; found `{word}`"));

@@ -1,21 +1,21 @@
-//! Which name was meant by one that nobody reads.
+//! Suggests the known name for a misspelt one.
 //!
-//! The other crates share one search in `schema`. This crate goes into every project as source, without them, and names of
-//! variables are compared by their words too.
+//! The other crates share the search in `schema`. This crate cannot, because it is copied into projects without them.
+//! It also compares variable names word by word.
 
-/// How many letters may be wrong, missing, too many, or have changed places.
-const TYPOS: usize = 2;
+/// The largest edit distance that counts as a misspelling.
+const MAX_EDIT_DISTANCE: usize = 2;
 
-/// The known name that `name` is a misspelling of, or half of, or has more words than. `family` is what names with any
-/// end begin with.
+/// The known name that `name` misspells, shortens or extends by whole words. `family` is a prefix that allows any
+/// suffix.
 pub(super) fn meant<'a>(name: &str, known: &[&'a str], family: &'a str) -> Option<&'a str> {
     let upper = name.to_ascii_uppercase();
     if let Some((distance, nearest)) = known.iter().map(|known| (distance(&upper, known), *known)).min()
-        && distance <= TYPOS
+        && distance <= MAX_EDIT_DISTANCE
     {
         return Some(nearest);
     }
-    if nth_word(&upper, 2).is_some_and(|end| distance(&upper[..end], family) <= TYPOS) {
+    if nth_word(&upper, 2).is_some_and(|end| distance(&upper[..end], family) <= MAX_EDIT_DISTANCE) {
         return Some(family);
     }
     let continues = |long: &str, short: &str| long.strip_prefix(short).is_some_and(|rest| rest.starts_with('_'));
@@ -27,15 +27,15 @@ pub(super) fn meant<'a>(name: &str, known: &[&'a str], family: &'a str) -> Optio
 /// The known name that `name` is a misspelling of.
 pub(crate) fn nearest<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {
     let near = known.iter().map(|known| (distance(name, known), *known)).min();
-    near.filter(|(distance, _)| *distance <= TYPOS).map(|(_, known)| known)
+    near.filter(|(distance, _)| *distance <= MAX_EDIT_DISTANCE).map(|(_, known)| known)
 }
 
-/// Where the first `count` words of a name end, the underscore behind them included; none if nothing follows.
+/// The end of the first `count` words of a name, including the trailing underscore; `None` if nothing follows.
 fn nth_word(name: &str, count: usize) -> Option<usize> {
     name.match_indices('_').nth(count - 1).map(|(place, _)| place + 1).filter(|end| *end < name.len())
 }
 
-/// How many letters have to be changed, added, left out or swapped with their neighbour to make `b` of `a`.
+/// The edit distance from `a` to `b`, counting substitutions, insertions, deletions and adjacent transpositions.
 pub(super) fn distance(a: &str, b: &str) -> usize {
     let (a, b) = (a.as_bytes(), b.as_bytes());
     let mut rows: [Vec<usize>; 3] = [Vec::new(), (0..=b.len()).collect(), vec![0; b.len() + 1]];
@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn knows_what_was_meant_and_what_is_somebody_elses() {
+    fn suggests_near_names_and_ignores_unrelated_ones() {
         let known = ["TOPOLOGY_LOG", "TOPOLOGY_LOG_FORMAT", "TOPOLOGY_SCHEMA_REGISTRY_URL"];
         let meant = |name| meant(name, &known, "TOPOLOGY_KAFKA_");
         assert_eq!(meant("TOPOLOGY_LOGS"), Some("TOPOLOGY_LOG"));

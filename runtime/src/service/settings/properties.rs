@@ -1,12 +1,12 @@
-//! What a person may say to librdkafka, and under which name.
+//! Defines which librdkafka properties users may override, and their canonical names.
 //!
-//! librdkafka has two names for some properties, and its Rust client hands them over in no order: with both set, one of
-//! them wins by chance. So each has one name here, everywhere.
+//! Some librdkafka properties have two names, and the Rust client applies properties in arbitrary order. If both names
+//! were set, either could win, so this crate always uses the canonical name.
 
 use rdkafka::config::ClientConfig;
 use rdkafka::error::KafkaError;
 
-/// The one name for a property that this crate uses.
+/// The canonical name of a property.
 pub(crate) fn canonical(property: &str) -> &str {
     match property {
         "metadata.broker.list" => "bootstrap.servers",
@@ -25,22 +25,22 @@ pub(crate) fn canonical(property: &str) -> &str {
     }
 }
 
-/// Why a property, by its one name, must stay as the runtime sets it, if it must.
+/// The reason why a property, given by its canonical name, cannot be set to this value, if any.
 pub(super) fn refusal(property: &str, value: &str) -> Option<&'static str> {
     let unless = |allowed: &[&str], why| (!allowed.contains(&value)).then_some(why);
     match property {
-        "enable.auto.commit" => unless(&["true"], "nothing would be committed until the service ends"),
-        "enable.auto.offset.store" => Some("offsets are committed after their records were handled"),
+        "enable.auto.commit" => unless(&["true"], "no offsets would be committed until the service stops"),
+        "enable.auto.offset.store" => Some("offsets are committed only after their records are processed"),
         "enable.idempotence" => unless(&["true"], "without it a retry could write a record twice or out of order"),
         "acks" => unless(&["all", "-1"], "records could be lost when a broker fails"),
         "partitioner" => {
             unless(&["murmur2_random", "murmur2"], "keys would land in other partitions than those of Java clients")
         }
-        "group.id" => Some("the manifest names the group"),
-        "auto.offset.reset" => Some("the manifest says where a group begins (`start`)"),
+        "group.id" => Some("the manifest sets the consumer group"),
+        "auto.offset.reset" => Some("the manifest sets where a new group starts (`start`)"),
         "bootstrap.servers" => Some("set TOPOLOGY_BOOTSTRAP_SERVERS"),
         "partition.assignment.strategy" => {
-            unless(&["cooperative-sticky"], "all members of a group have to use the same")
+            unless(&["cooperative-sticky"], "all members of a group must use the same strategy")
         }
         "transactional.id" => {
             Some("it is derived from the group and the instance, so that a restarted instance fences its predecessor")
@@ -55,7 +55,7 @@ pub(super) fn refusal(property: &str, value: &str) -> Option<&'static str> {
     }
 }
 
-/// Why librdkafka does not take a property, if it does not. The value may be a secret and is not repeated.
+/// The reason why librdkafka rejects a property, if any. The value may be a secret, so it is redacted.
 pub(super) fn fault(property: &str, value: &str) -> Option<String> {
     match ClientConfig::new().set(property, value).create_native_config() {
         Err(KafkaError::ClientConfig(_, reason, ..)) if reason.contains("OpenSSL") => {
@@ -63,7 +63,7 @@ pub(super) fn fault(property: &str, value: &str) -> Option<String> {
         }
         Err(KafkaError::ClientConfig(_, reason, ..)) => {
             let reason = reason.replace(&format!("\"{value}\""), "\"***\"");
-            Some(format!("librdkafka does not take `{property}`: {reason} (its CONFIGURATION.md lists all values)"))
+            Some(format!("librdkafka rejects `{property}`: {reason} (its CONFIGURATION.md lists all values)"))
         }
         Err(error) => Some(error.to_string()),
         Ok(_) => None,

@@ -6,7 +6,7 @@ fn read(variables: &[(&str, &str)]) -> Result<Settings, SettingsError> {
     Settings::read(Environment::of(variables))
 }
 
-/// What is said about these variables beside the brokers, a line for each.
+/// The problems reported for these variables and a valid broker list, one per line.
 fn problems(variables: &[(&str, &str)]) -> Vec<String> {
     let all: Vec<_> = [("TOPOLOGY_BOOTSTRAP_SERVERS", "b:9092")].iter().chain(variables).copied().collect();
     let told = read(&all).err().map(|error| error.to_string()).unwrap_or_default();
@@ -34,9 +34,9 @@ fn names_every_problem_at_once() {
     .unwrap_err();
     assert_eq!(
         error.to_string(),
-        "the environment does not configure the service:\
+        "the service's environment variables are not valid:\
          \n  TOPOLOGY_KAFKA_ENABLE_IDEMPOTENCE: `enable.idempotence` cannot be changed: without it a retry could write a record twice or out of order\
-         \n  TOPOLOGY_BOOTSTRAP_SERVERS: it is not set; it names the brokers to begin with, host:port,...\
+         \n  TOPOLOGY_BOOTSTRAP_SERVERS: not set; expected the bootstrap brokers as host:port,...\
          \n  TOPOLOGY_SCHEMA_REGISTRY_URL: expected a URL that begins with http:// or https://\
          \n  TOPOLOGY_HTTP_LISTEN: expected host:port, found `nowhere`\
          \n  TOPOLOGY_LOG_FORMAT: expected text or json, found `xml`"
@@ -78,7 +78,7 @@ fn says_which_feature_a_secure_protocol_needs_unless_it_is_there() {
 }
 
 #[test]
-fn takes_a_misspelt_level_for_what_it_is() {
+fn rejects_a_misspelt_log_level() {
     for wrong in
         ["inf", "warning", "banana", "info,debg", "info,kafka:debug", "kafka=debg", "info,kafka=", "warn ,info"]
     {
@@ -93,12 +93,12 @@ fn takes_a_misspelt_level_for_what_it_is() {
 }
 
 #[test]
-fn says_which_name_was_meant() {
+fn suggests_the_nearest_variable() {
     let told =
         problems(&[("TOPOLOGY_LOGS", "info"), ("TOPOLGY_INSTANCE", "1"), ("TOPOLOGY_ENV", "local"), ("PATH", "/")]);
     let expected = [
-        "TOPOLOGY_LOGS: no setting has this name; was `TOPOLOGY_LOG` meant?",
-        "TOPOLGY_INSTANCE: no setting has this name; was `TOPOLOGY_INSTANCE` meant?",
+        "TOPOLOGY_LOGS: unknown variable; did you mean `TOPOLOGY_LOG`?",
+        "TOPOLGY_INSTANCE: unknown variable; did you mean `TOPOLOGY_INSTANCE`?",
     ];
     assert_eq!(told, expected);
 }
@@ -109,7 +109,7 @@ fn names_the_values_that_are_possible() {
         ("TOPOLOGY_BOOTSTRAP_SERVERS", "b:9092,c:port", "found `c:port`"),
         ("TOPOLOGY_SECURITY_PROTOCOL", "tls", "plaintext, ssl, sasl_plaintext or sasl_ssl, found `tls`"),
         ("TOPOLOGY_SASL_MECHANISM", "scram", "PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512, found `SCRAM`"),
-        ("TOPOLOGY_STUCK_AFTER", "60", "a time such as 90s or 5m, or off, found `60`"),
+        ("TOPOLOGY_STUCK_AFTER", "60", "a duration such as 90s or 5m, or off, found `60`"),
         ("TOPOLOGY_ON_GAP", "fail", "warn or stop, found `fail`"),
         ("TOPOLOGY_KAFKA_LINGER_MS", "soon", "linger.ms"),
         ("TOPOLOGY_KAFKA_LINGR_MS", "5", "lingr.ms"),
@@ -140,7 +140,7 @@ fn has_one_name_for_each_property() {
 
     let both = [("TOPOLOGY_KAFKA_DELIVERY_TIMEOUT_MS", "9000"), ("TOPOLOGY_KAFKA_MESSAGE_TIMEOUT_MS", "8000")];
     let told = problems(&both);
-    assert!(told[0].contains("the same as TOPOLOGY_KAFKA_DELIVERY_TIMEOUT_MS"), "{told:?}");
+    assert!(told[0].contains("the same property as TOPOLOGY_KAFKA_DELIVERY_TIMEOUT_MS"), "{told:?}");
     assert!(problems(&[("TOPOLOGY_KAFKA_ISOLATION_LEVEL", "read_uncommitted")])[0].contains("aborted transactions"));
     assert!(problems(&[("TOPOLOGY_KAFKA_GROUP_PROTOCOL", "consumer")])[0].contains("KIP-848"));
     assert!(problems(&[("TOPOLOGY_KAFKA_REQUEST_REQUIRED_ACKS", "1")])[0].contains("records could be lost"));
@@ -153,7 +153,7 @@ fn never_repeats_the_value_of_a_property() {
 }
 
 #[test]
-fn what_is_kept_is_for_this_machine_unless_it_is_said() {
+fn serves_state_only_on_loopback_by_default() {
     let is_open = |state: &str, address: &str| {
         let settings = read(&[("TOPOLOGY_BOOTSTRAP_SERVERS", "b:9092"), ("TOPOLOGY_HTTP_STATE", state)]).unwrap();
         settings.http_state().is_open(address.parse().unwrap())
@@ -163,4 +163,29 @@ fn what_is_kept_is_for_this_machine_unless_it_is_said() {
     assert_eq!(["", "on", "off", "report:80"].map(|state| is_open(state, open)), [false, true, false, true]);
     let expected = "TOPOLOGY_HTTP_STATE: expected on, off or host:port, found `yes`";
     assert_eq!(problems(&[("TOPOLOGY_HTTP_STATE", "yes")]), [expected]);
+}
+
+#[test]
+fn prefers_the_state_dir_variable_and_accepts_its_alias() {
+    let directory = |variables: &[(&str, &str)]| {
+        let settings = read(&[&[("TOPOLOGY_BOOTSTRAP_SERVERS", "b:9092")], variables].concat()).unwrap();
+        settings.state_folder().map(Path::to_path_buf)
+    };
+    let (new, old) = (("TOPOLOGY_STATE_DIR", "/new"), ("TOPOLOGY_STATE_FOLDER", "/old"));
+    assert_eq!(directory(&[]), None);
+    assert_eq!(directory(&[old]), Some(PathBuf::from("/old")));
+    assert_eq!(directory(&[new]), Some(PathBuf::from("/new")));
+    assert_eq!(directory(&[new, old]), Some(PathBuf::from("/new")));
+}
+
+#[test]
+fn accepts_durations_of_several_units() {
+    let settings = read(&[
+        ("TOPOLOGY_BOOTSTRAP_SERVERS", "b:9092"),
+        ("TOPOLOGY_STUCK_AFTER", "1h30m"),
+        ("TOPOLOGY_REJOIN_WITHIN", "1m30s"),
+    ])
+    .unwrap();
+    assert_eq!(settings.stuck_after(), Some(Duration::from_mins(90)));
+    assert_eq!(settings.rejoin_within(), Some(Duration::from_secs(90)));
 }
