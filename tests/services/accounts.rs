@@ -177,7 +177,7 @@ pub(crate) fn accounts_do_not_begin_anew_when_their_changelog_is_lost() {
     let mut account = Service::start("account", &cluster, &[]);
     assert_eq!(account.wait_end(), 1);
     let said = account.said();
-    assert!(said.contains("each would begin anew") && said.contains("`topology aggregates rebuild`"), "{said}");
+    assert!(said.contains("would reset these aggregates") && said.contains("`topology aggregates rebuild`"), "{said}");
 }
 
 /// Only the broker knows the limit, so the first refusal arrives when the command can no longer be undone.

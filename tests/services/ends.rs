@@ -11,7 +11,7 @@ pub(crate) fn a_setting_that_is_not_understood_ends_a_service() {
     let wrong = [("TOPOLOGY_LOG", "inf"), ("TOPOLOGY_LOGS", "info"), ("TOPOLOGY_KAFKA_LINGER_MS", "soon")];
     let mut service = Service::start("reader", &cluster, &wrong);
     assert_eq!(service.wait_end(), 1);
-    for expected in ["off, error, warn, info, debug or trace", "was `TOPOLOGY_LOG` meant?", "linger.ms"] {
+    for expected in ["off, error, warn, info, debug or trace", "did you mean `TOPOLOGY_LOG`?", "linger.ms"] {
         assert!(service.said().contains(expected), "{expected}: {}", service.said());
     }
 }
@@ -24,7 +24,7 @@ pub(crate) fn a_reader_that_was_fenced_ends() {
     first.wait_for("owns orders[0]", 1);
     let second = Service::start("reader", &cluster, &same);
     assert_eq!(first.wait_end(), 1);
-    assert!(first.said().contains("the Kafka client gave up"), "{}", first.said());
+    assert!(first.said().contains("the Kafka client reported a fatal error"), "{}", first.said());
     second.wait_for("owns orders[0]", 1);
     assert_eq!(second.end(), 0);
 }
@@ -37,7 +37,7 @@ pub(crate) fn a_writer_that_the_cluster_rejects_for_good_ends() {
     cluster.inject(Fault::Requests(RequestFault::api("InitProducerId", refused))).expect("a fault can be injected");
     let mut service = Service::start("writer", &cluster, &[(WRITE, "1:10")]);
     assert_eq!(service.wait_end(), 1);
-    assert!(service.said().contains("the Kafka client gave up"), "{}", service.said());
+    assert!(service.said().contains("the Kafka client reported a fatal error"), "{}", service.said());
 }
 
 /// Nobody else hears of it, and nothing is handled twice.

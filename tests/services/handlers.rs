@@ -23,8 +23,8 @@ pub(crate) fn a_handler_that_hangs_is_named() {
     assert_eq!((&stuck["topic"], &stuck["partition"], &stuck["offset"]), (&json!("orders"), &json!(1), &json!(1)));
     assert_eq!(ready["ready"], false);
     let reason = ready["reasons"][0].as_str().unwrap_or_default();
-    assert!(reason.starts_with("the record at orders[1] offset 1 has been in work for "), "{ready}");
-    assert_eq!(service.said().matches("has been in work for").count(), 1, "one line tells it: {}", service.said());
+    assert!(reason.starts_with("the record at orders[1] offset 1 has been in flight for "), "{ready}");
+    assert_eq!(service.said().matches("has been in flight for").count(), 1, "one line tells it: {}", service.said());
     fs::write(&gate, "").expect("the folder is writable");
     service.wait_ready();
     service.wait_for("handled last", 1);

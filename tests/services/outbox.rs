@@ -249,11 +249,11 @@ pub(crate) fn an_outbox_in_postgres_says_what_it_waits_for_and_goes_on() {
     payments::<Postgres>(&world.url);
     let seen = world.goes_on(0, slice::from_ref(&bank));
     postgres.stop();
-    waits_for("the outbox cannot be read");
+    waits_for("cannot read the outbox");
     postgres.serve();
     let seen = world.goes_on(seen, slice::from_ref(&bank));
     admin::limit(&world.cluster, "payments", "90");
-    waits_for("of `topology_outbox` cannot be written");
+    waits_for("of `topology_outbox` cannot be produced");
     admin::limit(&world.cluster, "payments", "1000000");
     bank.wait_ready();
     world.goes_on(seen, slice::from_ref(&bank));

@@ -138,7 +138,7 @@ impl History {
 
     /// Writes the replayed state of every aggregate to the changelog. No instance may run meanwhile.
     async fn rebuild(&self, service: &Service) -> Result<(), ServiceError> {
-        if !self.past.begin().keys_have_places() {
+        if !self.past.begin().keys_determine_partition() {
             return Err(ServiceError::Record {
                 record: "cannot rebuild the state: the aggregate's key has a schema".to_owned(),
                 help: "use a string, number or bytes key for the aggregate".to_owned(),
@@ -235,7 +235,7 @@ impl History {
             let version = value.as_deref().filter(|_| !state.is_null()).and_then(version);
             json!({ "version": version, "state": state })
         };
-        let id: Value = serde_json::from_str(&self.past.begin().shown_key(key)).unwrap_or_default();
+        let id: Value = serde_json::from_str(&self.past.begin().key_json(key)).unwrap_or_default();
         let [replayed, kept] = [&difference.made, &difference.kept].map(shown);
         let problem = if difference.kept.is_some() && kept["state"].is_null() {
             Some("the stored state does not match this version of `state`; run `aggregates rebuild`".to_owned())

@@ -122,10 +122,8 @@ impl<'s> Replay<'s> {
         let config = config(service, group);
         let layout = processor.layout().ok_or_else(stateless)?;
         let recovery = Recovery::new(layout, &config, service.ending()).map_err(|error| unread(&error))?;
-        let parts = processor.into_offline(
-            Producer::in_memory,
-            OfflineConfig { horizon: MaxClockSkew::TOMORROW, ..OfflineConfig::TEST },
-        );
+        let parts = processor
+            .into_offline(Producer::in_memory, OfflineConfig { horizon: MaxClockSkew::ONE_DAY, ..OfflineConfig::TEST });
         service.look_up(&parts.application.written).await?;
         service.look_up_optional(&parts.application.schemas).await?;
         parts.state.globals.follow(&config, service).await;
@@ -140,7 +138,7 @@ impl<'s> Replay<'s> {
         };
         let written = parts.application.written.iter().map(|schemas| schemas.topic);
         let tables: Vec<&'static str> = written.filter(|topic| tables.contains(topic)).collect();
-        let folder = service.settings().state_folder().map_or_else(temp_dir, Path::to_owned);
+        let folder = service.settings().state_dir().map_or_else(temp_dir, Path::to_owned);
         let rows = StateDiff::of(&parts.state.changelogs, &tables, folder.join(format!("{group}-replay")));
         let read = parts.application.routes.iter().map(|route| route.schemas().topic);
         let (own, sources): (Vec<_>, Vec<_>) = read.partition(|topic| parts.application.own_topics.contains(topic));

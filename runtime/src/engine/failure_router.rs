@@ -72,7 +72,7 @@ pub(crate) struct FailureRouter {
 
 /// The destination of a failed record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum FailedPosition {
+pub(crate) enum FailureDestination {
     /// The retry topic with this index.
     Retry(usize),
     /// The dead-letter topic.
@@ -119,12 +119,12 @@ impl FailureRouter {
     }
 
     /// The destination of a record from `topic` that has exhausted its retries, if it has one.
-    pub(crate) fn destination(&self, topic: &str, failure: &Failure) -> Option<FailedPosition> {
+    pub(crate) fn destination(&self, topic: &str, failure: &Failure) -> Option<FailureDestination> {
         let retry = self.topics.retry;
         let next = retry.iter().position(|(name, _)| *name == topic).map_or(0, |index| index + 1);
         let later = retry.iter().enumerate().skip(next).find(|(_, (_, delay))| !delay.is_zero());
-        let later = later.filter(|_| failure.is_retryable()).map(|(index, _)| FailedPosition::Retry(index));
-        later.or_else(|| self.topics.dead_letters.map(|_| FailedPosition::DeadLetters))
+        let later = later.filter(|_| failure.is_retryable()).map(|(index, _)| FailureDestination::Retry(index));
+        later.or_else(|| self.topics.dead_letters.map(|_| FailureDestination::DeadLetters))
     }
 
     /// Whether a failure topic has refused the record, which then has no destination.
@@ -137,7 +137,7 @@ impl FailureRouter {
     /// number of attempts.
     pub(crate) async fn put(
         &self,
-        destination: FailedPosition,
+        destination: FailureDestination,
         raw: &RawRecord<'_>,
         (topic, tries, failure): (&str, u32, &Failure),
         acks: &mut AckTracker,
@@ -155,19 +155,19 @@ impl FailureRouter {
         let mut stripped = *raw;
         stripped.value = None;
         let history = FailureHistory::new(raw, topic, tries, failure, self.service).oversized();
-        self.write(FailedPosition::DeadLetters, &stripped, &history, acks).await
+        self.write(FailureDestination::DeadLetters, &stripped, &history, acks).await
     }
 
     async fn write(
         &self,
-        destination: FailedPosition,
+        destination: FailureDestination,
         raw: &RawRecord<'_>,
         history: &FailureHistory,
         acks: &mut AckTracker,
     ) -> Result<(), SendError> {
         let name = match destination {
-            FailedPosition::Retry(number) => self.topics.retry.get(number).map(|(name, _)| *name),
-            FailedPosition::DeadLetters => self.topics.dead_letters,
+            FailureDestination::Retry(number) => self.topics.retry.get(number).map(|(name, _)| *name),
+            FailureDestination::DeadLetters => self.topics.dead_letters,
         };
         let number = self.producer.number(name.unwrap_or_default())?;
         let headers = history.headers(raw);

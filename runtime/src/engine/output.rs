@@ -105,7 +105,7 @@ impl Output {
             producer,
             time: None,
             extracted_time: None,
-            horizon: MaxClockSkew::ENDLESS,
+            horizon: MaxClockSkew::UNLIMITED,
             enrichment: Enrichment::default(),
             bytes: Vec::new(),
             records: Vec::new(),
@@ -129,7 +129,7 @@ impl Output {
     }
 
     /// Publishes the stage counts to `/metrics`.
-    pub(crate) fn tell_counts(&mut self) {
+    pub(crate) fn publish_counts(&mut self) {
         self.stages.tell();
     }
 

@@ -24,7 +24,7 @@ pub(crate) trait Route: Send + Sync {
     fn delay(&self) -> Duration;
 
     /// The topics that are co-partitioned with this one, including itself. A task reads one partition of each.
-    fn together(&self) -> Vec<&'static str> {
+    fn co_partitioned_topics(&self) -> Vec<&'static str> {
         vec![self.schemas().topic]
     }
 
@@ -54,7 +54,7 @@ pub(crate) trait Route: Send + Sync {
     ) -> JoinHandle<()>;
 
     /// Creates a task that processes one partition of each co-partitioned input outside a group.
-    fn bench(self: Arc<Self>) -> Box<dyn offline::OfflineTask>;
+    fn offline_task(self: Arc<Self>) -> Box<dyn offline::OfflineTask>;
 }
 
 impl<H: EngineTask> Route for H {
@@ -95,7 +95,7 @@ impl<H: EngineTask> Route for H {
         }
     }
 
-    fn bench(self: Arc<Self>) -> Box<dyn offline::OfflineTask> {
+    fn offline_task(self: Arc<Self>) -> Box<dyn offline::OfflineTask> {
         Box::new(offline::OfflineRunner::new(self))
     }
 }

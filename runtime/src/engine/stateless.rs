@@ -65,7 +65,7 @@ impl<P: RecordFn> Task for StatelessTask<P> {
     }
 
     fn publish(&self, output: &mut Output) {
-        output.tell_counts();
+        output.publish_counts();
     }
 
     fn look_ahead(&self, records: &Records, output: &mut Output) {

@@ -47,10 +47,10 @@ pub(crate) trait EventReplay: Send {
     fn shown(&self, key: &[u8]) -> String;
 
     /// A key as JSON.
-    fn shown_key(&self, key: &[u8]) -> String;
+    fn key_json(&self, key: &[u8]) -> String;
 
     /// Whether stored keys equal the record keys, so that the partition can be computed from them.
-    fn keys_have_places(&self) -> bool;
+    fn keys_determine_partition(&self) -> bool;
 
     /// Starts from the in-memory changelogs of a test.
     fn resume(&mut self, memory: &MemoryChangelogs, partition: i32);
@@ -159,11 +159,11 @@ impl<S: State> EventReplay for Replayed<S> {
         value.map_or_else(|| "null".to_owned(), |value| self.printer.json(value))
     }
 
-    fn shown_key(&self, key: &[u8]) -> String {
+    fn key_json(&self, key: &[u8]) -> String {
         self.keys.json(key)
     }
 
-    fn keys_have_places(&self) -> bool {
+    fn keys_determine_partition(&self) -> bool {
         self.has_places
     }
 

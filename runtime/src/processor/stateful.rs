@@ -37,7 +37,7 @@ pub(crate) struct Definition {
     kept: Vec<StoreCatalog>,
     event_time: Declared,
     /// Whether it maintains standby replicas.
-    pub(crate) stands_by: bool,
+    pub(crate) has_standby: bool,
     globals: Vec<GlobalTable>,
     /// The topic of its commands, if it is an aggregate.
     commands: Option<CommandTopic>,
@@ -83,7 +83,7 @@ impl Processor {
     /// Each instance then needs memory for the state of all partitions.
     #[must_use]
     pub fn standby(mut self) -> Self {
-        self.streams.stands_by = true;
+        self.streams.has_standby = true;
         self
     }
 

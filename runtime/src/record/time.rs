@@ -70,10 +70,10 @@ pub(crate) struct MaxClockSkew {
 
 impl MaxClockSkew {
     /// No limit: for flows that do not use event time, and for tests, which use arbitrary times.
-    pub(crate) const ENDLESS: Self = Self { known: i64::MAX };
+    pub(crate) const UNLIMITED: Self = Self { known: i64::MAX };
 
     /// A limit of one day ahead of the wall clock.
-    pub(crate) const TOMORROW: Self = Self { known: i64::MIN };
+    pub(crate) const ONE_DAY: Self = Self { known: i64::MIN };
 
     #[inline]
     pub(crate) fn allows(&mut self, time: i64) -> bool {

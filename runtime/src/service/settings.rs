@@ -40,7 +40,7 @@ pub(crate) struct Settings {
     rejoin_within: Option<Duration>,
     stuck_after: Option<Duration>,
     on_gap: OnGap,
-    state_folder: Option<PathBuf>,
+    state_dir: Option<PathBuf>,
     log: String,
     log_format: LogFormat,
 }
@@ -140,7 +140,8 @@ impl Settings {
             rejoin_within: env.rejoin_within(),
             stuck_after: env.stuck_after(),
             on_gap: env.on_gap(),
-            state_folder: env.take("TOPOLOGY_STATE_DIR").or(env.take("TOPOLOGY_STATE_FOLDER")).map(PathBuf::from),
+            // The earlier name wins: exports set the new one, and an existing deployment may override it with the old one.
+            state_dir: env.take("TOPOLOGY_STATE_FOLDER").or(env.take("TOPOLOGY_STATE_DIR")).map(PathBuf::from),
             log: env.log(),
             log_format: env.log_format(),
         };
@@ -193,8 +194,8 @@ impl Settings {
     }
 
     /// The state directory, if one is configured.
-    pub(crate) fn state_folder(&self) -> Option<&Path> {
-        self.state_folder.as_deref()
+    pub(crate) fn state_dir(&self) -> Option<&Path> {
+        self.state_dir.as_deref()
     }
 
     /// The log filter. It has already been validated, so the fallback is unreachable.

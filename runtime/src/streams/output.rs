@@ -66,7 +66,7 @@ impl Output {
     }
 
     /// The stages that dropped the record as late.
-    pub(crate) fn left_out(&self) -> &[&'static str] {
+    pub(crate) fn late_stages(&self) -> &[&'static str] {
         &self.stage_context.late
     }
 

@@ -164,7 +164,7 @@ impl<S: State> Task for StreamTask<S> {
     }
 
     fn publish(&self, task_state: &mut StreamTaskState<S>) {
-        task_state.output.tell_counts();
+        task_state.output.publish_counts();
         task_state.tracker.publish();
     }
 
@@ -297,7 +297,7 @@ impl<S: State> StreamTask<S> {
             task_state.tracker.roll_back(&mut task_state.stores.state);
             return Err(failure);
         }
-        for stage in task_state.output.left_out() {
+        for stage in task_state.output.late_stages() {
             if self.resources.engine.metrics.late(stage) {
                 tracing::warn!(
                     stage,

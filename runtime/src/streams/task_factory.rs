@@ -69,7 +69,7 @@ impl<S: State> TaskFactory<S> {
         self.task.get_or_init(|| {
             let replicas = match &resources.changelogs {
                 Changelogs::Cluster(cluster) => {
-                    cluster.stands_by.as_ref().map(|ending| StandbyReplicas::begin(cluster, ending))
+                    cluster.has_standby.as_ref().map(|ending| StandbyReplicas::begin(cluster, ending))
                 }
                 Changelogs::Memory(_) => None,
             };
@@ -112,7 +112,7 @@ impl<S: State> Route for InputRoute<S> {
         Duration::ZERO
     }
 
-    fn together(&self) -> Vec<&'static str> {
+    fn co_partitioned_topics(&self) -> Vec<&'static str> {
         self.factory.schemas().map(|schemas| schemas.topic).collect()
     }
 
@@ -179,7 +179,7 @@ impl<S: State> Route for InputRoute<S> {
         })
     }
 
-    fn bench(self: Arc<Self>) -> Box<dyn OfflineTask> {
+    fn offline_task(self: Arc<Self>) -> Box<dyn OfflineTask> {
         let task = self.factory.task.get().expect("`TaskFactory::route` creates the task before the route");
         Box::new(OfflineRunner::new(Arc::clone(task)))
     }

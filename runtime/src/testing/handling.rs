@@ -28,7 +28,7 @@ impl Harness {
             return state.feed(topic, records);
         }
         for record in records {
-            let task = (self.route(topic).together()[0], record.partition);
+            let task = (self.route(topic).co_partitioned_topics()[0], record.partition);
             self.topics.append(topic, record);
             if !self.runnable.contains(&task) {
                 self.runnable.push_back(task);
@@ -78,7 +78,7 @@ impl Harness {
                 partition_state,
             )
         };
-        let tasks: Vec<_> = self.route(topic).together().into_iter().map(spawn).collect();
+        let tasks: Vec<_> = self.route(topic).co_partitioned_topics().into_iter().map(spawn).collect();
         let mut partition_states = Vec::new();
         for (topic, task, partition_state) in tasks {
             self.runtime.block_on(task).expect("handler panics are caught and reported as outcomes");

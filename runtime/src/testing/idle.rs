@@ -14,7 +14,7 @@ impl Harness {
     pub(super) fn hear(&mut self, topic: &'static str, partition: i32) {
         let route = self.route(topic);
         if route.passes_time() {
-            let first = route.together()[0];
+            let first = route.co_partitioned_topics()[0];
             self.heard.insert((first, partition), self.now);
         }
     }

@@ -54,7 +54,7 @@ struct Input {
 }
 
 struct ReplayTask {
-    bench: Box<dyn OfflineTask>,
+    offline_task: Box<dyn OfflineTask>,
     logs: Vec<MemoryPartition>,
     record_queue: RecordQueue,
     /// The current batch, and the index of its next record.
@@ -79,7 +79,7 @@ impl Flow {
         room: SpillConfig,
     ) -> Self {
         let input = |route: &Arc<dyn Route>| {
-            let (topic, together) = (route.schemas().topic, route.together());
+            let (topic, together) = (route.schemas().topic, route.co_partitioned_topics());
             let number = together.iter().position(|other| *other == topic).unwrap_or_default();
             (
                 topic,
@@ -141,10 +141,10 @@ impl Flow {
             let logs: Vec<MemoryPartition> = input.together.iter().map(|_| MemoryPartition::default()).collect();
             let internal = input.together.iter().zip(&logs).filter(|(topic, _)| self.inputs[*topic].is_internal);
             internal.for_each(|(_, log)| log.set_end(Some(i64::MAX)));
-            let mut bench = Arc::clone(&input.route).bench();
-            bench.move_out(partition, &self.room);
-            let record_queue = bench.open(partition, logs.iter().cloned().map(RecordQueue::Stored).collect());
-            ReplayTask { bench, logs, record_queue, batch: Records::none(), next: 0 }
+            let mut offline_task = Arc::clone(&input.route).offline_task();
+            offline_task.move_out(partition, &self.room);
+            let record_queue = offline_task.open(partition, logs.iter().cloned().map(RecordQueue::Stored).collect());
+            ReplayTask { offline_task, logs, record_queue, batch: Records::none(), next: 0 }
         });
         task.logs.get(input.number)
     }
@@ -173,7 +173,7 @@ impl Flow {
                     && failure.is_the_records_fault()
                     && !matches!(failure, Failure::UnknownSchema { .. })
             };
-            match task.bench.handle(&raw, &self.context, &mut self.acks).await {
+            match task.offline_task.handle(&raw, &self.context, &mut self.acks).await {
                 Ok(()) => {}
                 Err(failure) if is_skipped(&failure) => {
                     tracing::debug!(topic, raw.partition, raw.offset, "skipped: {failure}");
@@ -183,7 +183,7 @@ impl Flow {
                     return Err(ReplayFailure { topic, partition: raw.partition, offset: raw.offset, failure });
                 }
             }
-            task.bench.consume(&raw);
+            task.offline_task.consume(&raw);
             task.next += 1;
         }
         Ok(task.next > 0 || matches!(&task.record_queue, RecordQueue::Sequenced(sequencer) if sequencer.has_more()))
@@ -194,7 +194,7 @@ impl Flow {
     pub(super) async fn flush(&mut self, rows: &mut StateDiff) -> Result<bool, ServiceError> {
         for key in self.tasks.keys().copied().collect::<Vec<_>>() {
             if let Some(task) = self.tasks.get_mut(&key) {
-                task.bench.finish(key.1, &mut self.acks).await?;
+                task.offline_task.finish(key.1, &mut self.acks).await?;
             }
             self.distribute(rows);
         }
@@ -222,7 +222,7 @@ impl Flow {
         let mut has_emitted = false;
         for ((topic, partition), task) in &mut self.tasks {
             let reached = |changelog: &'static str| rows.watermark(changelog, *partition);
-            let emitted = task.bench.catch_up(&reached, &mut self.acks).await;
+            let emitted = task.offline_task.catch_up(&reached, &mut self.acks).await;
             has_emitted |=
                 emitted.map_err(|failure| ReplayFailure { topic, partition: *partition, offset: -1, failure })?;
         }

@@ -20,7 +20,7 @@ impl CoPartitioning {
         let sets: BTreeSet<Vec<&'static str>> = routes
             .iter()
             .map(|route| {
-                let mut topics = route.together();
+                let mut topics = route.co_partitioned_topics();
                 topics.sort_unstable();
                 topics
             })

@@ -13,7 +13,7 @@ use tokio::sync::Notify;
 use super::TaskContext;
 use crate::client::producer::{AckTracker, RecordBuffer};
 use crate::engine::failure::Failure;
-use crate::engine::failure_router::{FailedPosition, FailureRouter};
+use crate::engine::failure_router::{FailureDestination, FailureRouter};
 use crate::engine::policy::Then;
 use crate::engine::queue::Records;
 use crate::engine::raw::RawRecord;
@@ -48,7 +48,7 @@ impl TaskContext {
 
     async fn route_failure(
         &self,
-        (failure_router, destination): (&FailureRouter, FailedPosition),
+        (failure_router, destination): (&FailureRouter, FailureDestination),
         topic: &str,
         raw: &RawRecord<'_>,
         (tries, failure): (u32, &Failure),
@@ -64,7 +64,7 @@ impl TaskContext {
             self.report_failure(topic, raw, &format!("dead-lettered without its value ({error}): {failure}"));
             return Ok(());
         }
-        if destination == FailedPosition::DeadLetters {
+        if destination == FailureDestination::DeadLetters {
             self.metrics.dead();
             self.report_failure(topic, raw, &format!("dead-lettered after attempt {tries}: {failure}"));
         } else {
@@ -89,14 +89,16 @@ impl TaskContext {
             return Ok(format!("a result was skipped: {failure}"));
         };
         if failure_router
-            .put(FailedPosition::DeadLetters, &RawRecord::given(&result), (topic, 1, &failure), acks)
+            .put(FailureDestination::DeadLetters, &RawRecord::given(&result), (topic, 1, &failure), acks)
             .await
             .is_ok()
         {
             return Ok(format!("a result was dead-lettered: {failure}"));
         }
         result.value = None;
-        failure_router.put(FailedPosition::DeadLetters, &RawRecord::given(&result), (topic, 1, &failure), acks).await?;
+        failure_router
+            .put(FailureDestination::DeadLetters, &RawRecord::given(&result), (topic, 1, &failure), acks)
+            .await?;
         Ok(format!("a result was dead-lettered without its value, which is too large: {failure}"))
     }
 

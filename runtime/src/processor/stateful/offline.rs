@@ -25,7 +25,7 @@ pub(crate) struct OfflineConfig {
 
 impl OfflineConfig {
     /// Changelogs in memory, and no limits.
-    pub(crate) const TEST: Self = Self { changelogs: None, horizon: MaxClockSkew::ENDLESS, buffer: usize::MAX };
+    pub(crate) const TEST: Self = Self { changelogs: None, horizon: MaxClockSkew::UNLIMITED, buffer: usize::MAX };
 }
 
 /// A stream processor whose caller runs its tasks.

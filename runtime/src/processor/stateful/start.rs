@@ -69,15 +69,16 @@ impl Processor {
             has_callers: calls.is_some(),
         };
         let globals = load_globals(streams.globals, &config, service).await?;
-        let snapshots = service.settings().state_folder().map(|folder| Arc::new(Snapshots::of(folder.to_owned())));
+        let snapshots = service.settings().state_dir().map(|folder| Arc::new(Snapshots::of(folder.to_owned())));
         let changelogs = ClusterChangelogs::new(config.clone(), snapshots.clone(), Arc::clone(service.readiness()));
-        let changelogs = if streams.stands_by { changelogs.standing_by(service.ending().clone()) } else { changelogs };
+        let changelogs =
+            if streams.has_standby { changelogs.standing_by(service.ending().clone()) } else { changelogs };
         let engine = application.take_resources(producer.clone(), Arc::clone(service.metrics()));
         let resources = StreamResources {
             engine: TaskResources { global_tables: Some(globals), ..engine },
             changelogs: Changelogs::Cluster(Arc::new(changelogs.with(guard))),
             ends: Arc::new(Ends::new(streams.event_time, Ends::BUFFER)),
-            horizon: MaxClockSkew::TOMORROW,
+            horizon: MaxClockSkew::ONE_DAY,
             queries: endpoints.queries,
             calls,
         };

@@ -166,16 +166,16 @@ fn serves_state_only_on_loopback_by_default() {
 }
 
 #[test]
-fn prefers_the_state_dir_variable_and_accepts_its_alias() {
+fn reads_the_state_dir_under_both_names_and_lets_the_alias_override() {
     let directory = |variables: &[(&str, &str)]| {
         let settings = read(&[&[("TOPOLOGY_BOOTSTRAP_SERVERS", "b:9092")], variables].concat()).unwrap();
-        settings.state_folder().map(Path::to_path_buf)
+        settings.state_dir().map(Path::to_path_buf)
     };
     let (new, old) = (("TOPOLOGY_STATE_DIR", "/new"), ("TOPOLOGY_STATE_FOLDER", "/old"));
     assert_eq!(directory(&[]), None);
     assert_eq!(directory(&[old]), Some(PathBuf::from("/old")));
     assert_eq!(directory(&[new]), Some(PathBuf::from("/new")));
-    assert_eq!(directory(&[new, old]), Some(PathBuf::from("/new")));
+    assert_eq!(directory(&[new, old]), Some(PathBuf::from("/old")));
 }
 
 #[test]

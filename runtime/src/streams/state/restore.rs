@@ -62,7 +62,7 @@ pub(crate) struct ClusterChangelogs {
     source: Box<dyn ChangelogSource>,
     pub(crate) snapshots: Option<Arc<Snapshots>>,
     /// The shutdown signal of the service, if it maintains standby replicas.
-    pub(crate) stands_by: Option<Shutdown>,
+    pub(crate) has_standby: Option<Shutdown>,
     pub(crate) guard: Option<Arc<CheckpointGuard>>,
     permits: Semaphore,
     readiness: Arc<Readiness>,
@@ -83,12 +83,12 @@ impl ClusterChangelogs {
         readiness: Arc<Readiness>,
     ) -> Self {
         let (config, permits, waiting) = (None, Semaphore::new(MAX_CONCURRENT_PARTITIONS), AtomicUsize::new(0));
-        Self { config, source, snapshots, stands_by: None, guard: None, permits, readiness, waiting }
+        Self { config, source, snapshots, has_standby: None, guard: None, permits, readiness, waiting }
     }
 
     /// Maintains standby replicas until the service shuts down.
     pub(crate) fn standing_by(self, ending: Shutdown) -> Self {
-        Self { stands_by: Some(ending), ..self }
+        Self { has_standby: Some(ending), ..self }
     }
 
     /// Lets its tasks write and verify checkpoints with `guard`.

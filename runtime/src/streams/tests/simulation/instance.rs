@@ -109,7 +109,7 @@ impl Instance {
         let ending = Shutdown::new();
         let mut changelogs = ClusterChangelogs::of(logs, Some(Arc::clone(snapshots)), Arc::new(Readiness::new()));
         // The first instance writes snapshots; those with standby replicas do so only at shutdown.
-        changelogs.stands_by = (service.streams.stands_by && slot > 0).then(|| ending.clone());
+        changelogs.has_standby = (service.streams.has_standby && slot > 0).then(|| ending.clone());
         let connect = |written: &[TopicSchemas]| {
             let process = Arc::new(Process {
                 world: Arc::clone(world),
@@ -130,7 +130,7 @@ impl Instance {
             connect,
             OfflineConfig {
                 changelogs: Some(Changelogs::Cluster(Arc::new(changelogs))),
-                horizon: MaxClockSkew::TOMORROW,
+                horizon: MaxClockSkew::ONE_DAY,
                 buffer: world.buffer,
             },
         );
@@ -186,7 +186,7 @@ impl Instance {
 
     /// The topics that are co-partitioned with one. The first of them identifies their task.
     pub(super) fn together(&self, topic: &str) -> Vec<&'static str> {
-        self.route(topic).together()
+        self.route(topic).co_partitioned_topics()
     }
 
     fn route(&self, topic: &str) -> &Arc<dyn Route> {
