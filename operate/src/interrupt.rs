@@ -1,6 +1,7 @@
 //! Runs futures to completion unless the user interrupts them.
 //!
-//! Dropping a future stops the child processes that it started, so an interrupt is a race between the future and a signal.
+//! Dropping a future stops the child processes that it started, so an interrupt is a race between the future and a
+//! signal.
 
 use std::future::Future;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -70,7 +70,8 @@ pub fn number_of(process: &str, service: &str) -> Option<u32> {
     }
 }
 
-/// The environment variables that carry the settings of a service. Settings that refer to an unset variable are skipped.
+/// The environment variables that carry the settings of a service. Settings that refer to an unset variable are
+/// skipped.
 pub fn known_settings<'e>(
     environment: &'e Environment,
     service: &'e Service,

@@ -90,8 +90,9 @@ impl TestResult<'_> {
         let finding = Diagnostic::warning(NEEDS_ONE_PARTITION, message)
             .label(name.location, format!("on the declared partitions, {}", mismatch.message))
             .note(
-                "Each partition has its own state and watermark, so a record neither advances event time for the keys of \
-                 other partitions nor joins with their records. A cluster would not produce the expected results.",
+                "Each partition has its own state and watermark, so a record neither advances event time for the \
+                 keys of other partitions nor joins with their records. A cluster would not produce the expected \
+                 results.",
             )
             .help(
                 "add `partitions: declared` to the test and adapt it to the results that it then shows, or add \

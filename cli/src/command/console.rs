@@ -27,7 +27,8 @@ use crate::failure::Failure;
 use crate::interrupt;
 use crate::session::Session;
 
-const WRITES_NOTICE: &str = "anyone with access can reset offsets, reassign partitions, restart services, replay dead letters and elect leaders";
+const WRITES_NOTICE: &str = "anyone with access can reset offsets, reassign partitions, restart services, \
+                             replay dead letters and elect leaders";
 
 pub(crate) fn run(args: &ConsoleArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     release_memory_eagerly();

@@ -1,7 +1,7 @@
 //! Replays dead letters by copying them to the service's retry topic, where no other consumer sees them.
 //!
-//! Progress is recorded after each batch, so an interrupt duplicates at most one batch. A dead letter is not sent if its
-//! replay cannot be recorded.
+//! Progress is recorded after each batch, so an interrupt duplicates at most one batch. A dead letter is not sent if
+//! its replay cannot be recorded.
 
 use records::copy::Copier;
 use records::letters::{Letter, again};

@@ -48,7 +48,8 @@ impl Schemas for DeclaredSchemas {
 impl TopicCodecs {
     pub(super) fn of(topology: &Topology) -> Result<Self, Failure> {
         let subjects = topology.subjects();
-        // A registry gives a schema one id in all its subjects, so that equal keys have equal bytes and the same partition.
+        // A registry gives a schema one id in all its subjects, so that equal keys have equal bytes and the same
+        // partition.
         let mut first_ids = BTreeMap::new();
         let ids = subjects.iter().zip(1..).map(|(subject, id)| {
             (subject.name.clone(), subject.schema.map_or(id, |schema| *first_ids.entry(schema).or_insert(id)))
@@ -67,9 +68,9 @@ impl TopicCodecs {
             for id in service.reads().chain(service.writes()).map(|topic| topic.value) {
                 let topic = &topology[id];
                 let codec = |side| {
-                    let encoders = Encoders::declared(topology, topic, side, &ids).map_err(|misfit| {
+                    let encoders = Encoders::declared(topology, topic, side, &ids).map_err(|error| {
                         Failure::findings(format!("cannot encode the {}s of `{}`", side.as_str(), topic.name))
-                            .because(&misfit)
+                            .because(&error)
                     })?;
                     Ok::<_, Failure>(Codec { encoders, payload: context::payload(topic.payload(side).value) })
                 };

@@ -94,7 +94,7 @@ pub(super) fn failures(service: &Service, test: &Test, output: &TestOutput, code
         let name = format!("{group}{}", FailureRole::DeadLetters.suffix());
         let actual: Vec<&OutputRecord> = output.written.iter().filter(|record| record.topic == name).collect();
         let diffs = dead_letters(service, &expected.value, &actual, codecs);
-        mismatches.extend(Mismatch::of("the dead expected are not as expected".to_owned(), expected.location, diffs));
+        mismatches.extend(Mismatch::of("the dead letters are not as expected".to_owned(), expected.location, diffs));
     }
     if let Some(rejected) = &test.rejected {
         let diffs = commands(&rejected.value, &output.rejected, codecs);

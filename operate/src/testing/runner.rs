@@ -69,7 +69,8 @@ impl ServiceProgram<'_> {
         Ok(output)
     }
 
-    /// How many partitions the declared topics and the processor's internal ones have. A topic that is not listed has one.
+    /// How many partitions the declared topics and the processor's internal ones have. A topic that is not listed has
+    /// one.
     fn partition_counts(&self, partitions: TestPartitions) -> PartitionCounts {
         if partitions == TestPartitions::One {
             return PartitionCounts::new();

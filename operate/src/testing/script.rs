@@ -1,7 +1,7 @@
 //! Turns the steps of a test into the lines that a process of its processor reads.
 //!
-//! The partition of each given record is chosen here, as a producer would choose it. The runtime documents the protocol, and
-//! partitions the internal topics.
+//! The partition of each given record is chosen here, as a producer would choose it. The runtime documents the
+//! protocol, and partitions the internal topics.
 
 use std::collections::BTreeMap;
 
@@ -14,8 +14,8 @@ use topology::ir::{GivenRecord, Service, Side, Step, Test, Then};
 use super::codecs::TopicCodecs;
 use crate::failure::Failure;
 
-/// The header that marks a given record with the number of its step. It reaches a dead letter through any repartition topic,
-/// however much later the record is processed there.
+/// The header that marks a given record with the number of its step. It reaches a dead letter through any repartition
+/// topic, however much later the record is processed there.
 pub(super) const STEP_HEADER: &str = "topology-test-step";
 
 /// The number of partitions of each topic that may have more than one.
@@ -114,7 +114,7 @@ fn document(
     let bytes = |side, datum: Option<&_>| {
         let value = datum.map_or(Value::Null, |datum| codecs.value(topic, side, datum));
         let bytes = codecs.write(topic, side, &value);
-        bytes.map_err(|misfit| Failure::findings("a value does not match the type of its topic").because(&misfit))
+        bytes.map_err(|error| Failure::findings("a value does not match the type of its topic").because(&error))
     };
     let (key, value) = (bytes(Side::Key, record.key.as_ref())?, bytes(Side::Value, Some(&record.value))?);
     let count = counts.get(codecs.name(topic)).and_then(|count| i32::try_from(*count).ok()).unwrap_or(1);

@@ -25,8 +25,9 @@ use crate::{args, events, interrupt, planning, reports};
 /// How long a request waits for a reassignment before it continues in the background.
 const REASSIGNMENT_WAIT: Duration = Duration::from_secs(3);
 
-const IN_PROGRESS: &str = "The reassignment is in progress. The Brokers page shows its progress and can cancel it. While \
-                           this console runs, it removes any throttle on completion and reports a failure on the overview.";
+const IN_PROGRESS: &str = "The reassignment is in progress. The Brokers page shows its progress and can cancel it. \
+                           While this console runs, it removes any throttle on completion and reports a failure on \
+                           the overview.";
 
 /// Whether an action is carried out.
 #[derive(Clone, Copy, PartialEq, Eq)]

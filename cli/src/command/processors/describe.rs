@@ -80,7 +80,8 @@ fn document(declared: &DeclaredProcessor<'_>, internal: &[InternalTopic], waterm
         })
     });
     let topics: Vec<_> = topics.collect();
-    let document = json!({ "format_version": 1, "processor": declared.service.name.as_str(), "topics": topics, "watermarks": watermarks });
+    let name = declared.service.name.as_str();
+    let document = json!({ "format_version": 1, "processor": name, "topics": topics, "watermarks": watermarks });
     format!("{document:#}\n")
 }
 

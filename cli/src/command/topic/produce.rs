@@ -34,8 +34,8 @@ pub(crate) fn run(args: &ProduceArgs, scope: &Scope) -> Result<ExitStatus, Failu
     }
     if let Some(aggregate) = context.aggregate_of(&args.topic) {
         scope.terminal.say(&format!(
-            "warning: `{}` is the event log of aggregate `{aggregate}`, which does not see events from other producers; \
-             send it a command with `topology aggregates send`",
+            "warning: `{}` is the event log of aggregate `{aggregate}`, which does not see events from other \
+             producers; send it a command with `topology aggregates send`",
             args.topic
         ));
     }
@@ -60,10 +60,11 @@ fn write(context: &ClusterContext, records: &[NewRecord], format: Format, termin
         Ok(writer.write(records, acknowledged).await)
     })?;
     written.map_err(|error| {
-        let failure = Failure::world(format!("{count} of {} records were written; the next one was rejected", records.len()));
+        let total = records.len();
+        let failure = Failure::world(format!("{count} of {total} records were written; the next one was rejected"));
         failure.because(&error).help(if error.is_invalid_record() {
-            "the brokers validate this topic against its schemas (`validate` in the manifest); pass `--registry-url` so \
-             that the records are encoded with them"
+            "the brokers validate this topic against its schemas (`validate` in the manifest); pass \
+             `--registry-url` so that the records are encoded with them"
         } else {
             "fix the cause above and write the remaining records again"
         })

@@ -43,7 +43,7 @@ pub(super) fn reassignments(args: ReassignmentsArgs, scope: &Scope) -> Result<Ex
     if execution.format == Format::Json {
         let rows: Vec<_> = rows
             .iter()
-            .map(|(topic, partition, from, to)| json!({ "topic": topic, "partition": partition, "from": from, "to": to }))
+            .map(|(topic, number, from, to)| json!({ "topic": topic, "partition": number, "from": from, "to": to }))
             .collect();
         scope.terminal.result(&format!("{:#}\n", json!({ "format_version": 1, "reassignments": rows })));
     } else if rows.is_empty() {
