@@ -26,6 +26,10 @@ pub fn block_on<T>(future: impl Future<Output = Result<T, Failure>>) -> Result<T
 
 /// Runs work that must not be aborted midway, and returns the signal that arrived meanwhile, if any. The first signal
 /// sets the flag that the work receives, so that it can clean up. The second exits the process.
+///
+/// # Panics
+///
+/// If `work` panics.
 pub fn orderly<T: Send>(
     observer: &dyn Observer,
     work: impl FnOnce(&AtomicBool) -> T + Send,
