@@ -48,4 +48,3 @@ impl Endpoints {
         Some(Self { bootstrap_servers: servers, registry_url: record.get(SCHEMA_REGISTRY).cloned() })
     }
 }
-

@@ -106,9 +106,9 @@ topics: { orders: { key: string, value: string } }
 fn a_test_that_is_not_there_is_a_usage_error_before_anything_is_built() {
     let shop = binary::repository().join("examples/shop");
     let outcome = binary::run(&shop, &["test", "reprt"]).expect_code(2);
-    assert!(outcome.stderr.contains("is `report` meant?"), "{}", outcome.transcript());
+    assert!(outcome.stderr.contains("did you mean `report`?"), "{}", outcome.transcript());
     let outcome = binary::run(&shop, &["test", "is told twice"]).expect_code(2);
-    assert!(outcome.stderr.contains("no test has it in its name"), "{}", outcome.transcript());
+    assert!(outcome.stderr.contains("matches no test name"), "{}", outcome.transcript());
 }
 
 #[test]

@@ -105,11 +105,7 @@ fn nothing_goes_where_a_step_has_failed_or_a_group_is_hidden() {
     desk.says(&words, 3, &["not attempted: topic/parcels/delete: an earlier step failed"]);
     cluster.lift_all().expect("faults can be lifted");
     meets(&cluster, fails("OffsetFetch", "GROUP_AUTHORIZATION_FAILED"));
-    desk.says(
-        &words,
-        0,
-        &["Not deleted: parcels", "needs Describe on these groups: sorters", "topic/letters/create"],
-    );
+    desk.says(&words, 0, &["Not deleted: parcels", "needs Describe on these groups: sorters", "topic/letters/create"]);
 }
 
 #[test]

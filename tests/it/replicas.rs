@@ -212,6 +212,6 @@ fn preferred_leaders_lead_again_when_that_is_asked_for() {
     let expected = format!("partition 0  leader {other} -> {leader}");
     says(&user.run(&["topic", "elect", "--dry-run"]).expect_code(0), &[&expected]);
     says(&user.run(&["topic", "elect", "orders", "--yes"]).expect_code(0), &[&expected]);
-    says(&user.run(&["topic", "elect"]).expect_code(0), &["every preferred leader that can lead does"]);
+    says(&user.run(&["topic", "elect"]).expect_code(0), &["every eligible preferred replica is already the leader"]);
     says(&user.run(&["topic", "elect", "order"]).expect_code(1), &["no topic `order`"]);
 }

@@ -97,7 +97,10 @@ fn a_harmless_change_stops_once_the_topic_has_changed_under_it() {
     team.says(&["plan", "--output", "longer.json"], 0, &[]);
     Operator(&servers).set(ResourceSpecifier::Topic("ledger"), "retention.ms", "-1");
     let said = run_unplanned(&team, &servers, "longer.json");
-    assert!(said.contains("the risk is greater than the reviewed plan showed: `retention.ms` changes from -1 to 172800000"), "{said}");
+    assert!(
+        said.contains("the risk is greater than the reviewed plan showed: `retention.ms` changes from -1 to 172800000"),
+        "{said}"
+    );
     Operator(&servers).comes_to_see(ResourceSpecifier::Topic("ledger"), "retention.ms", Some("-1"));
 }
 
@@ -110,7 +113,8 @@ fn undo_has_the_risks_of_the_same_change_in_a_plan() {
     team.declare(&(ledger("retention: forever") + user));
     team.says(&["apply", "--yes"], 0, &[]);
     team.says(&[&["topic", "produce", "ledger", "--key", "a", "one", "two"], &ANCIENT[..]].concat(), 0, &[]);
-    let risks = ["cannot be recovered", "now: about 2 records", "Larger batches", "can no longer authenticate as `audit`"];
+    let risks =
+        ["cannot be recovered", "now: about 2 records", "Larger batches", "can no longer authenticate as `audit`"];
     team.says(&["undo", &last_run(&team), "--yes", "--format", "json"], 0, &risks);
 }
 

@@ -227,7 +227,8 @@ fn warned_topics(plan: &str) -> BTreeSet<&str> {
     for line in plan.lines() {
         if !line.starts_with(' ') {
             topic = line.get(1..).and_then(|line| line.strip_prefix(" topic "));
-        } else if line.contains("! risk:") && (line.contains("are deleted") || line.contains("is deleted permanently")) {
+        } else if line.contains("! risk:") && (line.contains("are deleted") || line.contains("is deleted permanently"))
+        {
             warned.extend(topic);
         }
     }

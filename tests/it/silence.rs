@@ -27,8 +27,5 @@ fn a_broker_that_does_not_answer_is_named_while_apply_waits_for_it() {
     apply.kill().expect("it can be killed");
     apply.wait().expect("it has ended");
     run(&["cluster", "down"]);
-    assert!(
-        named.as_ref().is_some_and(|line| line.contains(servers) && line.contains("timed out")),
-        "{named:?}"
-    );
+    assert!(named.as_ref().is_some_and(|line| line.contains(servers) && line.contains("timed out")), "{named:?}");
 }

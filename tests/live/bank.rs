@@ -49,7 +49,7 @@ pub(crate) fn accounts_are_what_their_history_says(_: &mut Story) {
     // Somebody else writes an event: the account knows nothing of it, and goes on.
     let foreign = ["topic", "produce", "account-events", "--key", "eve", r#"{"Deposited": {"amount": 7}}"#];
     let warned = bank.run(&foreign).expect_code(0);
-    assert!(warned.stderr.contains("has what happened to `account`"), "{}", warned.transcript());
+    assert!(warned.stderr.contains("is the event log of aggregate `account`"), "{}", warned.transcript());
     bank.run(&["aggregates", "verify", "account"]).expect_code(0);
     poll::until("fay is paid out of a database", 60, || {
         let answer = bank.run(&["query", "account", "state", "fay"]);
@@ -103,7 +103,11 @@ pub(crate) fn accounts_are_what_their_history_says(_: &mut Story) {
     bank.run(&["processors", "reset", "account", "--yes"]).expect_code(2);
 
     let failed = send(&mut bank, r#"{"Withdraw": {"amount": 13}}"#, &[]).expect_code(1);
-    assert!(failed.stderr.contains("the command failed") && failed.stderr.contains("nobody takes 13"), "{}", failed.transcript());
+    assert!(
+        failed.stderr.contains("the command failed") && failed.stderr.contains("nobody takes 13"),
+        "{}",
+        failed.transcript()
+    );
     send(&mut bank, r#"{"Withdraw": {"amount": 12}}"#, &[]).expect_code(0);
     bank.run(&["dlq", "replay", "account"]).expect_code(2);
     bank.take_up().end_well();
@@ -139,7 +143,7 @@ fn what_a_projection_keeps_is_mended_while_it_answers(bank: &mut Story, folder: 
     assert_eq!(kept(bank), Some(507));
     bank.run(&["replay", "ledger"]).expect_code(3);
     let said = bank.interrupt(&["replay", "ledger", "--restart"]);
-    assert!(said.contains("nothing was changed; the same command begins anew"), "{said}");
+    assert!(said.contains("nothing was changed; running the command again starts from the beginning"), "{said}");
     assert_eq!(kept(bank), Some(507));
     assert!(replayed(bank, &["--restart"])["replaced"].as_u64() >= Some(2));
     let mended = poll::until("the ledger answers again", 60, || kept(bank).ok_or("not yet".to_owned()));

@@ -121,7 +121,7 @@ fn works_without_its_script(browser: &mut Browser, console: &str) {
 fn restarts_what_somebody_confirms(browser: &mut Browser, console: &str) {
     browser.open(&format!("{console}/services"));
     browser.evaluate("document.querySelector('[aria-label=\"Restart report\"]').click()");
-    browser.wait_until("document.querySelector('main').innerText.includes('report would end and begin again')");
+    browser.wait_until("document.querySelector('main').innerText.includes('would restart report')");
     browser.evaluate("document.querySelector('form button').click()");
     browser.wait_until("document.querySelector('main').innerText.includes('Restarted report')");
 }

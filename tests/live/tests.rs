@@ -75,7 +75,7 @@ a payment that is corrected counts once:
           - crash
           - { in: payments, key: o1, value: { <<: *payment, amount: 2 } }
         expect: { products: { ada: 14 } }
-      words are counted whatever their case:
+      word counts ignore case:
 ";
 
 /// Everything from the first test on: what comes before depends on what was built already.
@@ -102,7 +102,7 @@ pub(crate) fn tests_of_the_manifest_pass_or_show_what_came(story: &mut Story) {
     edit(&manifest, "out:    { from: payment, sink: payments }\n", HABITS);
     edit(&manifest, "revenue:   { from: minutes, sink: revenue-per-minute }\n", LATE);
     edit(&manifest, "orders:    { source: orders }\n", PRODUCTS);
-    edit(&manifest, "words are counted whatever their case:\n", CORRECTED);
+    edit(&manifest, "word counts ignore case:\n", CORRECTED);
     let left_out = "revenue-per-minute: []";
     let late = "{ revenue-per-minute: [], late-payments: [{ key: EU, value: { order_id: o1 } }] }";
     edit(&manifest, &format!("expect:\n          {left_out}"), &format!("expect: {late}"));

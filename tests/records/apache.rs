@@ -33,11 +33,12 @@ fn records_and_positions_on_apache_kafka() {
     let letter = json!({ "key": "bzE=", "value": "bm8=", "headers": {
         "topology-topic": "orders", "topology-partition": "1", "topology-offset": "4", "topology-kind": "poison" } });
     site.feed(&["topic", "produce", "shop-billing-dead-letters", "--records"], &letter.to_string()).expect_code(0);
-    for expected in
-        ["1 dead letter again\n", "0 dead letters again; 1 already replayed, which `--again` sends once more\n"]
-    {
+    for expected in [
+        "1 dead letter of billing\n",
+        "0 dead letters of billing; skipped 1 already replayed, which `--again` includes\n",
+    ] {
         let replayed = site.run(&["dlq", "replay", "billing"]).expect_code(0).stdout;
-        assert_eq!(replayed, format!("billing handles {expected}"));
+        assert_eq!(replayed, format!("replayed {expected}"));
     }
     site.run(&["dlq", "purge", "billing", "--yes"]).expect_code(0);
     assert!(site.lines(&["dlq", "list"]).is_empty());
@@ -78,7 +79,7 @@ fn members_are_named(kafka: &Kafka, site: &Site, protocol: &str, to: &str) {
     drop(consumer);
     poll::until("the group is empty", 60, || {
         let shown = site.run(&["offsets", "show", "archive"]).stdout;
-        if shown.contains("nobody reads") { Ok(()) } else { Err(shown) }
+        if shown.contains("no active members") { Ok(()) } else { Err(shown) }
     });
     site.run(&["offsets", "reset", "archive", "--to", to]).expect_code(0);
 }

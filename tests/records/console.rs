@@ -115,7 +115,9 @@ fn the_console_says_which_groups_do_not_keep_up() {
 fn moves_a_group_once_it_is_confirmed(site: &Site, console: &Console) {
     let before = site.positions("billing");
     let page = console.get("/actions/move?name=billing&to=earliest", None).1;
-    for told in ["billing would move in 2 of 2 partitions", "topology offsets reset --restart --to=earliest"] {
+    for told in
+        ["would reset the offsets of billing in 2 of 2 partitions", "topology offsets reset --restart --to=earliest"]
+    {
         assert!(page.contains(told), "{told}: {page}");
     }
     let token = page.split("name=\"token\" value=\"").nth(1).and_then(|rest| rest.split('"').next());
@@ -127,9 +129,9 @@ fn moves_a_group_once_it_is_confirmed(site: &Site, console: &Console) {
     }
     assert_eq!(site.positions("billing"), before);
     let (status, page) = console.post("/actions/move", &console.address, &form(token));
-    assert!(status == 200 && page.contains("billing moved in 2 of 2 partitions"), "{status} {page}");
+    assert!(status == 200 && page.contains("reset the offsets of billing in 2 of 2 partitions"), "{status} {page}");
     let elect = console.get("/actions/elect?name=orders", None).1;
-    for told in ["every preferred leader that can lead does", "topology topic elect --yes"] {
+    for told in ["every eligible preferred replica is already the leader", "topology topic elect --yes"] {
         assert!(elect.contains(told), "{told}: {elect}");
     }
     let (status, page) =
@@ -152,7 +154,8 @@ fn has_metrics_for_every_alert(site: &Site, console: &Console) {
     }
     assert!(metrics.ends_with("\n# EOF\n"), "{metrics}");
     site.run(&["export", "grafana", "monitoring"]).expect_code(0);
-    let of_services = std::fs::read_to_string(binary::repository().join("docs/reference/services.md")).expect("it is a text");
+    let of_services =
+        std::fs::read_to_string(binary::repository().join("docs/reference/services.md")).expect("it is a text");
     for file in ["monitoring/dashboard.json", "monitoring/alerts.yaml"] {
         let text = std::fs::read_to_string(site.path().join(file)).expect("it was written");
         let words = text.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
@@ -187,8 +190,8 @@ fn the_console_shows_topics_beside_the_manifest_and_records_as_texts() {
         "{page}"
     );
     for (path, told) in [
-        ("/topics/nots", "the cluster has no topic `nots`; is `notes` meant?"),
-        ("/topics/notes?from=soon", "`soon` is no place in a topic"),
+        ("/topics/nots", "the cluster has no topic `nots`; did you mean `notes`?"),
+        ("/topics/notes?from=soon", "`soon` is not a valid start position"),
         ("/topics/notes?filter=value..a", "a field name is missing"),
     ] {
         let page = console.get(path, None).1;

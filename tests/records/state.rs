@@ -42,7 +42,10 @@ fn a_plan_names_a_stage_that_cannot_read_what_is_kept_for_it() {
     assert!(!site.run(&["plan"]).expect_code(0).stdout.contains("will not start"));
     site.run(&changelog).expect_code(0);
     let plan = site.run(&["plan"]).expect_code(0).stdout;
-    assert!(plan.contains("Processor match will not start: the state of stage notes was built with a different schema"), "{plan}");
+    assert!(
+        plan.contains("Processor match will not start: the state of stage notes was built with a different schema"),
+        "{plan}"
+    );
     edit(&site.path().join("topology.yaml"), "notes:  { table: notes }", "notes:  { table: notes, was: other }");
     assert!(!site.run(&["plan"]).expect_code(0).stdout.contains("will not start"));
 }

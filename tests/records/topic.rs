@@ -82,7 +82,7 @@ fn a_tail_begins_and_ends_where_it_is_told_to() {
     assert_eq!(offsets(&["--filter", "offset > 10 && offset <= 12 && value.amount >= 0"]), [11, 12]);
     let none = site.run(&["topic", "tail", "orders", "--until-end", "--filter", "value.amuont > 1"]).expect_code(0);
     assert!(
-        none.stderr.contains("none of 40 records meets the condition; none has `value.amuont`"),
+        none.stderr.contains("none of the 40 records matches the filter; no record has `value.amuont`"),
         "{}",
         none.transcript()
     );
@@ -161,7 +161,7 @@ fn a_registry_that_does_not_answer_ends_the_tail_and_says_so() {
     site.run(&["topic", "produce", "orders", "--sample", "1"]).expect_code(0);
     let elsewhere = ["topic", "tail", "orders", "--until-end", "--registry-url", "http://127.0.0.1:1"];
     let outcome = site.run(&elsewhere).expect_code(3);
-    assert!(outcome.stderr.contains("http://127.0.0.1:1 did not tell schema"), "{}", outcome.transcript());
+    assert!(outcome.stderr.contains("http://127.0.0.1:1 did not return schema"), "{}", outcome.transcript());
 }
 
 #[test]

@@ -78,7 +78,8 @@ fn what_left_the_manifest_goes_when_that_is_asked_for_and_nothing_else() {
     shop.says(&["plan", "--detailed-exitcode"], 0, &["No changes", "left alone: invoices"]);
 
     shop.write("shop", "  notes: { value: string }\n");
-    let left = ["Removed from the manifest", "--delete", "topic orders", "subject orders-value", "left alone: invoices"];
+    let left =
+        ["Removed from the manifest", "--delete", "topic orders", "subject orders-value", "left alone: invoices"];
     shop.says(&["plan", "--detailed-exitcode"], 0, &left);
     shop.says(&["apply", "--yes"], 0, &left);
     assert_eq!(shop.steps(&["--delete"]), ["topic/orders/delete", "subject/orders-value/delete"]);

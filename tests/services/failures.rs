@@ -84,8 +84,8 @@ pub(crate) fn a_dead_letter_that_is_sent_back_is_tried_again() {
     poll::until("it is given up", 30, || {
         let letters = admin::read(&cluster, DEAD_LETTERS);
         let errors: Vec<_> = letters.iter().map(|letter| header(letter, "topology-error")).collect();
-        let is_told =
-            errors.len() == 2 && errors[1].is_some_and(|error| error.starts_with("it lacks valid `topology-*` failure headers"));
+        let is_told = errors.len() == 2
+            && errors[1].is_some_and(|error| error.starts_with("it lacks valid `topology-*` failure headers"));
         if is_told { Ok(()) } else { Err(format!("{errors:?}")) }
     });
     assert_eq!(service.end(), 0);

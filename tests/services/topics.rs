@@ -213,6 +213,10 @@ pub(crate) fn who_begins_at_the_end_says_so() {
     let second = Service::start("late", &cluster, &[]);
     second.wait_for("handled between", 1);
     second.wait_for("handled into the new partition", 1);
-    assert!(!second.said().contains("handled before") && !second.said().contains("no committed offset"), "{}", second.said());
+    assert!(
+        !second.said().contains("handled before") && !second.said().contains("no committed offset"),
+        "{}",
+        second.said()
+    );
     assert_eq!(second.end(), 0);
 }

@@ -86,7 +86,11 @@ pub fn come_and_go(servers: &str) {
     let books = Team::new("books", servers, &format!("{LEDGER}{CLIENTS}"));
     books.says(&["apply", "--yes"], 0, &["4 of 4 steps done"]);
     books.comes_to_say(&["drift"], "No drift: 4 of 4");
-    books.says(&["access", "why", "User:audit"], 0, &["read topic ledger", "allowed", "declared in the manifest (line 7)"]);
+    books.says(
+        &["access", "why", "User:audit"],
+        0,
+        &["read topic ledger", "allowed", "declared in the manifest (line 7)"],
+    );
     books.says(&["import", "found"], 0, &["the plan is empty"]);
     let found = fs::read_to_string(books.folder().join("found/topology.yaml")).expect("it was imported");
     assert!(["ledger", "retention: 1d", "User:audit", "1MiB"].iter().all(|text| found.contains(text)), "{found}");

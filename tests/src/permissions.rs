@@ -97,7 +97,8 @@ pub fn acls(entries: &[&str]) -> String {
 ///
 /// If they do not.
 pub fn the_documented_acls_suffice(listeners: Listeners<'_>) {
-    let page = fs::read_to_string(binary::repository().join("docs/reference/permissions.md")).expect("the manual has the page");
+    let page = fs::read_to_string(binary::repository().join("docs/reference/permissions.md"))
+        .expect("the manual has the page");
     let listed =
         page.split("version: 1\n").nth(1).and_then(|rest| rest.split("```").next()).expect("it has a manifest");
     let pipeline = Manifest::new("pipeline", listeners, &listed.replace("ci-plan", "alice").replace("ci-apply", "bob"));

@@ -31,7 +31,11 @@ pub fn records_and_positions_follow(servers: &str) {
     let writer = fill(servers);
     post.declare(NEW);
     write(&writer, 30..32);
-    post.says(&["apply", "--yes"], 1, &["topic `parcels` cannot be renamed to `packets`: it still has an active producer"]);
+    post.says(
+        &["apply", "--yes"],
+        1,
+        &["topic `parcels` cannot be renamed to `packets`: it still has an active producer"],
+    );
     writer.commit_transaction(PATIENCE).expect("it can be committed");
     post.comes_to_say(&["plan"], "copied from topic parcels");
     post.says(&["apply", "--yes", "--delete"], 0, &["of sorters", "topic parcels, once it has been copied"]);

@@ -71,7 +71,11 @@ pub fn a_shorter_retention_takes_only_what_was_reviewed(servers: &str) {
     team.declare(&topic("1d"));
     team.says(&["plan", "--output", "one.json"], 0, &["Beyond the new retention now: 1 record."]);
     backfill(&["two", "three"]);
-    team.says(&["apply", "one.json"], 3, &["about 3 records are beyond the new retention, and the reviewed plan counted 1"]);
+    team.says(
+        &["apply", "one.json"],
+        3,
+        &["about 3 records are beyond the new retention, and the reviewed plan counted 1"],
+    );
     team.says(&["plan", "--output", "three.json"], 0, &["-1 -> 86400000"]);
     team.says(&["topic", "produce", "journal", "recent"], 0, &[]);
     team.says(&["apply", "three.json"], 0, &["1 of 1 steps done"]);

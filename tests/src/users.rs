@@ -50,7 +50,9 @@ pub fn come_and_go(open: &str, sasl: &str) {
     let declared = format!("topics: {{ {}, {} }}\naccess: {{}}\n", topic("eu-orders"), topic("letters"));
     let seen = desk.as_analyst(PASSWORDS[0], &declared, &["plan"]).expect_code(0).stdout;
     let rights = ["needs DescribeConfigs on these topics: eu-orders", "needs Describe on the cluster"];
-    for text in rights.into_iter().chain(["to see whether they exist: letters", "not authorized to read topic __topology_claims"])
+    for text in rights
+        .into_iter()
+        .chain(["to see whether they exist: letters", "not authorized to read topic __topology_claims"])
     {
         assert!(seen.contains(text), "{text:?} is missing: {seen}");
     }

@@ -16,7 +16,6 @@ use topology::Topology;
 use topology::ir::{FlowTopic, Service};
 use topology::name::GroupId;
 
-
 /// How the names of the internal topics end that carry records from one sub-topology to another.
 const SUFFIXES: [&str; 3] = ["-repartition", "-questions", "-answers"];
 

@@ -9,7 +9,6 @@ use records::partitions::{Bounds, PartitionId};
 use records::read::Range;
 use records::{Cluster, Partitions, Reader, Record};
 
-
 /// The time limit for the whole sample.
 const READ_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -37,7 +36,9 @@ pub(super) async fn records<'t>(
     if partitions.is_empty() {
         return (latest, None);
     }
-    let result = tokio::time::timeout(READ_TIMEOUT, read(&operate::context::cluster(connection), &partitions, &mut latest)).await;
+    let result =
+        tokio::time::timeout(READ_TIMEOUT, read(&operate::context::cluster(connection), &partitions, &mut latest))
+            .await;
     let is_denied = matches!(result, Ok(Err(error)) if error.is_unauthorized());
     let topics: BTreeSet<String> = partitions.into_iter().map(|(topic, _)| topic).collect();
     (latest, is_denied.then(|| Notice::RecordsNotChecked { topics: Vec::from_iter(topics) }))

@@ -12,10 +12,10 @@ use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
+use super::EngineTask;
 use super::partition_state::{PartitionProgress, PartitionState};
 use super::queue::{RecordQueue, Records, Share};
 use super::worker::{TaskContext, Worker};
-use super::{EngineTask, Task};
 
 /// The maximum number of queued and in-flight records per partition.
 const MAX_WAITING: usize = 2000;

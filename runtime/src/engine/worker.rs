@@ -33,6 +33,7 @@ use std::time::{Duration, Instant};
 use rdkafka::error::RDKafkaErrorCode;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 
+use super::EngineTask;
 use super::failure::Failure;
 use super::failure_router::FailureRouter;
 use super::latency::LatencySampler;
@@ -41,7 +42,6 @@ use super::policy::OnError;
 use super::queue::{RecordQueue, Records};
 use super::raw::RawRecord;
 use super::transactions::{ProcessedOffset, Transactions};
-use super::{EngineTask, Task};
 use crate::client::producer::{AckTracker, MAX_RECORDS};
 use crate::record::error::SendError;
 use crate::schema::registry::Registry;

@@ -73,7 +73,7 @@ impl Context {
     /// Resolves when shutdown starts, or immediately if it already has. Cancel-safe.
     ///
     /// The record in flight then has 10 seconds to complete.
-    pub async fn stop_signal(&self) {
+    pub async fn stopping(&self) {
         self.process.stop_signal.wait().await;
     }
 }

@@ -148,7 +148,7 @@ fn a_producer_runs_until_its_time_is_up() {
     let written = service().run_in_memory(Duration::from_millis(1), async |producer, context| {
         producer.send(&ORDERS, "o1", &5).await?;
         producer.queue(&ORDERS, Payload::Lent("o2"), Payload::Given(6)).header("source", "web").await?;
-        context.stop_signal().await;
+        context.stopping().await;
         Ok(producer.flush().await?)
     });
     let orders = written.expect("it ends well").take(&ORDERS);

@@ -6,19 +6,13 @@
 use runtime::stream::Stage;
 
 mod root {
+    use runtime::sqlx;
+    use runtime::{Asking, CommandError};
     use runtime::{
         BatchHandler, Bounds, Consumer, Context, Delivery, FailureTopics, Format, Handler, HandlerError, Headers,
         Message, Moment, OnError, Output, Processor, Producer, ProducerService, Queueing, Secret, SendError,
         ServiceInfo, Staged, Start, Stream, Then, Topic, codec, header,
     };
-}
-
-mod root {
-    use runtime::{Asking, CommandError};
-}
-
-mod root {
-    use runtime::sqlx;
 }
 
 mod consumer {
@@ -35,9 +29,6 @@ mod error {
 
 mod format {
     use runtime::format::{Avro, Bytes, Format, Int, Json, Long, Nothing, Nullable, OneOf, Presence, Protobuf, Utf8};
-}
-
-mod format {
     use runtime::format::{Plain, Subtotals};
 }
 
@@ -59,9 +50,6 @@ mod processor {
 
 mod producer {
     use runtime::producer::{Asking, CommandError};
-}
-
-mod producer {
     use runtime::producer::{Delivery, Payload, Producer, ProducerService, Queueing};
 }
 
@@ -163,11 +151,8 @@ mod stream_windows {
 }
 
 mod testing {
-    use runtime::testing::{Followed, Past, given};
-}
-
-mod testing {
     use runtime::testing::{DeadLetter, Harness, Outcome, Written, context, message};
+    use runtime::testing::{Followed, Past, given};
 }
 
 mod topic {

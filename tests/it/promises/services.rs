@@ -42,7 +42,7 @@ fn a_released_project_runs_with_the_services_that_people_wrote_for_it() {
         unpack(&released("left.tar.gz")[0], &depot);
     }
     let mut up = Up::start(&depot, &[]);
-    up.wait_for("ended normally", 0, 900);
+    up.wait_for("exited normally", 0, 900);
     for said in SAID {
         up.wait_for(said, 0, 30);
     }

@@ -107,8 +107,8 @@ fn shows_a_record_of_a_schema_that_nobody_has(site: &Site, console: &Console) {
 /// Two hundred pages ask at once, as so many tabs do.
 fn shows_a_large_record_to_many(site: &Site, console: &Console) {
     produce(site, "large", &vec![b'x'; 10_000_000]);
-    console.says("/topics/large", "and 9996000 bytes more");
-    console.says("/topics/large?live=yes", "and 9996000 bytes more");
+    console.says("/topics/large", "and 9996000 more bytes");
+    console.says("/topics/large?live=yes", "and 9996000 more bytes");
     thread::scope(|scope| {
         for path in ["/", "/graph", "/topics", "/topics/large?live=yes"].into_iter().cycle().take(200) {
             scope.spawn(move || {

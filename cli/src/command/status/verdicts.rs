@@ -8,8 +8,8 @@ use launch::status::Status;
 use serde::Deserialize;
 use ureq::Agent;
 
-use crate::local::console::TOKEN;
 use crate::local::console::PROCESS;
+use crate::local::console::TOKEN;
 
 /// `status` omits the column rather than wait longer.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);

@@ -8,6 +8,7 @@ use tokio::task::yield_now;
 
 use super::*;
 use crate::client::producer::AckTracker;
+use crate::engine::Task;
 use crate::engine::task::SimpleTask;
 use crate::engine::{Failure, RawRecord};
 use crate::record::owned::OwnedRecord;

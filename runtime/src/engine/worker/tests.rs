@@ -10,6 +10,7 @@ use topology_codec::Contract;
 
 use super::*;
 use crate::client::producer::{AckBatch, AckRegistry};
+use crate::engine::Task;
 use crate::engine::policy::Then;
 use crate::engine::task::SimpleTask;
 use crate::record::error::HandlerError;

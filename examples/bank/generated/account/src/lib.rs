@@ -2,11 +2,11 @@
 
 //! The service `account` of `bank`.
 //!
-//! Decides what accounts do.
+//! Validates account commands and emits events.
 //!
-//! What it does is what its rules say; call [`run`].
+//! Its logic is your implementation of [`Aggregate`]. Call [`run`] to start it.
 #![forbid(unsafe_code)]
-#![allow(rustdoc::bare_urls, reason = "texts are the manifest's")]
+#![allow(rustdoc::bare_urls, reason = "documentation comes from the manifest")]
 
 pub mod topics;
 mod flow;
@@ -25,22 +25,22 @@ pub use topology_runtime::testing;
 pub use aggregate::{Account, Aggregate, AccountEvent};
 pub use topology_runtime::stream::Rejection;
 
-/// Which service of which topology this is.
+/// The names of this service and its topology.
 pub const SERVICE: ServiceInfo = ServiceInfo {
     topology: "bank",
     name: "account",
 };
 
-/// Runs the service until the process is asked to end, or until a record that fails stops it.
+/// Runs the service until the process receives a shutdown signal or a failed record stops it.
 ///
-/// A record is committed in one transaction with everything that it led to: it counts exactly once, also after a crash.
+/// Exactly-once: a record's offset is committed in the same transaction as its output and state changes.
 ///
-/// A record that fails is tried up to 5 times more, after pauses from 200ms to 30s; then the service stops, and the record comes again when it starts.
+/// A failed record is retried up to 5 times, with a backoff from 200ms to 30s; then the service stops, and the record is redelivered after a restart.
 pub fn run() -> ExitCode {
     processor().run()
 }
 
-/// The service before it runs: what a test makes a [`Harness`](testing::Harness) from.
+/// Builds the service without running it, for example to create a test [`Harness`](testing::Harness).
 pub fn processor() -> Processor {
     Processor::new(SERVICE, "bank-account")
         .start(Start::Earliest)
@@ -51,7 +51,7 @@ pub fn processor() -> Processor {
             then: Then::Stop,
         })
         .part(
-            topology_runtime::stream::Part::<state::State2State>::new()
+            topology_runtime::stream::SubTopology::<state::State2State>::new()
                 .input(topics::ACCOUNT_COMMANDS, flow::stage_commands)
                 .past_as(
                     topics::ACCOUNT_EVENTS,

@@ -5,7 +5,7 @@
 use crate::events;
 use topology_runtime::{Topic, format};
 
-/// What accounts are asked to do, by account.
+/// Commands, keyed by account.
 pub const ACCOUNT_COMMANDS: Topic<
     format::Utf8,
     format::OneOf<events::AccountCommands>,
@@ -20,7 +20,7 @@ pub const ACCOUNT_COMMANDS: Topic<
         ],
     );
 
-/// What has happened to accounts, by account. It is never deleted.
+/// The event log, keyed by account and retained forever.
 pub const ACCOUNT_EVENTS: Topic<format::Utf8, format::OneOf<events::AccountEvents>> = Topic::new(
         "account-events",
     )

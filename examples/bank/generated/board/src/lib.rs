@@ -6,7 +6,7 @@
 //!
 //! Implement [`Board`] and pass it to [`run`].
 #![forbid(unsafe_code)]
-#![allow(rustdoc::bare_urls, reason = "texts are the manifest's")]
+#![allow(rustdoc::bare_urls, reason = "documentation comes from the manifest")]
 
 pub mod topics;
 mod routes;
@@ -20,24 +20,24 @@ use topology_runtime::{Consumer, OnError, ServiceInfo, Start, Then};
 pub use bank_events as events;
 pub use topology_runtime::{Context, HandlerError, Message, testing};
 
-/// Which service of which topology this is.
+/// The names of this service and its topology.
 pub const SERVICE: ServiceInfo = ServiceInfo {
     topology: "bank",
     name: "board",
 };
 
-/// What `board` does with the records of each topic.
+/// The record handlers of `board`, with one method per topic.
 ///
-/// The records of a partition come one after the other, partitions in parallel. A record is
-/// committed after its method returned `Ok`; after a crash it may come again.
+/// Records are handled in order within a partition, and partitions in parallel.
+/// A record's offset is committed after its method returns `Ok`. After a crash, it may be redelivered.
 ///
-/// A record that fails is tried up to 5 times more, after pauses from 200ms to 30s; then the service stops, and the record comes again when it starts.
+/// A failed record is retried up to 5 times, with a backoff from 200ms to 30s; then the service stops, and the record is redelivered after a restart.
 pub trait Board: Send + Sync + 'static {
-    /// Handles a record of `balances`.
+    /// Handles a record from `balances`.
     ///
-    /// What is in each account, in cents.
+    /// The balance of each account, in cents.
     ///
-    /// A value of `None` is a tombstone: the key is gone.
+    /// A value of `None` is a tombstone: the key was deleted.
     fn balances(
         &self,
         message: Message<String, Option<i64>>,
@@ -45,12 +45,12 @@ pub trait Board: Send + Sync + 'static {
     ) -> impl Future<Output = Result<(), HandlerError>> + Send;
 }
 
-/// Runs the service until the process is asked to end, or until a record that fails stops it.
+/// Runs the service until the process receives a shutdown signal or a failed record stops it.
 pub fn run(handler: impl Board) -> ExitCode {
     consumer(handler).run()
 }
 
-/// The service before it runs: what a test makes a [`Harness`](testing::Harness) from.
+/// Builds the service without running it, for example to create a test [`Harness`](testing::Harness).
 pub fn consumer(handler: impl Board) -> Consumer {
     let handler = Arc::new(handler);
     Consumer::new(SERVICE, "bank-board")

@@ -4,7 +4,7 @@
 
 use topology_runtime::{Topic, format};
 
-/// What is in each account, in cents.
+/// The balance of each account, in cents.
 pub const BALANCES: Topic<format::Utf8, format::Nullable<format::Long>> = Topic::new(
     "balances",
 );

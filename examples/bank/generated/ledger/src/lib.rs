@@ -2,11 +2,11 @@
 
 //! The service `ledger` of `bank`.
 //!
-//! Adds up what is in each account.
+//! Computes the balance of each account.
 //!
-//! What it does is the flow of the manifest; call [`run`].
+//! Its logic is the flow in the manifest. Call [`run`] to start it.
 #![forbid(unsafe_code)]
-#![allow(rustdoc::bare_urls, reason = "texts are the manifest's")]
+#![allow(rustdoc::bare_urls, reason = "documentation comes from the manifest")]
 
 pub mod topics;
 mod flow;
@@ -23,22 +23,22 @@ use topology_runtime::{OnError, Processor, ServiceInfo, Start, Then};
 pub use bank_events as events;
 pub use topology_runtime::testing;
 
-/// Which service of which topology this is.
+/// The names of this service and its topology.
 pub const SERVICE: ServiceInfo = ServiceInfo {
     topology: "bank",
     name: "ledger",
 };
 
-/// Runs the service until the process is asked to end, or until a record that fails stops it.
+/// Runs the service until the process receives a shutdown signal or a failed record stops it.
 ///
-/// A record is committed in one transaction with everything that it led to: it counts exactly once, also after a crash.
+/// Exactly-once: a record's offset is committed in the same transaction as its output and state changes.
 ///
-/// A record that fails is tried up to 5 times more, after pauses from 200ms to 30s; then the service stops, and the record comes again when it starts.
+/// A failed record is retried up to 5 times, with a backoff from 200ms to 30s; then the service stops, and the record is redelivered after a restart.
 pub fn run() -> ExitCode {
     processor().run()
 }
 
-/// The service before it runs: what a test makes a [`Harness`](testing::Harness) from.
+/// Builds the service without running it, for example to create a test [`Harness`](testing::Harness).
 pub fn processor() -> Processor {
     Processor::new(SERVICE, "bank-ledger")
         .start(Start::Earliest)
@@ -49,7 +49,7 @@ pub fn processor() -> Processor {
             then: Then::Stop,
         })
         .part(
-            topology_runtime::stream::Part::<state::BalancesState>::new()
+            topology_runtime::stream::SubTopology::<state::BalancesState>::new()
                 .input(topics::ACCOUNT_EVENTS, flow::stage_events),
         )
         .stages(&["events", "balances", "out"])

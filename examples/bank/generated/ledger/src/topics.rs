@@ -5,7 +5,7 @@
 use crate::events;
 use topology_runtime::{Topic, format};
 
-/// What has happened to accounts, by account. It is never deleted.
+/// The event log, keyed by account and retained forever.
 pub const ACCOUNT_EVENTS: Topic<format::Utf8, format::OneOf<events::AccountEvents>> = Topic::new(
         "account-events",
     )
@@ -21,7 +21,7 @@ pub const ACCOUNT_EVENTS: Topic<format::Utf8, format::OneOf<events::AccountEvent
         ],
     );
 
-/// What is in each account, in cents.
+/// The balance of each account, in cents.
 pub const BALANCES: Topic<format::Utf8, format::Nullable<format::Long>> = Topic::new(
     "balances",
 );

@@ -2,11 +2,11 @@
 
 //! The service `teller` of `bank`.
 //!
-//! Sends commands as people at a counter would.
+//! Simulates customers at a counter.
 //!
-//! Pass an async function to [`run`]; it gets a [`Teller`], whose methods send records.
+//! Pass an async function to [`run`]; it receives a [`Teller`], whose methods send records.
 #![forbid(unsafe_code)]
-#![allow(rustdoc::bare_urls, reason = "texts are the manifest's")]
+#![allow(rustdoc::bare_urls, reason = "documentation comes from the manifest")]
 
 pub mod topics;
 
@@ -16,9 +16,11 @@ use topology_runtime::{Producer, ProducerService, ServiceInfo, format};
 
 pub use bank_events as events;
 pub use topology_runtime::{Context, Delivery, HandlerError, SendError, testing};
-pub use topology_runtime::{Asking, CommandError};
+pub use topology_runtime::{CommandError, CommandRequest};
+#[doc(hidden)]
+pub use topology_runtime::Asking;
 
-/// Which service of which topology this is.
+/// The names of this service and its topology.
 pub const SERVICE: ServiceInfo = ServiceInfo {
     topology: "bank",
     name: "teller",
@@ -33,10 +35,10 @@ pub struct Teller {
 impl Teller {
     /// Queues a record for `account-commands`. `.await` resolves once it is queued.
     ///
-    /// What accounts are asked to do, by account.
+    /// Commands, keyed by account.
     ///
-    /// This is the way to send many. What cannot be written later is reported by the next call, by `flush` or by the
-    /// exit code.
+    /// Use this method for high throughput. A delivery failure is reported by the next call, by `flush` or
+    /// by the exit code.
     pub fn queue_account_commands<'a>(
         &'a self,
         key: &'a str,
@@ -54,7 +56,7 @@ impl Teller {
             )
     }
 
-    /// Queues each pair of key and value for `account-commands`.
+    /// Queues every key-value pair of an iterator for `account-commands`.
     pub async fn queue_all_account_commands(
         &self,
         records: impl IntoIterator<Item = (String, events::AccountCommands)>,
@@ -62,7 +64,7 @@ impl Teller {
         self.producer.queue_all(&topics::ACCOUNT_COMMANDS, records).await
     }
 
-    /// Queues each pair of key and value for `account-commands` as it comes.
+    /// Queues every key-value pair of a stream for `account-commands` as it arrives.
     pub async fn queue_stream_account_commands(
         &self,
         records: impl topology_runtime::Stream<Item = (String, events::AccountCommands)>,
@@ -70,11 +72,11 @@ impl Teller {
         self.producer.queue_stream(&topics::ACCOUNT_COMMANDS, records).await
     }
 
-    /// Sends a record to `account-commands`. Resolves when the brokers have it.
+    /// Sends a record to `account-commands`. Resolves when the brokers acknowledge it.
     ///
-    /// What accounts are asked to do, by account.
+    /// Commands, keyed by account.
     ///
-    /// One after the other, each costs a round trip.
+    /// Each sequential call costs one round trip to the broker.
     pub async fn send_account_commands(
         &self,
         key: &str,
@@ -83,30 +85,30 @@ impl Teller {
         self.producer.send(&topics::ACCOUNT_COMMANDS, key, &value.into()).await
     }
 
-    /// Asks an aggregate of `account` to do something. `.await` gives its version, once all is
-    /// committed that follows; or why it has not done that.
+    /// Sends a command to an aggregate of `account`. `.await` returns the aggregate's version once
+    /// the resulting events are committed, or the reason why the command failed.
     pub fn ask_account(
         &self,
         id: &str,
         command: impl Into<events::AccountCommands>,
-    ) -> Asking<'_> {
+    ) -> topology_runtime::CommandRequest<'_> {
         self.producer.ask(&topics::ACCOUNT_COMMANDS, id, &command.into())
     }
 
-    /// Waits until the brokers have everything that was queued.
+    /// Waits until the brokers have acknowledged every queued record.
     ///
     /// # Errors
     ///
-    /// When something queued was not written, and no call has said so yet.
+    /// Fails if a queued record could not be delivered and no earlier call has reported it.
     pub async fn flush(&self) -> Result<(), SendError> {
         self.producer.flush().await
     }
 }
 
-/// Runs `teller` until `service` returns or the process is asked to end.
+/// Runs `teller` until `service` returns or the process receives a shutdown signal.
 ///
-/// `service` is called once the cluster has the topics and the registry their schemas; it ends soon after its
-/// context says that the service is stopping. What it sent is flushed before the process ends.
+/// `service` is called once the topics exist and their schemas are registered. It should return soon after
+/// its context signals shutdown. Queued records are flushed before the process exits.
 pub fn run<F, Fut>(service: F) -> ExitCode
 where
     F: FnOnce(Teller, Context) -> Fut + Send,
@@ -115,13 +117,13 @@ where
     producer().run(|producer, context| service(Teller { producer }, context))
 }
 
-/// Runs `service` in a test, without a cluster, and gives what it has written.
+/// Runs `service` in a test, without a cluster, and returns the records that it produced.
 ///
-/// It is asked to end after `limit`, and has 10 seconds for that.
+/// Shutdown is signalled after `limit`, with a timeout of 10 seconds.
 ///
 /// # Errors
 ///
-/// That of `service`.
+/// Returns the error of `service`.
 pub fn run_in_memory<F, Fut>(
     limit: std::time::Duration,
     service: F,

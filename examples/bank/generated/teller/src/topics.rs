@@ -5,7 +5,7 @@
 use crate::events;
 use topology_runtime::{Topic, format};
 
-/// What accounts are asked to do, by account.
+/// Commands, keyed by account.
 pub const ACCOUNT_COMMANDS: Topic<
     format::Utf8,
     format::OneOf<events::AccountCommands>,

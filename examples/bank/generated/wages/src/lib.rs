@@ -2,11 +2,11 @@
 
 //! The service `wages` of `bank`.
 //!
-//! Pays people. Whom, and how often, is in a database of its own.
+//! Pays wages to the staff in its database.
 //!
-//! Pass an async function to [`run`]; it gets a [`Wages`], whose methods insert records into its outbox.
+//! Pass an async function to [`run`]; it receives a [`Wages`], whose methods insert records into the outbox.
 #![forbid(unsafe_code)]
-#![allow(rustdoc::bare_urls, reason = "texts are the manifest's")]
+#![allow(rustdoc::bare_urls, reason = "documentation comes from the manifest")]
 
 pub mod topics;
 
@@ -18,16 +18,16 @@ use topology_runtime::ServiceInfo;
 pub use bank_events as events;
 pub use topology_runtime::{Context, HandlerError, SendError, sqlx, testing};
 
-/// Which service of which topology this is.
+/// The names of this service and its topology.
 pub const SERVICE: ServiceInfo = ServiceInfo {
     topology: "bank",
     name: "wages",
 };
 
-/// The tables of the outbox, as SQL for migrations. [`Wages::create_tables`] makes them too.
+/// The SQL that creates the outbox tables, for migrations. See also [`Wages::create_tables`].
 pub const OUTBOX_TABLES: &str = sqlx::Sqlite::TABLES;
 
-/// What `wages` is told by its environment.
+/// The settings of `wages`, read from environment variables.
 #[derive(Clone, Debug)]
 pub struct Settings {
     /// The setting `database`.
@@ -35,8 +35,8 @@ pub struct Settings {
 }
 
 impl Settings {
-    /// Reads the settings and goes on with them. If any is missing or no value of its type, all that is wrong is
-    /// told at once, and the exit code is 1.
+    /// Reads the settings and passes them to `run`. If any setting is missing or cannot be parsed, reports all
+    /// problems at once and returns exit code 1.
     pub fn with(run: impl FnOnce(Self) -> ExitCode) -> ExitCode {
         topology_runtime::own_settings::read(
             |own| Self {
@@ -54,9 +54,9 @@ pub struct Wages {
 }
 
 impl Wages {
-    /// Inserts a record for `account-commands` as part of `transaction`. `.await` resolves once it is there.
+    /// Inserts a record for `account-commands` as part of `transaction`. `.await` executes the insert.
     ///
-    /// What accounts are asked to do, by account.
+    /// Commands, keyed by account.
     pub fn insert_account_commands<'a>(
         &'a self,
         transaction: &'a mut sqlx::SqliteConnection,
@@ -66,21 +66,22 @@ impl Wages {
         self.outbox.insert(transaction, &topics::ACCOUNT_COMMANDS, key, &value.into())
     }
 
-    /// Connections to the database. Transactions of any other pool for the same database do as well.
+    /// The connection pool. Transactions from any other pool for the same database also work.
     pub fn database(&self) -> &sqlx::SqlitePool {
         self.outbox.database()
     }
 
-    /// Makes the tables of the outbox where they are missing.
+    /// Creates the outbox tables if they do not exist.
     pub async fn create_tables(&self) -> sqlx::Result<()> {
         self.outbox.create_tables().await
     }
 }
 
-/// Runs `wages` until `service` returns or the process is asked to end.
+/// Runs `wages` until `service` returns or the process receives a shutdown signal.
 ///
-/// `service` is called once the database at the address `database` answers; it ends soon after its context says that the
-/// service is stopping. What is committed is written to Kafka meanwhile, and later what still waits then.
+/// `service` is called once the database at the URL `database` is reachable. It should return soon after
+/// its context signals shutdown. Committed records are relayed to Kafka while it runs; any that
+/// are still in the outbox at exit are relayed later.
 pub fn run<F, Fut>(database: &str, service: F) -> ExitCode
 where
     F: FnOnce(Wages, Context) -> Fut + Send,
@@ -89,13 +90,13 @@ where
     producer().run(database, |outbox, context| service(Wages { outbox }, context))
 }
 
-/// Runs `service` in a test, without Kafka, and gives what it has inserted and committed.
+/// Runs `service` in a test, without Kafka, and returns the records that it inserted and committed.
 ///
-/// It is asked to end after `limit`, and has 10 seconds for that. Tables that are missing are made.
+/// Shutdown is signalled after `limit`, with a timeout of 10 seconds. Missing tables are created.
 ///
 /// # Errors
 ///
-/// That of `service`, or of the database.
+/// Returns the error of `service` or of the database.
 pub fn run_in_memory<F, Fut>(
     database: &str,
     limit: std::time::Duration,

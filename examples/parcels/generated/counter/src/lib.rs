@@ -4,9 +4,9 @@
 //!
 //! Takes parcels and complaints.
 //!
-//! Pass an async function to [`run`]; it gets a [`Counter`], whose methods send records.
+//! Pass an async function to [`run`]; it receives a [`Counter`], whose methods send records.
 #![forbid(unsafe_code)]
-#![allow(rustdoc::bare_urls, reason = "texts are the manifest's")]
+#![allow(rustdoc::bare_urls, reason = "documentation comes from the manifest")]
 
 pub mod topics;
 
@@ -17,7 +17,7 @@ use topology_runtime::{Producer, ProducerService, ServiceInfo, format};
 pub use parcels_events as events;
 pub use topology_runtime::{Context, Delivery, HandlerError, SendError, testing};
 
-/// Which service of which topology this is.
+/// The names of this service and its topology.
 pub const SERVICE: ServiceInfo = ServiceInfo {
     topology: "parcels",
     name: "counter",
@@ -34,8 +34,8 @@ impl Counter {
     ///
     /// Parcels that customers hand in.
     ///
-    /// This is the way to send many. What cannot be written later is reported by the next call, by `flush` or by the
-    /// exit code.
+    /// Use this method for high throughput. A delivery failure is reported by the next call, by `flush` or
+    /// by the exit code.
     pub fn queue_dispatches<'a>(
         &'a self,
         key: &'a events::Parcel,
@@ -53,7 +53,7 @@ impl Counter {
             )
     }
 
-    /// Queues each pair of key and value for `dispatches`.
+    /// Queues every key-value pair of an iterator for `dispatches`.
     pub async fn queue_all_dispatches(
         &self,
         records: impl IntoIterator<Item = (events::Parcel, events::Dispatch)>,
@@ -61,7 +61,7 @@ impl Counter {
         self.producer.queue_all(&topics::DISPATCHES, records).await
     }
 
-    /// Queues each pair of key and value for `dispatches` as it comes.
+    /// Queues every key-value pair of a stream for `dispatches` as it arrives.
     pub async fn queue_stream_dispatches(
         &self,
         records: impl topology_runtime::Stream<Item = (events::Parcel, events::Dispatch)>,
@@ -69,11 +69,11 @@ impl Counter {
         self.producer.queue_stream(&topics::DISPATCHES, records).await
     }
 
-    /// Sends a record to `dispatches`. Resolves when the brokers have it.
+    /// Sends a record to `dispatches`. Resolves when the brokers acknowledge it.
     ///
     /// Parcels that customers hand in.
     ///
-    /// One after the other, each costs a round trip.
+    /// Each sequential call costs one round trip to the broker.
     pub async fn send_dispatches(
         &self,
         key: &events::Parcel,
@@ -84,10 +84,10 @@ impl Counter {
 
     /// Queues a record for `complaints`. `.await` resolves once it is queued.
     ///
-    /// What customers are unhappy about.
+    /// Customer complaints.
     ///
-    /// This is the way to send many. What cannot be written later is reported by the next call, by `flush` or by the
-    /// exit code.
+    /// Use this method for high throughput. A delivery failure is reported by the next call, by `flush` or
+    /// by the exit code.
     pub fn queue_complaints<'a>(
         &'a self,
         key: &'a events::Parcel,
@@ -105,7 +105,7 @@ impl Counter {
             )
     }
 
-    /// Queues each pair of key and value for `complaints`.
+    /// Queues every key-value pair of an iterator for `complaints`.
     pub async fn queue_all_complaints(
         &self,
         records: impl IntoIterator<Item = (events::Parcel, events::Complaint)>,
@@ -113,7 +113,7 @@ impl Counter {
         self.producer.queue_all(&topics::COMPLAINTS, records).await
     }
 
-    /// Queues each pair of key and value for `complaints` as it comes.
+    /// Queues every key-value pair of a stream for `complaints` as it arrives.
     pub async fn queue_stream_complaints(
         &self,
         records: impl topology_runtime::Stream<
@@ -123,11 +123,11 @@ impl Counter {
         self.producer.queue_stream(&topics::COMPLAINTS, records).await
     }
 
-    /// Sends a record to `complaints`. Resolves when the brokers have it.
+    /// Sends a record to `complaints`. Resolves when the brokers acknowledge it.
     ///
-    /// What customers are unhappy about.
+    /// Customer complaints.
     ///
-    /// One after the other, each costs a round trip.
+    /// Each sequential call costs one round trip to the broker.
     pub async fn send_complaints(
         &self,
         key: &events::Parcel,
@@ -136,20 +136,20 @@ impl Counter {
         self.producer.send(&topics::COMPLAINTS, key, value).await
     }
 
-    /// Waits until the brokers have everything that was queued.
+    /// Waits until the brokers have acknowledged every queued record.
     ///
     /// # Errors
     ///
-    /// When something queued was not written, and no call has said so yet.
+    /// Fails if a queued record could not be delivered and no earlier call has reported it.
     pub async fn flush(&self) -> Result<(), SendError> {
         self.producer.flush().await
     }
 }
 
-/// Runs `counter` until `service` returns or the process is asked to end.
+/// Runs `counter` until `service` returns or the process receives a shutdown signal.
 ///
-/// `service` is called once the cluster has the topics and the registry their schemas; it ends soon after its
-/// context says that the service is stopping. What it sent is flushed before the process ends.
+/// `service` is called once the topics exist and their schemas are registered. It should return soon after
+/// its context signals shutdown. Queued records are flushed before the process exits.
 pub fn run<F, Fut>(service: F) -> ExitCode
 where
     F: FnOnce(Counter, Context) -> Fut + Send,
@@ -158,13 +158,13 @@ where
     producer().run(|producer, context| service(Counter { producer }, context))
 }
 
-/// Runs `service` in a test, without a cluster, and gives what it has written.
+/// Runs `service` in a test, without a cluster, and returns the records that it produced.
 ///
-/// It is asked to end after `limit`, and has 10 seconds for that.
+/// Shutdown is signalled after `limit`, with a timeout of 10 seconds.
 ///
 /// # Errors
 ///
-/// That of `service`.
+/// Returns the error of `service`.
 pub fn run_in_memory<F, Fut>(
     limit: std::time::Duration,
     service: F,

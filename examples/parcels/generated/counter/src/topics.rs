@@ -11,7 +11,7 @@ pub const DISPATCHES: Topic<
     format::Protobuf<events::Dispatch>,
 > = Topic::new("dispatches");
 
-/// What customers are unhappy about.
+/// Customer complaints.
 pub const COMPLAINTS: Topic<
     format::Protobuf<events::Parcel>,
     format::Json<events::Complaint>,

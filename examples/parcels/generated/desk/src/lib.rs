@@ -2,11 +2,11 @@
 
 //! The service `desk` of `parcels`.
 //!
-//! Turns what comes in into what others need, each in its own format.
+//! Converts dispatches and complaints into tracking events, notifications and claims.
 //!
-//! What it does is the flow of the manifest; call [`run`].
+//! Its logic is the flow in the manifest. Call [`run`] to start it.
 #![forbid(unsafe_code)]
-#![allow(rustdoc::bare_urls, reason = "texts are the manifest's")]
+#![allow(rustdoc::bare_urls, reason = "documentation comes from the manifest")]
 
 pub mod topics;
 mod flow;
@@ -20,22 +20,22 @@ use topology_runtime::{OnError, Processor, ServiceInfo, Start, Then};
 pub use parcels_events as events;
 pub use topology_runtime::testing;
 
-/// Which service of which topology this is.
+/// The names of this service and its topology.
 pub const SERVICE: ServiceInfo = ServiceInfo {
     topology: "parcels",
     name: "desk",
 };
 
-/// Runs the service until the process is asked to end, or until a record that fails stops it.
+/// Runs the service until the process receives a shutdown signal or a failed record stops it.
 ///
-/// A record is committed after everything that it led to was acknowledged; after a crash it may be processed again.
+/// At-least-once: a record is committed after its output is acknowledged, and may be reprocessed after a crash.
 ///
-/// A record that fails is tried up to 5 times more, after pauses from 200ms to 30s; then it is logged and skipped.
+/// A failed record is retried up to 5 times, with a backoff from 200ms to 30s; then it is logged and skipped.
 pub fn run() -> ExitCode {
     processor().run()
 }
 
-/// The service before it runs: what a test makes a [`Harness`](testing::Harness) from.
+/// Builds the service without running it, for example to create a test [`Harness`](testing::Harness).
 pub fn processor() -> Processor {
     Processor::new(SERVICE, "parcels-desk")
         .start(Start::Earliest)

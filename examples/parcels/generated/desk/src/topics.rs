@@ -11,25 +11,25 @@ pub const DISPATCHES: Topic<
     format::Protobuf<events::Dispatch>,
 > = Topic::new("dispatches");
 
-/// What customers are unhappy about.
+/// Customer complaints.
 pub const COMPLAINTS: Topic<
     format::Protobuf<events::Parcel>,
     format::Json<events::Complaint>,
 > = Topic::new("complaints");
 
-/// What happened to each parcel, one event type beside the other.
+/// The tracking events of each parcel, with two event types in one topic.
 pub const TRACKING: Topic<
     format::Protobuf<events::Parcel>,
     format::OneOf<events::Tracking>,
 > = Topic::new("tracking").with_value_subjects(&["parcels.Sent", "parcels.Lost"]);
 
-/// What customers are told.
+/// Notifications to customers.
 pub const NOTIFICATIONS: Topic<
     format::Protobuf<events::Parcel>,
     format::Json<events::Notification>,
 > = Topic::new("notifications");
 
-/// What is paid for lost parcels.
+/// Compensation for lost parcels.
 pub const CLAIMS: Topic<
     format::Protobuf<events::Parcel>,
     format::Protobuf<events::Claim>,

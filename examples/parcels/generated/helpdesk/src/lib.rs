@@ -2,11 +2,11 @@
 
 //! The service `helpdesk` of `parcels`.
 //!
-//! Writes down what customers ask about.
+//! Logs parcel activity for customer support.
 //!
 //! Implement [`Helpdesk`] and pass it to [`run`].
 #![forbid(unsafe_code)]
-#![allow(rustdoc::bare_urls, reason = "texts are the manifest's")]
+#![allow(rustdoc::bare_urls, reason = "documentation comes from the manifest")]
 
 pub mod topics;
 mod routes;
@@ -20,40 +20,40 @@ use topology_runtime::{Consumer, OnError, ServiceInfo, Start, Then};
 pub use parcels_events as events;
 pub use topology_runtime::{Context, HandlerError, Message, testing};
 
-/// Which service of which topology this is.
+/// The names of this service and its topology.
 pub const SERVICE: ServiceInfo = ServiceInfo {
     topology: "parcels",
     name: "helpdesk",
 };
 
-/// What `helpdesk` does with the records of each topic.
+/// The record handlers of `helpdesk`, with one method per topic.
 ///
-/// The records of a partition come one after the other, partitions in parallel. A record is
-/// committed after its method returned `Ok`; after a crash it may come again.
+/// Records are handled in order within a partition, and partitions in parallel.
+/// A record's offset is committed after its method returns `Ok`. After a crash, it may be redelivered.
 ///
-/// A record that fails is tried up to 5 times more, after pauses from 200ms to 30s; then it is logged and skipped.
+/// A failed record is retried up to 5 times, with a backoff from 200ms to 30s; then it is logged and skipped.
 pub trait Helpdesk: Send + Sync + 'static {
-    /// Handles a record of `tracking`.
+    /// Handles a record from `tracking`.
     ///
-    /// What happened to each parcel, one event type beside the other.
+    /// The tracking events of each parcel, with two event types in one topic.
     fn tracking(
         &self,
         message: Message<events::Parcel, events::Tracking>,
         context: &Context,
     ) -> impl Future<Output = Result<(), HandlerError>> + Send;
 
-    /// Handles a record of `notifications`.
+    /// Handles a record from `notifications`.
     ///
-    /// What customers are told.
+    /// Notifications to customers.
     fn notifications(
         &self,
         message: Message<events::Parcel, events::Notification>,
         context: &Context,
     ) -> impl Future<Output = Result<(), HandlerError>> + Send;
 
-    /// Handles a record of `claims`.
+    /// Handles a record from `claims`.
     ///
-    /// What is paid for lost parcels.
+    /// Compensation for lost parcels.
     fn claims(
         &self,
         message: Message<events::Parcel, events::Claim>,
@@ -61,12 +61,12 @@ pub trait Helpdesk: Send + Sync + 'static {
     ) -> impl Future<Output = Result<(), HandlerError>> + Send;
 }
 
-/// Runs the service until the process is asked to end, or until a record that fails stops it.
+/// Runs the service until the process receives a shutdown signal or a failed record stops it.
 pub fn run(handler: impl Helpdesk) -> ExitCode {
     consumer(handler).run()
 }
 
-/// The service before it runs: what a test makes a [`Harness`](testing::Harness) from.
+/// Builds the service without running it, for example to create a test [`Harness`](testing::Harness).
 pub fn consumer(handler: impl Helpdesk) -> Consumer {
     let handler = Arc::new(handler);
     Consumer::new(SERVICE, "parcels-helpdesk")

@@ -6,7 +6,7 @@
 //!
 //! Implement [`Billing`] and pass it to [`run`].
 #![forbid(unsafe_code)]
-#![allow(rustdoc::bare_urls, reason = "texts are the manifest's")]
+#![allow(rustdoc::bare_urls, reason = "documentation comes from the manifest")]
 
 pub mod topics;
 mod routes;
@@ -20,7 +20,7 @@ use topology_runtime::{Consumer, OnError, ServiceInfo, Start, Then};
 pub use shop_events as events;
 pub use topology_runtime::{Context, HandlerError, Message, testing};
 
-/// Which service of which topology this is.
+/// The names of this service and its topology.
 pub const SERVICE: ServiceInfo = ServiceInfo {
     topology: "shop",
     name: "billing",
@@ -35,16 +35,16 @@ const FAILURE_TOPICS: topology_runtime::FailureTopics = topology_runtime::Failur
     dead_letters: Some("shop-billing-dead-letters"),
 };
 
-/// What `billing` does with the records of each topic.
+/// The record handlers of `billing`, with one method per topic.
 ///
-/// The records of a partition come one after the other, partitions in parallel. A record is
-/// committed after its method returned `Ok`; after a crash it may come again.
+/// Records are handled in order within a partition, and partitions in parallel.
+/// A record's offset is committed after its method returns `Ok`. After a crash, it may be redelivered.
 ///
-/// A record that fails is tried up to 5 times more, after pauses from 200ms to 30s; then it is set aside, and tried again 60s, 600s later while others are handled; then it goes to the dead letters.
+/// A failed record is retried up to 5 times, with a backoff from 200ms to 30s; then it is retried through retry topics after 60s, 600s, without blocking other records; then it is sent to the dead-letter queue.
 pub trait Billing: Send + Sync + 'static {
-    /// Handles a record of `payments`.
+    /// Handles a record from `payments`.
     ///
-    /// What has been paid, keyed by the order's id.
+    /// Payments, keyed by order id.
     fn payments(
         &self,
         message: Message<String, events::Payment>,
@@ -52,12 +52,12 @@ pub trait Billing: Send + Sync + 'static {
     ) -> impl Future<Output = Result<(), HandlerError>> + Send;
 }
 
-/// Runs the service until the process is asked to end, or until a record that fails stops it.
+/// Runs the service until the process receives a shutdown signal or a failed record stops it.
 pub fn run(handler: impl Billing) -> ExitCode {
     consumer(handler).run()
 }
 
-/// The service before it runs: what a test makes a [`Harness`](testing::Harness) from.
+/// Builds the service without running it, for example to create a test [`Harness`](testing::Harness).
 pub fn consumer(handler: impl Billing) -> Consumer {
     let handler = Arc::new(handler);
     Consumer::new(SERVICE, "shop-billing")

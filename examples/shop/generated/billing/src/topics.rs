@@ -5,7 +5,7 @@
 use crate::events;
 use topology_runtime::{Topic, format};
 
-/// What has been paid, keyed by the order's id.
+/// Payments, keyed by order id.
 pub const PAYMENTS: Topic<format::Utf8, format::Avro<events::Payment>> = Topic::new(
     "payments",
 );

@@ -2,11 +2,11 @@
 
 //! The service `board` of `shop`.
 //!
-//! Shows what `report` makes of it.
+//! Shows the results of `report`.
 //!
 //! Implement [`Board`] and pass it to [`run`].
 #![forbid(unsafe_code)]
-#![allow(rustdoc::bare_urls, reason = "texts are the manifest's")]
+#![allow(rustdoc::bare_urls, reason = "documentation comes from the manifest")]
 
 pub mod topics;
 mod routes;
@@ -20,33 +20,33 @@ use topology_runtime::{Consumer, OnError, ServiceInfo, Start, Then};
 pub use shop_events as events;
 pub use topology_runtime::{Context, HandlerError, Message, testing};
 
-/// Which service of which topology this is.
+/// The names of this service and its topology.
 pub const SERVICE: ServiceInfo = ServiceInfo {
     topology: "shop",
     name: "board",
 };
 
-/// What `board` does with the records of each topic.
+/// The record handlers of `board`, with one method per topic.
 ///
-/// The records of a partition come one after the other, partitions in parallel. A record is
-/// committed after its method returned `Ok`; after a crash it may come again.
+/// Records are handled in order within a partition, and partitions in parallel.
+/// A record's offset is committed after its method returns `Ok`. After a crash, it may be redelivered.
 ///
-/// A record that fails is tried up to 5 times more, after pauses from 200ms to 30s; then the service stops, and the record comes again when it starts.
+/// A failed record is retried up to 5 times, with a backoff from 200ms to 30s; then the service stops, and the record is redelivered after a restart.
 pub trait Board: Send + Sync + 'static {
-    /// Handles a record of `revenue-per-minute`.
+    /// Handles a record from `revenue-per-minute`.
     ///
-    /// What each region has paid, once the minute is over.
+    /// Revenue per region, emitted when each one-minute window closes.
     fn revenue_per_minute(
         &self,
         message: Message<String, events::Revenue>,
         context: &Context,
     ) -> impl Future<Output = Result<(), HandlerError>> + Send;
 
-    /// Handles a record of `note-words`.
+    /// Handles a record from `note-words`.
     ///
-    /// How often each word stands in the notes of orders.
+    /// How often each word occurs in order notes.
     ///
-    /// A value of `None` is a tombstone: the key is gone.
+    /// A value of `None` is a tombstone: the key was deleted.
     fn note_words(
         &self,
         message: Message<String, Option<i64>>,
@@ -54,12 +54,12 @@ pub trait Board: Send + Sync + 'static {
     ) -> impl Future<Output = Result<(), HandlerError>> + Send;
 }
 
-/// Runs the service until the process is asked to end, or until a record that fails stops it.
+/// Runs the service until the process receives a shutdown signal or a failed record stops it.
 pub fn run(handler: impl Board) -> ExitCode {
     consumer(handler).run()
 }
 
-/// The service before it runs: what a test makes a [`Harness`](testing::Harness) from.
+/// Builds the service without running it, for example to create a test [`Harness`](testing::Harness).
 pub fn consumer(handler: impl Board) -> Consumer {
     let handler = Arc::new(handler);
     Consumer::new(SERVICE, "shop-board")

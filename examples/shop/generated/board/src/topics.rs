@@ -5,12 +5,12 @@
 use crate::events;
 use topology_runtime::{Topic, format};
 
-/// What each region has paid, once the minute is over.
+/// Revenue per region, emitted when each one-minute window closes.
 pub const REVENUE_PER_MINUTE: Topic<format::Utf8, format::Avro<events::Revenue>> = Topic::new(
     "revenue-per-minute",
 );
 
-/// How often each word stands in the notes of orders.
+/// How often each word occurs in order notes.
 pub const NOTE_WORDS: Topic<format::Utf8, format::Nullable<format::Long>> = Topic::new(
     "note-words",
 );

@@ -4,9 +4,9 @@
 //!
 //! Takes orders from customers.
 //!
-//! Pass an async function to [`run`]; it gets a [`Checkout`], whose methods send records.
+//! Pass an async function to [`run`]; it receives a [`Checkout`], whose methods send records.
 #![forbid(unsafe_code)]
-#![allow(rustdoc::bare_urls, reason = "texts are the manifest's")]
+#![allow(rustdoc::bare_urls, reason = "documentation comes from the manifest")]
 
 pub mod topics;
 
@@ -17,7 +17,7 @@ use topology_runtime::{Producer, ProducerService, ServiceInfo, format};
 pub use shop_events as events;
 pub use topology_runtime::{Context, Delivery, HandlerError, SendError, testing};
 
-/// Which service of which topology this is.
+/// The names of this service and its topology.
 pub const SERVICE: ServiceInfo = ServiceInfo {
     topology: "shop",
     name: "checkout",
@@ -34,8 +34,8 @@ impl Checkout {
     ///
     /// Every order, keyed by its id.
     ///
-    /// This is the way to send many. What cannot be written later is reported by the next call, by `flush` or by the
-    /// exit code.
+    /// Use this method for high throughput. A delivery failure is reported by the next call, by `flush` or
+    /// by the exit code.
     pub fn queue_orders<'a>(
         &'a self,
         key: &'a str,
@@ -49,7 +49,7 @@ impl Checkout {
             )
     }
 
-    /// Queues each pair of key and value for `orders`.
+    /// Queues every key-value pair of an iterator for `orders`.
     pub async fn queue_all_orders(
         &self,
         records: impl IntoIterator<Item = (String, events::Order)>,
@@ -57,7 +57,7 @@ impl Checkout {
         self.producer.queue_all(&topics::ORDERS, records).await
     }
 
-    /// Queues each pair of key and value for `orders` as it comes.
+    /// Queues every key-value pair of a stream for `orders` as it arrives.
     pub async fn queue_stream_orders(
         &self,
         records: impl topology_runtime::Stream<Item = (String, events::Order)>,
@@ -65,11 +65,11 @@ impl Checkout {
         self.producer.queue_stream(&topics::ORDERS, records).await
     }
 
-    /// Sends a record to `orders`. Resolves when the brokers have it.
+    /// Sends a record to `orders`. Resolves when the brokers acknowledge it.
     ///
     /// Every order, keyed by its id.
     ///
-    /// One after the other, each costs a round trip.
+    /// Each sequential call costs one round trip to the broker.
     pub async fn send_orders(
         &self,
         key: &str,
@@ -78,20 +78,20 @@ impl Checkout {
         self.producer.send(&topics::ORDERS, key, value).await
     }
 
-    /// Waits until the brokers have everything that was queued.
+    /// Waits until the brokers have acknowledged every queued record.
     ///
     /// # Errors
     ///
-    /// When something queued was not written, and no call has said so yet.
+    /// Fails if a queued record could not be delivered and no earlier call has reported it.
     pub async fn flush(&self) -> Result<(), SendError> {
         self.producer.flush().await
     }
 }
 
-/// Runs `checkout` until `service` returns or the process is asked to end.
+/// Runs `checkout` until `service` returns or the process receives a shutdown signal.
 ///
-/// `service` is called once the cluster has the topics and the registry their schemas; it ends soon after its
-/// context says that the service is stopping. What it sent is flushed before the process ends.
+/// `service` is called once the topics exist and their schemas are registered. It should return soon after
+/// its context signals shutdown. Queued records are flushed before the process exits.
 pub fn run<F, Fut>(service: F) -> ExitCode
 where
     F: FnOnce(Checkout, Context) -> Fut + Send,
@@ -100,13 +100,13 @@ where
     producer().run(|producer, context| service(Checkout { producer }, context))
 }
 
-/// Runs `service` in a test, without a cluster, and gives what it has written.
+/// Runs `service` in a test, without a cluster, and returns the records that it produced.
 ///
-/// It is asked to end after `limit`, and has 10 seconds for that.
+/// Shutdown is signalled after `limit`, with a timeout of 10 seconds.
 ///
 /// # Errors
 ///
-/// That of `service`.
+/// Returns the error of `service`.
 pub fn run_in_memory<F, Fut>(
     limit: std::time::Duration,
     service: F,

@@ -10,14 +10,14 @@
 pub struct Line {
     /// The article.
     pub sku: ::std::string::String,
-    /// How many.
+    /// The number of units.
     pub quantity: i32,
-    /// The price of one, in euros.
+    /// The unit price, in euros.
     pub price: f64,
 }
 
 impl Line {
-    /// A record of these fields. The others have the schema's defaults, or are `None`.
+    /// Creates a record from the required fields. Other fields get their schema default, or `None`.
     pub fn new(
         sku: impl ::std::convert::Into<::std::string::String>,
         quantity: i32,
@@ -32,7 +32,7 @@ impl Line {
 }
 
 impl ::std::cmp::PartialEq for Line {
-    /// Not-a-number equals itself.
+    /// NaN compares equal to itself.
     fn eq(&self, other: &Self) -> bool {
         self.sku == other.sku && self.quantity == other.quantity
             && ::topology_codec::Same::same(&self.price, &other.price)
@@ -70,20 +70,20 @@ impl ::topology_codec::Decode for Line {
     }
 }
 
-/// [`Line`] as a view of its bytes.
+/// A zero-copy view of an encoded [`Line`].
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct LineView<'a> {
     /// The article.
     pub sku: &'a str,
-    /// How many.
+    /// The number of units.
     pub quantity: i32,
-    /// The price of one, in euros.
+    /// The unit price, in euros.
     pub price: f64,
 }
 
 impl<'a> LineView<'a> {
-    /// Reads a view and leaves the cursor behind it.
+    /// Reads a view and advances the cursor past it.
     #[inline(always)]
     pub fn decode(
         cursor: &mut ::topology_codec::Cursor<'a>,
@@ -123,12 +123,12 @@ pub struct Order {
     /// The field `status`.
     #[cfg_attr(feature = "serde", serde(default = "Order::default_status"))]
     pub status: Status,
-    /// What the customer pays, in euros.
+    /// The order total, in euros.
     pub amount: f64,
     /// The field `lines`.
     #[cfg_attr(feature = "serde", serde(default))]
     pub lines: ::std::vec::Vec<Line>,
-    /// What the customer wants us to know.
+    /// An optional note from the customer.
     #[cfg_attr(feature = "serde", serde(default))]
     pub note: ::std::option::Option<::std::string::String>,
     /// When the order was placed.
@@ -136,7 +136,7 @@ pub struct Order {
 }
 
 impl Order {
-    /// A record of these fields. The others have the schema's defaults, or are `None`.
+    /// Creates a record from the required fields. Other fields get their schema default, or `None`.
     pub fn new(
         id: impl ::std::convert::Into<::std::string::String>,
         customer: impl ::std::convert::Into<::std::string::String>,
@@ -158,7 +158,7 @@ impl Order {
 }
 
 impl ::std::cmp::PartialEq for Order {
-    /// Not-a-number equals itself.
+    /// NaN compares equal to itself.
     fn eq(&self, other: &Self) -> bool {
         self.id == other.id && self.customer == other.customer
             && self.region == other.region && self.status == other.status
@@ -232,7 +232,7 @@ impl ::topology_codec::Decode for Order {
 impl ::topology_codec::Record for Order {
     const NAME: &'static str = "shop.Order";
 
-    const SCHEMA: &'static str = r#"{"type":"record","name":"Order","namespace":"shop","doc":"An order as the customer placed it.","fields":[{"name":"id","type":"string","doc":"The order's id, unique in the shop."},{"name":"customer","type":"string","doc":"The customer's id."},{"name":"region","type":{"type":"enum","name":"Region","doc":"Where the customer lives.","symbols":["EU","US","APAC"]}},{"name":"status","type":{"type":"enum","name":"Status","doc":"How far the order is.","symbols":["NEW","PAID","CANCELLED"],"default":"NEW"},"default":"NEW"},{"name":"amount","type":"double","doc":"What the customer pays, in euros."},{"name":"lines","type":{"type":"array","items":{"type":"record","name":"Line","doc":"One article of an order.","fields":[{"name":"sku","type":"string","doc":"The article."},{"name":"quantity","type":"int","doc":"How many."},{"name":"price","type":"double","doc":"The price of one, in euros."}]}},"default":[]},{"name":"note","type":["null","string"],"doc":"What the customer wants us to know.","default":null},{"name":"created_at","type":{"type":"long","logicalType":"timestamp-millis"},"doc":"When the order was placed."}]}"#;
+    const SCHEMA: &'static str = r#"{"type":"record","name":"Order","namespace":"shop","doc":"An order as the customer placed it.","fields":[{"name":"id","type":"string","doc":"The order's id, unique in the shop."},{"name":"customer","type":"string","doc":"The customer's id."},{"name":"region","type":{"type":"enum","name":"Region","doc":"Where the customer lives.","symbols":["EU","US","APAC"]}},{"name":"status","type":{"type":"enum","name":"Status","doc":"The order status.","symbols":["NEW","PAID","CANCELLED"],"default":"NEW"},"default":"NEW"},{"name":"amount","type":"double","doc":"The order total, in euros."},{"name":"lines","type":{"type":"array","items":{"type":"record","name":"Line","doc":"One article of an order.","fields":[{"name":"sku","type":"string","doc":"The article."},{"name":"quantity","type":"int","doc":"The number of units."},{"name":"price","type":"double","doc":"The unit price, in euros."}]}},"default":[]},{"name":"note","type":["null","string"],"doc":"An optional note from the customer.","default":null},{"name":"created_at","type":{"type":"long","logicalType":"timestamp-millis"},"doc":"When the order was placed."}]}"#;
 
     const FINGERPRINT: u64 = 0x1826_b38f_79c8_5dfd;
 }
@@ -248,7 +248,7 @@ impl ::topology_codec::Viewable for Order {
     }
 }
 
-/// [`Order`] as a view of its bytes.
+/// A zero-copy view of an encoded [`Order`].
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct OrderView<'a> {
@@ -260,25 +260,25 @@ pub struct OrderView<'a> {
     pub region: Region,
     /// The field `status`.
     pub status: Status,
-    /// What the customer pays, in euros.
+    /// The order total, in euros.
     pub amount: f64,
     /// The field `lines`.
     pub lines: ::topology_codec::view::List<'a, LineView<'a>>,
-    /// What the customer wants us to know.
+    /// An optional note from the customer.
     pub note: ::std::option::Option<&'a str>,
     /// When the order was placed.
     pub created_at: ::topology_codec::TimestampMillis,
 }
 
 impl<'a> OrderView<'a> {
-    /// The view of the record that the bytes are the encoding of. Bytes after it are an error.
+    /// Creates a view of an encoded record. Trailing bytes are an error.
     pub fn from_bytes(
         bytes: &'a [u8],
     ) -> ::std::result::Result<Self, ::topology_codec::ReadError> {
         ::topology_codec::view::whole(bytes, Self::decode)
     }
 
-    /// Reads a view and leaves the cursor behind it.
+    /// Reads a view and advances the cursor past it.
     #[inline]
     pub fn decode(
         cursor: &mut ::topology_codec::Cursor<'a>,
@@ -322,18 +322,18 @@ impl ::std::convert::From<OrderView<'_>> for Order {
 pub struct Payment {
     /// The order that was paid.
     pub order_id: ::std::string::String,
-    /// Who paid.
+    /// The customer's id.
     pub customer: ::std::string::String,
     /// The field `region`.
     pub region: Region,
-    /// What was paid, in euros, rounded to cents.
+    /// The amount paid, in euros, rounded to cents.
     pub amount: f64,
-    /// When.
+    /// The time of the payment.
     pub paid_at: ::topology_codec::TimestampMillis,
 }
 
 impl Payment {
-    /// A record of these fields. The others have the schema's defaults, or are `None`.
+    /// Creates a record from the required fields. Other fields get their schema default, or `None`.
     pub fn new(
         order_id: impl ::std::convert::Into<::std::string::String>,
         customer: impl ::std::convert::Into<::std::string::String>,
@@ -352,7 +352,7 @@ impl Payment {
 }
 
 impl ::std::cmp::PartialEq for Payment {
-    /// Not-a-number equals itself.
+    /// NaN compares equal to itself.
     fn eq(&self, other: &Self) -> bool {
         self.order_id == other.order_id && self.customer == other.customer
             && self.region == other.region
@@ -402,7 +402,7 @@ impl ::topology_codec::Decode for Payment {
 impl ::topology_codec::Record for Payment {
     const NAME: &'static str = "shop.Payment";
 
-    const SCHEMA: &'static str = r#"{"type":"record","name":"Payment","namespace":"shop","doc":"A paid order.","fields":[{"name":"order_id","type":"string","doc":"The order that was paid."},{"name":"customer","type":"string","doc":"Who paid."},{"name":"region","type":{"type":"enum","name":"Region","doc":"Where the customer lives.","symbols":["EU","US","APAC"]}},{"name":"amount","type":"double","doc":"What was paid, in euros, rounded to cents."},{"name":"paid_at","type":{"type":"long","logicalType":"timestamp-millis"},"doc":"When."}]}"#;
+    const SCHEMA: &'static str = r#"{"type":"record","name":"Payment","namespace":"shop","doc":"A paid order.","fields":[{"name":"order_id","type":"string","doc":"The order that was paid."},{"name":"customer","type":"string","doc":"The customer's id."},{"name":"region","type":{"type":"enum","name":"Region","doc":"Where the customer lives.","symbols":["EU","US","APAC"]}},{"name":"amount","type":"double","doc":"The amount paid, in euros, rounded to cents."},{"name":"paid_at","type":{"type":"long","logicalType":"timestamp-millis"},"doc":"The time of the payment."}]}"#;
 
     const FINGERPRINT: u64 = 0x0677_c9e8_44c6_e8a0;
 }
@@ -418,31 +418,31 @@ impl ::topology_codec::Viewable for Payment {
     }
 }
 
-/// [`Payment`] as a view of its bytes.
+/// A zero-copy view of an encoded [`Payment`].
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct PaymentView<'a> {
     /// The order that was paid.
     pub order_id: &'a str,
-    /// Who paid.
+    /// The customer's id.
     pub customer: &'a str,
     /// The field `region`.
     pub region: Region,
-    /// What was paid, in euros, rounded to cents.
+    /// The amount paid, in euros, rounded to cents.
     pub amount: f64,
-    /// When.
+    /// The time of the payment.
     pub paid_at: ::topology_codec::TimestampMillis,
 }
 
 impl<'a> PaymentView<'a> {
-    /// The view of the record that the bytes are the encoding of. Bytes after it are an error.
+    /// Creates a view of an encoded record. Trailing bytes are an error.
     pub fn from_bytes(
         bytes: &'a [u8],
     ) -> ::std::result::Result<Self, ::topology_codec::ReadError> {
         ::topology_codec::view::whole(bytes, Self::decode)
     }
 
-    /// Reads a view and leaves the cursor behind it.
+    /// Reads a view and advances the cursor past it.
     #[inline(always)]
     pub fn decode(
         cursor: &mut ::topology_codec::Cursor<'a>,
@@ -482,10 +482,10 @@ pub enum Region {
 }
 
 impl Region {
-    /// Every symbol in the order of the schema.
+    /// All symbols, in schema order.
     pub const ALL: [Self; 3] = [Self::Eu, Self::Us, Self::Apac];
 
-    /// The symbol as the schema writes it.
+    /// The name of the symbol in the schema.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Eu => "EU",
@@ -530,7 +530,7 @@ impl ::topology_codec::Decode for Region {
     }
 }
 
-/// What a region has paid in a minute.
+/// The revenue of one region in one minute.
 #[derive(Clone, Debug)]
 #[cfg_attr(
     feature = "serde",
@@ -540,16 +540,16 @@ impl ::topology_codec::Decode for Region {
 pub struct Revenue {
     /// Where the customers live.
     pub region: ::std::string::String,
-    /// When the minute began.
+    /// The start of the window.
     pub minute: ::topology_codec::TimestampMillis,
     /// The sum, in euros.
     pub total: f64,
-    /// How many payments it is made of.
+    /// The number of payments.
     pub payments: i64,
 }
 
 impl Revenue {
-    /// A record of these fields. The others have the schema's defaults, or are `None`.
+    /// Creates a record from the required fields. Other fields get their schema default, or `None`.
     pub fn new(
         region: impl ::std::convert::Into<::std::string::String>,
         minute: ::topology_codec::TimestampMillis,
@@ -566,7 +566,7 @@ impl Revenue {
 }
 
 impl ::std::cmp::PartialEq for Revenue {
-    /// Not-a-number equals itself.
+    /// NaN compares equal to itself.
     fn eq(&self, other: &Self) -> bool {
         self.region == other.region && self.minute == other.minute
             && ::topology_codec::Same::same(&self.total, &other.total)
@@ -611,7 +611,7 @@ impl ::topology_codec::Decode for Revenue {
 impl ::topology_codec::Record for Revenue {
     const NAME: &'static str = "shop.Revenue";
 
-    const SCHEMA: &'static str = r#"{"type":"record","name":"Revenue","namespace":"shop","doc":"What a region has paid in a minute.","fields":[{"name":"region","type":"string","doc":"Where the customers live."},{"name":"minute","type":{"type":"long","logicalType":"timestamp-millis"},"doc":"When the minute began."},{"name":"total","type":"double","doc":"The sum, in euros."},{"name":"payments","type":"long","doc":"How many payments it is made of."}]}"#;
+    const SCHEMA: &'static str = r#"{"type":"record","name":"Revenue","namespace":"shop","doc":"The revenue of one region in one minute.","fields":[{"name":"region","type":"string","doc":"Where the customers live."},{"name":"minute","type":{"type":"long","logicalType":"timestamp-millis"},"doc":"The start of the window."},{"name":"total","type":"double","doc":"The sum, in euros."},{"name":"payments","type":"long","doc":"The number of payments."}]}"#;
 
     const FINGERPRINT: u64 = 0xcf32_cb1c_90bc_7fa5;
 }
@@ -627,29 +627,29 @@ impl ::topology_codec::Viewable for Revenue {
     }
 }
 
-/// [`Revenue`] as a view of its bytes.
+/// A zero-copy view of an encoded [`Revenue`].
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct RevenueView<'a> {
     /// Where the customers live.
     pub region: &'a str,
-    /// When the minute began.
+    /// The start of the window.
     pub minute: ::topology_codec::TimestampMillis,
     /// The sum, in euros.
     pub total: f64,
-    /// How many payments it is made of.
+    /// The number of payments.
     pub payments: i64,
 }
 
 impl<'a> RevenueView<'a> {
-    /// The view of the record that the bytes are the encoding of. Bytes after it are an error.
+    /// Creates a view of an encoded record. Trailing bytes are an error.
     pub fn from_bytes(
         bytes: &'a [u8],
     ) -> ::std::result::Result<Self, ::topology_codec::ReadError> {
         ::topology_codec::view::whole(bytes, Self::decode)
     }
 
-    /// Reads a view and leaves the cursor behind it.
+    /// Reads a view and advances the cursor past it.
     #[inline(always)]
     pub fn decode(
         cursor: &mut ::topology_codec::Cursor<'a>,
@@ -674,7 +674,7 @@ impl ::std::convert::From<RevenueView<'_>> for Revenue {
     }
 }
 
-/// How far the order is.
+/// The order status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Status {
     /// `NEW`
@@ -686,10 +686,10 @@ pub enum Status {
 }
 
 impl Status {
-    /// Every symbol in the order of the schema.
+    /// All symbols, in schema order.
     pub const ALL: [Self; 3] = [Self::New, Self::Paid, Self::Cancelled];
 
-    /// The symbol as the schema writes it.
+    /// The name of the symbol in the schema.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::New => "NEW",

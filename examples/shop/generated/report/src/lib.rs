@@ -2,11 +2,11 @@
 
 //! The service `report` of `shop`.
 //!
-//! Sums up payments, and counts the words of notes.
+//! Sums payments and counts the words in order notes.
 //!
-//! What it does is the flow of the manifest; call [`run`].
+//! Its logic is the flow in the manifest. Call [`run`] to start it.
 #![forbid(unsafe_code)]
-#![allow(rustdoc::bare_urls, reason = "texts are the manifest's")]
+#![allow(rustdoc::bare_urls, reason = "documentation comes from the manifest")]
 
 pub mod topics;
 mod flow;
@@ -21,22 +21,22 @@ use topology_runtime::{OnError, Processor, ServiceInfo, Start, Then};
 pub use shop_events as events;
 pub use topology_runtime::testing;
 
-/// Which service of which topology this is.
+/// The names of this service and its topology.
 pub const SERVICE: ServiceInfo = ServiceInfo {
     topology: "shop",
     name: "report",
 };
 
-/// Runs the service until the process is asked to end, or until a record that fails stops it.
+/// Runs the service until the process receives a shutdown signal or a failed record stops it.
 ///
-/// A record is committed in one transaction with everything that it led to: it counts exactly once, also after a crash.
+/// Exactly-once: a record's offset is committed in the same transaction as its output and state changes.
 ///
-/// A record that fails is tried up to 5 times more, after pauses from 200ms to 30s; then it is logged and skipped.
+/// A failed record is retried up to 5 times, with a backoff from 200ms to 30s; then it is logged and skipped.
 pub fn run() -> ExitCode {
     processor().run()
 }
 
-/// The service before it runs: what a test makes a [`Harness`](testing::Harness) from.
+/// Builds the service without running it, for example to create a test [`Harness`](testing::Harness).
 pub fn processor() -> Processor {
     Processor::new(SERVICE, "shop-report")
         .start(Start::Earliest)
@@ -49,14 +49,14 @@ pub fn processor() -> Processor {
         .flow(topics::ORDERS, flow::stage_orders)
         .flow(topics::PAYMENTS, flow::stage_payments)
         .part(
-            topology_runtime::stream::Part::<state::CountsState>::new()
+            topology_runtime::stream::SubTopology::<state::CountsState>::new()
                 .input(
                     state::STAGE_BY_WORD.with_subtotals::<state::CountsKept>(),
                     flow::stage_by_word_again,
                 ),
         )
         .part(
-            topology_runtime::stream::Part::<state::MinutesState>::new()
+            topology_runtime::stream::SubTopology::<state::MinutesState>::new()
                 .input(state::STAGE_BY_REGION, flow::stage_by_region_again)
                 .watermark(topology_runtime::stream::Watermark {
                     stage: "minutes",

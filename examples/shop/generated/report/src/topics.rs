@@ -10,17 +10,17 @@ pub const ORDERS: Topic<format::Utf8, format::Avro<events::Order>> = Topic::new(
     "orders",
 );
 
-/// What has been paid, keyed by the order's id.
+/// Payments, keyed by order id.
 pub const PAYMENTS: Topic<format::Utf8, format::Avro<events::Payment>> = Topic::new(
     "payments",
 );
 
-/// What each region has paid, once the minute is over.
+/// Revenue per region, emitted when each one-minute window closes.
 pub const REVENUE_PER_MINUTE: Topic<format::Utf8, format::Avro<events::Revenue>> = Topic::new(
     "revenue-per-minute",
 );
 
-/// How often each word stands in the notes of orders.
+/// How often each word occurs in order notes.
 pub const NOTE_WORDS: Topic<format::Utf8, format::Nullable<format::Long>> = Topic::new(
     "note-words",
 );

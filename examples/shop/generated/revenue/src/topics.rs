@@ -10,7 +10,7 @@ pub const ORDERS: Topic<format::Utf8, format::Avro<events::Order>> = Topic::new(
     "orders",
 );
 
-/// What has been paid, keyed by the order's id.
+/// Payments, keyed by order id.
 pub const PAYMENTS: Topic<format::Utf8, format::Avro<events::Payment>> = Topic::new(
     "payments",
 );

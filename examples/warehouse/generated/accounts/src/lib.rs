@@ -6,7 +6,7 @@
 //!
 //! Implement [`Accounts`] and pass it to [`run`].
 #![forbid(unsafe_code)]
-#![allow(rustdoc::bare_urls, reason = "texts are the manifest's")]
+#![allow(rustdoc::bare_urls, reason = "documentation comes from the manifest")]
 
 pub mod topics;
 mod routes;
@@ -20,20 +20,20 @@ use topology_runtime::{Consumer, OnError, ServiceInfo, Start, Then};
 pub use warehouse_events as events;
 pub use topology_runtime::{Context, HandlerError, Message, testing};
 
-/// Which service of which topology this is.
+/// The names of this service and its topology.
 pub const SERVICE: ServiceInfo = ServiceInfo {
     topology: "warehouse",
     name: "accounts",
 };
 
-/// What `accounts` does with the records of each topic.
+/// The record handlers of `accounts`, with one method per topic.
 ///
-/// The records of a partition come one after the other, partitions in parallel. A record is
-/// committed after its method returned `Ok`; after a crash it may come again.
+/// Records are handled in order within a partition, and partitions in parallel.
+/// A record's offset is committed after its method returns `Ok`. After a crash, it may be redelivered.
 ///
-/// A record that fails is tried up to 5 times more, after pauses from 200ms to 30s; then the service stops, and the record comes again when it starts.
+/// A failed record is retried up to 5 times, with a backoff from 200ms to 30s; then the service stops, and the record is redelivered after a restart.
 pub trait Accounts: Send + Sync + 'static {
-    /// Handles a record of `postage`.
+    /// Handles a record from `postage`.
     ///
     /// In cents, by article.
     fn postage(
@@ -42,69 +42,69 @@ pub trait Accounts: Send + Sync + 'static {
         context: &Context,
     ) -> impl Future<Output = Result<(), HandlerError>> + Send;
 
-    /// Handles a record of `loads`.
+    /// Handles a record from `loads`.
     ///
-    /// Pieces that have left within ten seconds, by town.
+    /// Pieces shipped per ten-second window, by town.
     fn loads(
         &self,
         message: Message<String, i64>,
         context: &Context,
     ) -> impl Future<Output = Result<(), HandlerError>> + Send;
 
-    /// Handles a record of `days`.
+    /// Handles a record from `days`.
     ///
-    /// Pieces that have left on a day so far, by town.
+    /// Running total of pieces shipped per day, by town.
     fn days(
         &self,
         message: Message<String, i64>,
         context: &Context,
     ) -> impl Future<Output = Result<(), HandlerError>> + Send;
 
-    /// Handles a record of `moves`.
+    /// Handles a record from `moves`.
     ///
     /// By article.
     ///
-    /// A value of `None` is a tombstone: the key is gone.
+    /// A value of `None` is a tombstone: the key was deleted.
     fn moves(
         &self,
         message: Message<String, Option<events::Moves>>,
         context: &Context,
     ) -> impl Future<Output = Result<(), HandlerError>> + Send;
 
-    /// Handles a record of `owed`.
+    /// Handles a record from `owed`.
     ///
-    /// In cents, what was sold and has not left, by article.
+    /// Value of pieces sold but not yet shipped, in cents, by article.
     ///
-    /// A value of `None` is a tombstone: the key is gone.
+    /// A value of `None` is a tombstone: the key was deleted.
     fn owed(
         &self,
         message: Message<String, Option<i64>>,
         context: &Context,
     ) -> impl Future<Output = Result<(), HandlerError>> + Send;
 
-    /// Handles a record of `repricings`.
+    /// Handles a record from `repricings`.
     ///
     /// How many prices an article has had.
     ///
-    /// A value of `None` is a tombstone: the key is gone.
+    /// A value of `None` is a tombstone: the key was deleted.
     fn repricings(
         &self,
         message: Message<String, Option<i64>>,
         context: &Context,
     ) -> impl Future<Output = Result<(), HandlerError>> + Send;
 
-    /// Handles a record of `vans`.
+    /// Handles a record from `vans`.
     ///
-    /// Small deliveries, in a partition for each ramp.
+    /// Small deliveries, with one partition per loading ramp.
     fn vans(
         &self,
         message: Message<String, events::Delivery>,
         context: &Context,
     ) -> impl Future<Output = Result<(), HandlerError>> + Send;
 
-    /// Handles a record of `trucks`.
+    /// Handles a record from `trucks`.
     ///
-    /// Large ones, likewise.
+    /// Large deliveries, with one partition per loading ramp.
     fn trucks(
         &self,
         message: Message<String, events::Delivery>,
@@ -112,12 +112,12 @@ pub trait Accounts: Send + Sync + 'static {
     ) -> impl Future<Output = Result<(), HandlerError>> + Send;
 }
 
-/// Runs the service until the process is asked to end, or until a record that fails stops it.
+/// Runs the service until the process receives a shutdown signal or a failed record stops it.
 pub fn run(handler: impl Accounts) -> ExitCode {
     consumer(handler).run()
 }
 
-/// The service before it runs: what a test makes a [`Harness`](testing::Harness) from.
+/// Builds the service without running it, for example to create a test [`Harness`](testing::Harness).
 pub fn consumer(handler: impl Accounts) -> Consumer {
     let handler = Arc::new(handler);
     Consumer::new(SERVICE, "warehouse-accounts")

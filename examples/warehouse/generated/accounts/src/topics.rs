@@ -8,10 +8,10 @@ use topology_runtime::{Topic, format};
 /// In cents, by article.
 pub const POSTAGE: Topic<format::Utf8, format::Long> = Topic::new("postage");
 
-/// Pieces that have left within ten seconds, by town.
+/// Pieces shipped per ten-second window, by town.
 pub const LOADS: Topic<format::Utf8, format::Long> = Topic::new("loads");
 
-/// Pieces that have left on a day so far, by town.
+/// Running total of pieces shipped per day, by town.
 pub const DAYS: Topic<format::Utf8, format::Long> = Topic::new("days");
 
 /// By article.
@@ -19,7 +19,7 @@ pub const MOVES: Topic<format::Utf8, format::Nullable<format::Avro<events::Moves
     "moves",
 );
 
-/// In cents, what was sold and has not left, by article.
+/// Value of pieces sold but not yet shipped, in cents, by article.
 pub const OWED: Topic<format::Utf8, format::Nullable<format::Long>> = Topic::new("owed");
 
 /// How many prices an article has had.
@@ -27,10 +27,10 @@ pub const REPRICINGS: Topic<format::Utf8, format::Nullable<format::Long>> = Topi
     "repricings",
 );
 
-/// Small deliveries, in a partition for each ramp.
+/// Small deliveries, with one partition per loading ramp.
 pub const VANS: Topic<format::Utf8, format::Avro<events::Delivery>> = Topic::new("vans");
 
-/// Large ones, likewise.
+/// Large deliveries, with one partition per loading ramp.
 pub const TRUCKS: Topic<format::Utf8, format::Avro<events::Delivery>> = Topic::new(
     "trucks",
 );

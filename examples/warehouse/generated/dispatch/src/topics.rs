@@ -10,7 +10,7 @@ pub const PRICES: Topic<format::Utf8, format::Nullable<format::Long>> = Topic::n
     "prices",
 );
 
-/// Pieces that were sold, by article.
+/// Pieces sold, by article.
 pub const SALES: Topic<format::Utf8, format::Long> = Topic::new("sales");
 
 /// By article.
@@ -23,7 +23,7 @@ pub const MOVES: Topic<format::Utf8, format::Nullable<format::Avro<events::Moves
     "moves",
 );
 
-/// In cents, what was sold and has not left, by article.
+/// Value of pieces sold but not yet shipped, in cents, by article.
 pub const OWED: Topic<format::Utf8, format::Nullable<format::Long>> = Topic::new("owed");
 
 /// How many prices an article has had.
@@ -31,10 +31,10 @@ pub const REPRICINGS: Topic<format::Utf8, format::Nullable<format::Long>> = Topi
     "repricings",
 );
 
-/// Small deliveries, in a partition for each ramp.
+/// Small deliveries, with one partition per loading ramp.
 pub const VANS: Topic<format::Utf8, format::Avro<events::Delivery>> = Topic::new("vans");
 
-/// Large ones, likewise.
+/// Large deliveries, with one partition per loading ramp.
 pub const TRUCKS: Topic<format::Utf8, format::Avro<events::Delivery>> = Topic::new(
     "trucks",
 );

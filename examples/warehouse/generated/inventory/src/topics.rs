@@ -15,12 +15,12 @@ pub const STOCK: Topic<format::Utf8, format::Nullable<format::Avro<events::Stock
     "stock",
 );
 
-/// Where an article was put last.
+/// The shelf that each article was last put on.
 pub const PLACES: Topic<format::Utf8, format::Nullable<format::Avro<events::Shelf>>> = Topic::new(
     "places",
 );
 
-/// Pieces that have to be ordered, by article.
+/// Pieces to reorder, by article.
 pub const ORDERS: Topic<format::Utf8, format::Nullable<format::Long>> = Topic::new(
     "orders",
 );

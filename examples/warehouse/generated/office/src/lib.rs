@@ -2,11 +2,11 @@
 
 //! The service `office` of `warehouse`.
 //!
-//! Keeps the tables.
+//! Produces the master data and the sales.
 //!
-//! Pass an async function to [`run`]; it gets a [`Office`], whose methods send records.
+//! Pass an async function to [`run`]; it receives a [`Office`], whose methods send records.
 #![forbid(unsafe_code)]
-#![allow(rustdoc::bare_urls, reason = "texts are the manifest's")]
+#![allow(rustdoc::bare_urls, reason = "documentation comes from the manifest")]
 
 pub mod topics;
 
@@ -17,7 +17,7 @@ use topology_runtime::{Producer, ProducerService, ServiceInfo, format, Topic};
 pub use warehouse_events as events;
 pub use topology_runtime::{Context, Delivery, HandlerError, SendError, testing};
 
-/// Which service of which topology this is.
+/// The names of this service and its topology.
 pub const SERVICE: ServiceInfo = ServiceInfo {
     topology: "warehouse",
     name: "office",
@@ -32,8 +32,8 @@ pub struct Office {
 impl Office {
     /// Queues a record for `articles`. `.await` resolves once it is queued.
     ///
-    /// This is the way to send many. What cannot be written later is reported by the next call, by `flush` or by the
-    /// exit code.
+    /// Use this method for high throughput. A delivery failure is reported by the next call, by `flush` or
+    /// by the exit code.
     pub fn queue_articles<'a>(
         &'a self,
         key: &'a str,
@@ -50,7 +50,7 @@ impl Office {
             )
     }
 
-    /// Queues each pair of key and value for `articles`.
+    /// Queues every key-value pair of an iterator for `articles`.
     pub async fn queue_all_articles(
         &self,
         records: impl IntoIterator<Item = (String, events::Article)>,
@@ -66,7 +66,7 @@ impl Office {
             .await
     }
 
-    /// Queues each pair of key and value for `articles` as it comes.
+    /// Queues every key-value pair of a stream for `articles` as it arrives.
     pub async fn queue_stream_articles(
         &self,
         records: impl topology_runtime::Stream<Item = (String, events::Article)>,
@@ -82,9 +82,9 @@ impl Office {
             .await
     }
 
-    /// Sends a record to `articles`. Resolves when the brokers have it.
+    /// Sends a record to `articles`. Resolves when the brokers acknowledge it.
     ///
-    /// One after the other, each costs a round trip.
+    /// Each sequential call costs one round trip to the broker.
     pub async fn send_articles(
         &self,
         key: &str,
@@ -102,10 +102,10 @@ impl Office {
             .await
     }
 
-    /// Queues a tombstone for `articles`: the key is gone for whoever reads it as a table. `.await` resolves once it is queued.
+    /// Queues a tombstone for `articles`, which deletes the key from tables that read the topic. `.await` resolves once it is queued.
     ///
-    /// This is the way to send many. What cannot be written later is reported by the next call, by `flush` or by the
-    /// exit code.
+    /// Use this method for high throughput. A delivery failure is reported by the next call, by `flush` or
+    /// by the exit code.
     pub fn tombstone_articles<'a>(
         &'a self,
         key: &'a str,
@@ -118,9 +118,9 @@ impl Office {
             )
     }
 
-    /// Sends a tombstone to `articles`: the key is gone for whoever reads it as a table. Resolves when the brokers have it.
+    /// Sends a tombstone to `articles`, which deletes the key from tables that read the topic. Resolves when the brokers acknowledge it.
     ///
-    /// One after the other, each costs a round trip.
+    /// Each sequential call costs one round trip to the broker.
     pub async fn delete_articles(&self, key: &str) -> Result<Delivery, SendError> {
         self.producer
             .send(
@@ -133,8 +133,8 @@ impl Office {
 
     /// Queues a record for `suppliers`. `.await` resolves once it is queued.
     ///
-    /// This is the way to send many. What cannot be written later is reported by the next call, by `flush` or by the
-    /// exit code.
+    /// Use this method for high throughput. A delivery failure is reported by the next call, by `flush` or
+    /// by the exit code.
     pub fn queue_suppliers<'a>(
         &'a self,
         key: i64,
@@ -151,7 +151,7 @@ impl Office {
             )
     }
 
-    /// Queues each pair of key and value for `suppliers`.
+    /// Queues every key-value pair of an iterator for `suppliers`.
     pub async fn queue_all_suppliers(
         &self,
         records: impl IntoIterator<Item = (i64, events::Supplier)>,
@@ -167,7 +167,7 @@ impl Office {
             .await
     }
 
-    /// Queues each pair of key and value for `suppliers` as it comes.
+    /// Queues every key-value pair of a stream for `suppliers` as it arrives.
     pub async fn queue_stream_suppliers(
         &self,
         records: impl topology_runtime::Stream<Item = (i64, events::Supplier)>,
@@ -183,9 +183,9 @@ impl Office {
             .await
     }
 
-    /// Sends a record to `suppliers`. Resolves when the brokers have it.
+    /// Sends a record to `suppliers`. Resolves when the brokers acknowledge it.
     ///
-    /// One after the other, each costs a round trip.
+    /// Each sequential call costs one round trip to the broker.
     pub async fn send_suppliers(
         &self,
         key: i64,
@@ -203,10 +203,10 @@ impl Office {
             .await
     }
 
-    /// Queues a tombstone for `suppliers`: the key is gone for whoever reads it as a table. `.await` resolves once it is queued.
+    /// Queues a tombstone for `suppliers`, which deletes the key from tables that read the topic. `.await` resolves once it is queued.
     ///
-    /// This is the way to send many. What cannot be written later is reported by the next call, by `flush` or by the
-    /// exit code.
+    /// Use this method for high throughput. A delivery failure is reported by the next call, by `flush` or
+    /// by the exit code.
     pub fn tombstone_suppliers(
         &self,
         key: i64,
@@ -219,9 +219,9 @@ impl Office {
             )
     }
 
-    /// Sends a tombstone to `suppliers`: the key is gone for whoever reads it as a table. Resolves when the brokers have it.
+    /// Sends a tombstone to `suppliers`, which deletes the key from tables that read the topic. Resolves when the brokers acknowledge it.
     ///
-    /// One after the other, each costs a round trip.
+    /// Each sequential call costs one round trip to the broker.
     pub async fn delete_suppliers(&self, key: i64) -> Result<Delivery, SendError> {
         self.producer
             .send(
@@ -234,8 +234,8 @@ impl Office {
 
     /// Queues a record for `shelves`. `.await` resolves once it is queued.
     ///
-    /// This is the way to send many. What cannot be written later is reported by the next call, by `flush` or by the
-    /// exit code.
+    /// Use this method for high throughput. A delivery failure is reported by the next call, by `flush` or
+    /// by the exit code.
     pub fn queue_shelves<'a>(
         &'a self,
         key: &'a str,
@@ -252,7 +252,7 @@ impl Office {
             )
     }
 
-    /// Queues each pair of key and value for `shelves`.
+    /// Queues every key-value pair of an iterator for `shelves`.
     pub async fn queue_all_shelves(
         &self,
         records: impl IntoIterator<Item = (String, events::Shelf)>,
@@ -268,7 +268,7 @@ impl Office {
             .await
     }
 
-    /// Queues each pair of key and value for `shelves` as it comes.
+    /// Queues every key-value pair of a stream for `shelves` as it arrives.
     pub async fn queue_stream_shelves(
         &self,
         records: impl topology_runtime::Stream<Item = (String, events::Shelf)>,
@@ -284,9 +284,9 @@ impl Office {
             .await
     }
 
-    /// Sends a record to `shelves`. Resolves when the brokers have it.
+    /// Sends a record to `shelves`. Resolves when the brokers acknowledge it.
     ///
-    /// One after the other, each costs a round trip.
+    /// Each sequential call costs one round trip to the broker.
     pub async fn send_shelves(
         &self,
         key: &str,
@@ -304,10 +304,10 @@ impl Office {
             .await
     }
 
-    /// Queues a tombstone for `shelves`: the key is gone for whoever reads it as a table. `.await` resolves once it is queued.
+    /// Queues a tombstone for `shelves`, which deletes the key from tables that read the topic. `.await` resolves once it is queued.
     ///
-    /// This is the way to send many. What cannot be written later is reported by the next call, by `flush` or by the
-    /// exit code.
+    /// Use this method for high throughput. A delivery failure is reported by the next call, by `flush` or
+    /// by the exit code.
     pub fn tombstone_shelves<'a>(
         &'a self,
         key: &'a str,
@@ -320,9 +320,9 @@ impl Office {
             )
     }
 
-    /// Sends a tombstone to `shelves`: the key is gone for whoever reads it as a table. Resolves when the brokers have it.
+    /// Sends a tombstone to `shelves`, which deletes the key from tables that read the topic. Resolves when the brokers acknowledge it.
     ///
-    /// One after the other, each costs a round trip.
+    /// Each sequential call costs one round trip to the broker.
     pub async fn delete_shelves(&self, key: &str) -> Result<Delivery, SendError> {
         self.producer
             .send(
@@ -337,8 +337,8 @@ impl Office {
     ///
     /// In cents, by article.
     ///
-    /// This is the way to send many. What cannot be written later is reported by the next call, by `flush` or by the
-    /// exit code.
+    /// Use this method for high throughput. A delivery failure is reported by the next call, by `flush` or
+    /// by the exit code.
     pub fn queue_prices<'a>(
         &'a self,
         key: &'a str,
@@ -352,7 +352,7 @@ impl Office {
             )
     }
 
-    /// Queues each pair of key and value for `prices`.
+    /// Queues every key-value pair of an iterator for `prices`.
     pub async fn queue_all_prices(
         &self,
         records: impl IntoIterator<Item = (String, i64)>,
@@ -365,7 +365,7 @@ impl Office {
             .await
     }
 
-    /// Queues each pair of key and value for `prices` as it comes.
+    /// Queues every key-value pair of a stream for `prices` as it arrives.
     pub async fn queue_stream_prices(
         &self,
         records: impl topology_runtime::Stream<Item = (String, i64)>,
@@ -378,11 +378,11 @@ impl Office {
             .await
     }
 
-    /// Sends a record to `prices`. Resolves when the brokers have it.
+    /// Sends a record to `prices`. Resolves when the brokers acknowledge it.
     ///
     /// In cents, by article.
     ///
-    /// One after the other, each costs a round trip.
+    /// Each sequential call costs one round trip to the broker.
     pub async fn send_prices(
         &self,
         key: &str,
@@ -397,10 +397,10 @@ impl Office {
             .await
     }
 
-    /// Queues a tombstone for `prices`: the key is gone for whoever reads it as a table. `.await` resolves once it is queued.
+    /// Queues a tombstone for `prices`, which deletes the key from tables that read the topic. `.await` resolves once it is queued.
     ///
-    /// This is the way to send many. What cannot be written later is reported by the next call, by `flush` or by the
-    /// exit code.
+    /// Use this method for high throughput. A delivery failure is reported by the next call, by `flush` or
+    /// by the exit code.
     pub fn tombstone_prices<'a>(
         &'a self,
         key: &'a str,
@@ -413,9 +413,9 @@ impl Office {
             )
     }
 
-    /// Sends a tombstone to `prices`: the key is gone for whoever reads it as a table. Resolves when the brokers have it.
+    /// Sends a tombstone to `prices`, which deletes the key from tables that read the topic. Resolves when the brokers acknowledge it.
     ///
-    /// One after the other, each costs a round trip.
+    /// Each sequential call costs one round trip to the broker.
     pub async fn delete_prices(&self, key: &str) -> Result<Delivery, SendError> {
         self.producer
             .send(
@@ -428,10 +428,10 @@ impl Office {
 
     /// Queues a record for `sales`. `.await` resolves once it is queued.
     ///
-    /// Pieces that were sold, by article.
+    /// Pieces sold, by article.
     ///
-    /// This is the way to send many. What cannot be written later is reported by the next call, by `flush` or by the
-    /// exit code.
+    /// Use this method for high throughput. A delivery failure is reported by the next call, by `flush` or
+    /// by the exit code.
     pub fn queue_sales<'a>(
         &'a self,
         key: &'a str,
@@ -445,7 +445,7 @@ impl Office {
             )
     }
 
-    /// Queues each pair of key and value for `sales`.
+    /// Queues every key-value pair of an iterator for `sales`.
     pub async fn queue_all_sales(
         &self,
         records: impl IntoIterator<Item = (String, i64)>,
@@ -453,7 +453,7 @@ impl Office {
         self.producer.queue_all(&topics::SALES, records).await
     }
 
-    /// Queues each pair of key and value for `sales` as it comes.
+    /// Queues every key-value pair of a stream for `sales` as it arrives.
     pub async fn queue_stream_sales(
         &self,
         records: impl topology_runtime::Stream<Item = (String, i64)>,
@@ -461,11 +461,11 @@ impl Office {
         self.producer.queue_stream(&topics::SALES, records).await
     }
 
-    /// Sends a record to `sales`. Resolves when the brokers have it.
+    /// Sends a record to `sales`. Resolves when the brokers acknowledge it.
     ///
-    /// Pieces that were sold, by article.
+    /// Pieces sold, by article.
     ///
-    /// One after the other, each costs a round trip.
+    /// Each sequential call costs one round trip to the broker.
     pub async fn send_sales(
         &self,
         key: &str,
@@ -478,8 +478,8 @@ impl Office {
     ///
     /// By article.
     ///
-    /// This is the way to send many. What cannot be written later is reported by the next call, by `flush` or by the
-    /// exit code.
+    /// Use this method for high throughput. A delivery failure is reported by the next call, by `flush` or
+    /// by the exit code.
     pub fn queue_deliveries<'a>(
         &'a self,
         key: &'a str,
@@ -493,7 +493,7 @@ impl Office {
             )
     }
 
-    /// Queues each pair of key and value for `deliveries`.
+    /// Queues every key-value pair of an iterator for `deliveries`.
     pub async fn queue_all_deliveries(
         &self,
         records: impl IntoIterator<Item = (String, events::Delivery)>,
@@ -501,7 +501,7 @@ impl Office {
         self.producer.queue_all(&topics::DELIVERIES, records).await
     }
 
-    /// Queues each pair of key and value for `deliveries` as it comes.
+    /// Queues every key-value pair of a stream for `deliveries` as it arrives.
     pub async fn queue_stream_deliveries(
         &self,
         records: impl topology_runtime::Stream<Item = (String, events::Delivery)>,
@@ -509,11 +509,11 @@ impl Office {
         self.producer.queue_stream(&topics::DELIVERIES, records).await
     }
 
-    /// Sends a record to `deliveries`. Resolves when the brokers have it.
+    /// Sends a record to `deliveries`. Resolves when the brokers acknowledge it.
     ///
     /// By article.
     ///
-    /// One after the other, each costs a round trip.
+    /// Each sequential call costs one round trip to the broker.
     pub async fn send_deliveries(
         &self,
         key: &str,
@@ -522,20 +522,20 @@ impl Office {
         self.producer.send(&topics::DELIVERIES, key, value).await
     }
 
-    /// Waits until the brokers have everything that was queued.
+    /// Waits until the brokers have acknowledged every queued record.
     ///
     /// # Errors
     ///
-    /// When something queued was not written, and no call has said so yet.
+    /// Fails if a queued record could not be delivered and no earlier call has reported it.
     pub async fn flush(&self) -> Result<(), SendError> {
         self.producer.flush().await
     }
 }
 
-/// Runs `office` until `service` returns or the process is asked to end.
+/// Runs `office` until `service` returns or the process receives a shutdown signal.
 ///
-/// `service` is called once the cluster has the topics and the registry their schemas; it ends soon after its
-/// context says that the service is stopping. What it sent is flushed before the process ends.
+/// `service` is called once the topics exist and their schemas are registered. It should return soon after
+/// its context signals shutdown. Queued records are flushed before the process exits.
 pub fn run<F, Fut>(service: F) -> ExitCode
 where
     F: FnOnce(Office, Context) -> Fut + Send,
@@ -544,13 +544,13 @@ where
     producer().run(|producer, context| service(Office { producer }, context))
 }
 
-/// Runs `service` in a test, without a cluster, and gives what it has written.
+/// Runs `service` in a test, without a cluster, and returns the records that it produced.
 ///
-/// It is asked to end after `limit`, and has 10 seconds for that.
+/// Shutdown is signalled after `limit`, with a timeout of 10 seconds.
 ///
 /// # Errors
 ///
-/// That of `service`.
+/// Returns the error of `service`.
 pub fn run_in_memory<F, Fut>(
     limit: std::time::Duration,
     service: F,

@@ -27,7 +27,7 @@ pub const PRICES: Topic<format::Utf8, format::Nullable<format::Long>> = Topic::n
     "prices",
 );
 
-/// Pieces that were sold, by article.
+/// Pieces sold, by article.
 pub const SALES: Topic<format::Utf8, format::Long> = Topic::new("sales");
 
 /// By article.

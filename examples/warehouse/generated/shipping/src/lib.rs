@@ -2,11 +2,11 @@
 
 //! The service `shipping` of `warehouse`.
 //!
-//! Asks the carrier what deliveries cost, and adds up what has left.
+//! Looks up the postage of each delivery and totals the pieces shipped.
 //!
 //! Implement [`Shipping`] and pass it to [`run`].
 #![forbid(unsafe_code)]
-#![allow(rustdoc::bare_urls, reason = "texts are the manifest's")]
+#![allow(rustdoc::bare_urls, reason = "documentation comes from the manifest")]
 
 pub mod topics;
 mod flow;
@@ -21,7 +21,7 @@ use topology_runtime::{OnError, Processor, ServiceInfo, Start, Then};
 pub use warehouse_events as events;
 pub use topology_runtime::testing;
 
-/// Which service of which topology this is.
+/// The names of this service and its topology.
 pub const SERVICE: ServiceInfo = ServiceInfo {
     topology: "warehouse",
     name: "shipping",
@@ -29,11 +29,11 @@ pub const SERVICE: ServiceInfo = ServiceInfo {
 
 pub use topology_runtime::HandlerError;
 
-/// What `shipping` asks other systems.
+/// The external calls of `shipping`, with one method per `enrich` stage.
 ///
-/// Calls are made ahead of the record in work and in any order; after an error or a crash, some are made again.
+/// Calls run ahead of processing and in any order. After an error or a crash, some are repeated.
 pub trait Shipping: Send + Sync + 'static {
-    /// Stage `postage`: what becomes of a record of `sent`. Up to 8 calls are under way at a time.
+    /// Stage `postage`: enriches a record from `sent`. Up to 8 calls are in flight at a time.
     fn postage(
         &self,
         key: &str,
@@ -41,16 +41,16 @@ pub trait Shipping: Send + Sync + 'static {
     ) -> impl Future<Output = Result<i64, HandlerError>> + Send;
 }
 
-/// Runs the service until the process is asked to end, or until a record that fails stops it.
+/// Runs the service until the process receives a shutdown signal or a failed record stops it.
 ///
-/// A record is committed in one transaction with everything that it led to: it counts exactly once, also after a crash.
+/// Exactly-once: a record's offset is committed in the same transaction as its output and state changes.
 ///
-/// A record that fails is tried up to 5 times more, after pauses from 200ms to 30s; then the service stops, and the record comes again when it starts.
+/// A failed record is retried up to 5 times, with a backoff from 200ms to 30s; then the service stops, and the record is redelivered after a restart.
 pub fn run(handler: impl Shipping) -> ExitCode {
     processor(handler).run()
 }
 
-/// The service before it runs: what a test makes a [`Harness`](testing::Harness) from.
+/// Builds the service without running it, for example to create a test [`Harness`](testing::Harness).
 pub fn processor(handler: impl Shipping) -> Processor {
     let handler = std::sync::Arc::new(handler);
     Processor::new(SERVICE, "warehouse-shipping")
@@ -63,7 +63,7 @@ pub fn processor(handler: impl Shipping) -> Processor {
         })
         .flow(topics::DELIVERIES, flow::stage_deliveries)
         .part(
-            topology_runtime::stream::Part::<state::LoadsState>::new()
+            topology_runtime::stream::SubTopology::<state::LoadsState>::new()
                 .input(state::STAGE_BY_TOWN, flow::stage_by_town_again)
                 .watermark(topology_runtime::stream::Watermark {
                     stage: "loads",

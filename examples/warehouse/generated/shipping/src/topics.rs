@@ -13,8 +13,8 @@ pub const DELIVERIES: Topic<format::Utf8, format::Avro<events::Delivery>> = Topi
 /// In cents, by article.
 pub const POSTAGE: Topic<format::Utf8, format::Long> = Topic::new("postage");
 
-/// Pieces that have left within ten seconds, by town.
+/// Pieces shipped per ten-second window, by town.
 pub const LOADS: Topic<format::Utf8, format::Long> = Topic::new("loads");
 
-/// Pieces that have left on a day so far, by town.
+/// Running total of pieces shipped per day, by town.
 pub const DAYS: Topic<format::Utf8, format::Long> = Topic::new("days");

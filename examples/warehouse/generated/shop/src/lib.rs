@@ -2,11 +2,11 @@
 
 //! The service `shop` of `warehouse`.
 //!
-//! Shows what can be bought.
+//! Shows offers and stock levels.
 //!
 //! Implement [`Shop`] and pass it to [`run`].
 #![forbid(unsafe_code)]
-#![allow(rustdoc::bare_urls, reason = "texts are the manifest's")]
+#![allow(rustdoc::bare_urls, reason = "documentation comes from the manifest")]
 
 pub mod topics;
 mod routes;
@@ -20,60 +20,60 @@ use topology_runtime::{Consumer, OnError, ServiceInfo, Start, Then};
 pub use warehouse_events as events;
 pub use topology_runtime::{Context, HandlerError, Message, testing};
 
-/// Which service of which topology this is.
+/// The names of this service and its topology.
 pub const SERVICE: ServiceInfo = ServiceInfo {
     topology: "warehouse",
     name: "shop",
 };
 
-/// What `shop` does with the records of each topic.
+/// The record handlers of `shop`, with one method per topic.
 ///
-/// The records of a partition come one after the other, partitions in parallel. A record is
-/// committed after its method returned `Ok`; after a crash it may come again.
+/// Records are handled in order within a partition, and partitions in parallel.
+/// A record's offset is committed after its method returns `Ok`. After a crash, it may be redelivered.
 ///
-/// A record that fails is tried up to 5 times more, after pauses from 200ms to 30s; then the service stops, and the record comes again when it starts.
+/// A failed record is retried up to 5 times, with a backoff from 200ms to 30s; then the service stops, and the record is redelivered after a restart.
 pub trait Shop: Send + Sync + 'static {
-    /// Handles a record of `offers`.
+    /// Handles a record from `offers`.
     ///
-    /// A value of `None` is a tombstone: the key is gone.
+    /// A value of `None` is a tombstone: the key was deleted.
     fn offers(
         &self,
         message: Message<String, Option<events::Offer>>,
         context: &Context,
     ) -> impl Future<Output = Result<(), HandlerError>> + Send;
 
-    /// Handles a record of `stock`.
+    /// Handles a record from `stock`.
     ///
-    /// A value of `None` is a tombstone: the key is gone.
+    /// A value of `None` is a tombstone: the key was deleted.
     fn stock(
         &self,
         message: Message<String, Option<events::Stock>>,
         context: &Context,
     ) -> impl Future<Output = Result<(), HandlerError>> + Send;
 
-    /// Handles a record of `places`.
+    /// Handles a record from `places`.
     ///
-    /// Where an article was put last.
+    /// The shelf that each article was last put on.
     ///
-    /// A value of `None` is a tombstone: the key is gone.
+    /// A value of `None` is a tombstone: the key was deleted.
     fn places(
         &self,
         message: Message<String, Option<events::Shelf>>,
         context: &Context,
     ) -> impl Future<Output = Result<(), HandlerError>> + Send;
 
-    /// Handles a record of `orders`.
+    /// Handles a record from `orders`.
     ///
-    /// Pieces that have to be ordered, by article.
+    /// Pieces to reorder, by article.
     ///
-    /// A value of `None` is a tombstone: the key is gone.
+    /// A value of `None` is a tombstone: the key was deleted.
     fn orders(
         &self,
         message: Message<String, Option<i64>>,
         context: &Context,
     ) -> impl Future<Output = Result<(), HandlerError>> + Send;
 
-    /// Handles a record of `reminders`.
+    /// Handles a record from `reminders`.
     ///
     /// Pieces that have been missing for days, by article.
     fn reminders(
@@ -82,7 +82,7 @@ pub trait Shop: Send + Sync + 'static {
         context: &Context,
     ) -> impl Future<Output = Result<(), HandlerError>> + Send;
 
-    /// Handles a record of `takings`.
+    /// Handles a record from `takings`.
     ///
     /// In cents, by article.
     fn takings(
@@ -91,29 +91,29 @@ pub trait Shop: Send + Sync + 'static {
         context: &Context,
     ) -> impl Future<Output = Result<(), HandlerError>> + Send;
 
-    /// Handles a record of `receipts`.
+    /// Handles a record from `receipts`.
     ///
-    /// What customers get, by article.
+    /// Receipt lines, by article.
     fn receipts(
         &self,
         message: Message<String, String>,
         context: &Context,
     ) -> impl Future<Output = Result<(), HandlerError>> + Send;
 
-    /// Handles a record of `demand`.
+    /// Handles a record from `demand`.
     ///
-    /// Pieces that are usually sold at once, by article.
+    /// Moving average of pieces per sale, by article.
     ///
-    /// A value of `None` is a tombstone: the key is gone.
+    /// A value of `None` is a tombstone: the key was deleted.
     fn demand(
         &self,
         message: Message<String, Option<i64>>,
         context: &Context,
     ) -> impl Future<Output = Result<(), HandlerError>> + Send;
 
-    /// Handles a record of `rushes`.
+    /// Handles a record from `rushes`.
     ///
-    /// What was sold of an article without a pause, one sale after the other.
+    /// The sales in each session window, by article.
     fn rushes(
         &self,
         message: Message<String, String>,
@@ -121,12 +121,12 @@ pub trait Shop: Send + Sync + 'static {
     ) -> impl Future<Output = Result<(), HandlerError>> + Send;
 }
 
-/// Runs the service until the process is asked to end, or until a record that fails stops it.
+/// Runs the service until the process receives a shutdown signal or a failed record stops it.
 pub fn run(handler: impl Shop) -> ExitCode {
     consumer(handler).run()
 }
 
-/// The service before it runs: what a test makes a [`Harness`](testing::Harness) from.
+/// Builds the service without running it, for example to create a test [`Harness`](testing::Harness).
 pub fn consumer(handler: impl Shop) -> Consumer {
     let handler = Arc::new(handler);
     Consumer::new(SERVICE, "warehouse-shop")

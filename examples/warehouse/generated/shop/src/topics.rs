@@ -15,12 +15,12 @@ pub const STOCK: Topic<format::Utf8, format::Nullable<format::Avro<events::Stock
     "stock",
 );
 
-/// Where an article was put last.
+/// The shelf that each article was last put on.
 pub const PLACES: Topic<format::Utf8, format::Nullable<format::Avro<events::Shelf>>> = Topic::new(
     "places",
 );
 
-/// Pieces that have to be ordered, by article.
+/// Pieces to reorder, by article.
 pub const ORDERS: Topic<format::Utf8, format::Nullable<format::Long>> = Topic::new(
     "orders",
 );
@@ -31,13 +31,13 @@ pub const REMINDERS: Topic<format::Utf8, format::Long> = Topic::new("reminders")
 /// In cents, by article.
 pub const TAKINGS: Topic<format::Utf8, format::Long> = Topic::new("takings");
 
-/// What customers get, by article.
+/// Receipt lines, by article.
 pub const RECEIPTS: Topic<format::Utf8, format::Utf8> = Topic::new("receipts");
 
-/// Pieces that are usually sold at once, by article.
+/// Moving average of pieces per sale, by article.
 pub const DEMAND: Topic<format::Utf8, format::Nullable<format::Long>> = Topic::new(
     "demand",
 );
 
-/// What was sold of an article without a pause, one sale after the other.
+/// The sales in each session window, by article.
 pub const RUSHES: Topic<format::Utf8, format::Utf8> = Topic::new("rushes");

@@ -16,19 +16,19 @@ pub const PRICES: Topic<format::Utf8, format::Nullable<format::Long>> = Topic::n
     "prices",
 );
 
-/// Pieces that were sold, by article.
+/// Pieces sold, by article.
 pub const SALES: Topic<format::Utf8, format::Long> = Topic::new("sales");
 
 /// In cents, by article.
 pub const TAKINGS: Topic<format::Utf8, format::Long> = Topic::new("takings");
 
-/// What customers get, by article.
+/// Receipt lines, by article.
 pub const RECEIPTS: Topic<format::Utf8, format::Utf8> = Topic::new("receipts");
 
-/// Pieces that are usually sold at once, by article.
+/// Moving average of pieces per sale, by article.
 pub const DEMAND: Topic<format::Utf8, format::Nullable<format::Long>> = Topic::new(
     "demand",
 );
 
-/// What was sold of an article without a pause, one sale after the other.
+/// The sales in each session window, by article.
 pub const RUSHES: Topic<format::Utf8, format::Utf8> = Topic::new("rushes");

@@ -2,16 +2,16 @@
 
 //! The types of `complaint`.
 
-/// A customer is unhappy.
+/// A customer complaint.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, ::serde::Serialize)]
 pub struct Complaint {
-    /// The member `customer`.
+    /// The property `customer`.
     pub customer: ::std::string::String,
-    /// The member `kind`.
+    /// The property `kind`.
     pub kind: ComplaintKind,
-    /// The member `message`.
+    /// The property `message`.
     pub message: ::std::string::String,
-    /// What the parcel was worth, in cents.
+    /// The value of the parcel, in cents.
     #[serde(skip_serializing_if = "::std::option::Option::is_none")]
     pub value: ::std::option::Option<i64>,
 }
@@ -75,23 +75,23 @@ impl crate::reading::Object for Complaint {
     ::serde::Serialize
 )]
 pub enum ComplaintKind {
-    /// The text `late`.
+    /// The string `late`.
     #[default]
     #[serde(rename = "late")]
     Late,
-    /// The text `damaged`.
+    /// The string `damaged`.
     #[serde(rename = "damaged")]
     Damaged,
-    /// The text `lost`.
+    /// The string `lost`.
     #[serde(rename = "lost")]
     Lost,
 }
 
 impl ComplaintKind {
-    /// Every symbol in the order of the schema.
+    /// All symbols, in schema order.
     pub const ALL: [Self; 3] = [Self::Late, Self::Damaged, Self::Lost];
 
-    /// The symbol as the schema writes it.
+    /// The name of the symbol in the schema.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Late => "late",

@@ -2,18 +2,18 @@
 
 //! The types of `notification`.
 
-/// A customer is told something.
+/// A notification to a customer.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, ::serde::Serialize)]
 pub struct Notification {
-    /// The member `parcel`.
+    /// The property `parcel`.
     pub parcel: ::std::string::String,
-    /// The member `customer`.
+    /// The property `customer`.
     pub customer: ::std::string::String,
-    /// The member `channel`.
+    /// The property `channel`.
     pub channel: NotificationChannel,
-    /// The member `text`.
+    /// The property `text`.
     pub text: ::std::string::String,
-    /// The member `urgent`.
+    /// The property `urgent`.
     #[serde(skip_serializing_if = "::std::option::Option::is_none")]
     pub urgent: ::std::option::Option<bool>,
 }
@@ -75,20 +75,20 @@ impl crate::reading::Object for Notification {
     ::serde::Serialize
 )]
 pub enum NotificationChannel {
-    /// The text `mail`.
+    /// The string `mail`.
     #[default]
     #[serde(rename = "mail")]
     Mail,
-    /// The text `text`.
+    /// The string `text`.
     #[serde(rename = "text")]
     Text,
 }
 
 impl NotificationChannel {
-    /// Every symbol in the order of the schema.
+    /// All symbols, in schema order.
     pub const ALL: [Self; 2] = [Self::Mail, Self::Text];
 
-    /// The symbol as the schema writes it.
+    /// The name of the symbol in the schema.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Mail => "mail",
