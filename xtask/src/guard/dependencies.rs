@@ -28,7 +28,8 @@ pub(super) fn violations() -> Result<BTreeSet<String>, String> {
     let arguments = ["tree", "--workspace", "--edges", "normal,build", "--prefix", "none", "--format", "{p}|{l}|"];
     let tree = shell::output(shell::cargo().args(arguments))?;
     let licences = tree.lines().filter_map(|line| line.rsplit_once('|')?.0.split_once('|'));
-    let licences = licences.filter(|(_, licence)| !is_accepted(licence));
+    // Crates of this repository are listed with their path.
+    let licences = licences.filter(|(package, licence)| !package.contains(" (/") && !is_accepted(licence));
     let licences = licences
         .map(|(package, licence)| format!("`{package}` has the licence `{licence}`, which is not in `LICENCES`"));
     let lock =
