@@ -37,7 +37,7 @@ pub enum Role {
 #[non_exhaustive]
 pub enum AuthError {
     /// The file cannot be read.
-    #[error("the file of users {} cannot be read", path.display())]
+    #[error("cannot read the users file {}", path.display())]
     Unreadable {
         /// The file.
         path: PathBuf,
@@ -231,7 +231,7 @@ impl FromStr for Role {
     fn from_str(text: &str) -> Result<Self, String> {
         let roles = [Self::Read, Self::Write, Self::Admin];
         let role = roles.into_iter().find(|role| role.as_str() == text);
-        role.ok_or_else(|| format!("`{text}` is not a role: read, write and admin are"))
+        role.ok_or_else(|| format!("`{text}` is not a role: expected read, write or admin"))
     }
 }
 
@@ -242,10 +242,13 @@ impl FromStr for Role {
 /// A sentence, when the name cannot stand in such a file or the password is empty or longer than 72 bytes.
 pub fn user_line(name: &str, password: &str, role: Role) -> Result<String, String> {
     if name.is_empty() || name.starts_with('#') || name.chars().any(|c| c == ':' || c.is_control()) {
-        return Err(format!("`{name}` cannot be a user: a name is not empty and holds no colon and no line break"));
+        return Err(format!(
+            "`{name}` is not a valid user name: it must not be empty or contain a colon or a line \
+            break"
+        ));
     }
     if password.is_empty() || password.len() > LONGEST_PASSWORD {
-        return Err(format!("a password has 1 to {LONGEST_PASSWORD} bytes"));
+        return Err(format!("a password must be 1 to {LONGEST_PASSWORD} bytes long"));
     }
     let hash = bcrypt::hash_with_result(password, COST).map_err(|error| error.to_string())?;
     Ok(format!("{name}:{}:{}", hash.format_for_version(bcrypt::Version::TwoY), role.as_str()))
@@ -260,19 +263,22 @@ fn entries(text: &str) -> Result<BTreeMap<String, Entry>, (usize, String)> {
         }
         let (name, entry) = entry(line).map_err(|why| (index + 1, why))?;
         if entries.insert(name.to_owned(), entry).is_some() {
-            return Err((index + 1, format!("the user `{name}` is there twice")));
+            return Err((index + 1, format!("user `{name}` is listed twice")));
         }
     }
-    if entries.is_empty() { Err((1, "there is no user in this file".to_owned())) } else { Ok(entries) }
+    if entries.is_empty() { Err((1, "the file lists no users".to_owned())) } else { Ok(entries) }
 }
 
 fn entry(line: &str) -> Result<(&str, Entry), String> {
     let mut fields = line.splitn(3, ':').map(str::trim);
     let name = fields.next().filter(|name| !name.is_empty()).ok_or("the name is missing")?;
-    let hash = fields.next().filter(|hash| !hash.is_empty()).ok_or("a line is written NAME:HASH:ROLE")?;
+    let hash = fields.next().filter(|hash| !hash.is_empty()).ok_or("expected a line of the form NAME:HASH:ROLE")?;
     // The hash itself is not repeated: the message goes into logs.
     hash.parse::<bcrypt::HashParts>().map_err(|_| {
-        format!("the hash of `{name}` is not bcrypt's; make one with `htpasswd -nB {name}` or `topology registry user`")
+        format!(
+            "the password hash of `{name}` is not a bcrypt hash; create one with `htpasswd -nB {name}` or \
+            `topology registry user`"
+        )
     })?;
     let role = fields.next().map_or(Ok(Role::Read), str::parse)?;
     Ok((name, Entry { hash: hash.to_owned(), role }))

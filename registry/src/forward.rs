@@ -166,7 +166,7 @@ fn describe(error: &reqwest::Error) -> String {
     }
     let text = cause.to_string();
     if text.contains("UnknownIssuer") || text.contains("No CA certificates") {
-        return format!("{text}; if its certificate is of an authority of your own, name that with --tls-ca");
+        return format!("{text}; if its certificate is issued by a private CA, pass the CA certificate with --tls-ca");
     }
     text
 }

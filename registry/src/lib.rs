@@ -114,23 +114,23 @@ pub enum Error {
         source: std::io::Error,
     },
     /// The file of users cannot be used.
-    #[error("the registry cannot know its users")]
+    #[error("the registry cannot load its users")]
     Users(#[source] AuthError),
     /// The certificate or its key cannot be used.
-    #[error("the registry cannot encrypt its connections")]
+    #[error("the registry cannot set up TLS")]
     Tls(#[source] TlsError),
     /// The HTTP server ended.
-    #[error("the HTTP server ended")]
+    #[error("the HTTP server stopped")]
     Http(#[source] std::io::Error),
     /// A thread could not be started.
-    #[error("a thread for the log cannot be started")]
+    #[error("cannot start a thread for the schemas topic")]
     Thread(#[source] std::io::Error),
     /// The Kafka client does not accept its settings.
-    #[error("the Kafka client does not accept its settings")]
+    #[error("the Kafka client rejects its configuration")]
     Settings(#[source] KafkaError),
     /// The Kafka client was built without something that its settings need.
     #[error(
-        "the Kafka client in this program cannot do what {setting} asks for ({reason}); it can do: {features}. {}",
+        "the Kafka client in this build does not support {setting} ({reason}); supported features: {features}. {}",
         Self::WITHOUT_FEATURE
     )]
     MissingFeature {
@@ -148,12 +148,12 @@ pub enum Error {
         url: String,
     },
     /// The HTTP client that reaches the leader could not be made.
-    #[error("the HTTP client for other registries cannot be made")]
+    #[error("cannot create the HTTP client that forwards requests to other registries")]
     Forwarding(#[source] Box<dyn std::error::Error + Send + Sync>),
     /// The cluster did not get ready in time.
     #[error(
-        "the Kafka cluster at {bootstrap_servers} was not usable within {} s: {reason}; \
-         start it, or name its address with --bootstrap-servers", waited.as_secs()
+        "the Kafka cluster at {bootstrap_servers} was not usable within {} s: {reason}; start it, or set its address \
+         with --bootstrap-servers", waited.as_secs()
     )]
     ClusterUnavailable {
         /// Where it was looked for.
@@ -165,8 +165,8 @@ pub enum Error {
     },
     /// The cluster does not know the registry's user, or not with this password.
     #[error(
-        "the Kafka cluster does not let the user {user} in: {reason}; correct the login in the file of \
-         --command-config: its mechanism, name and password are those of a user of the cluster"
+        "cannot authenticate to the Kafka cluster as user {user}: {reason}; check the SASL mechanism, user name and \
+         password in the --command-config file"
     )]
     Login {
         /// Who the registry said to be.
@@ -176,9 +176,9 @@ pub enum Error {
     },
     /// The two do not trust each other's certificates.
     #[error(
-        "no encrypted connection to the Kafka cluster: {reason}; in the file of --command-config, \
-         ssl.truststore.location is the PEM file of the authority that issued the brokers' certificates, and \
-         ssl.keystore.location the registry's own certificate and key, if the brokers ask for one"
+        "cannot establish a TLS connection to the Kafka cluster: {reason}; in the --command-config file, set \
+         ssl.truststore.location to the PEM file of the CA that issued the brokers' certificates, and, if the \
+         brokers require client authentication, ssl.keystore.location to the registry's certificate and key"
     )]
     Untrusted {
         /// What is wrong with a certificate.
@@ -198,8 +198,8 @@ pub enum Error {
     },
     /// The topic has more than one partition, so its records have no order.
     #[error(
-        "topic {topic} has {partitions} partitions and a registry needs exactly 1, because its records need one order; \
-         use another topic (--topic), or delete this one if nothing in it is needed"
+        "topic {topic} has {partitions} partitions and a registry needs exactly 1, because its records must be \
+         totally ordered; use another topic (--topic), or delete this one if nothing in it is needed"
     )]
     WrongPartitions {
         /// The topic.
@@ -240,9 +240,9 @@ impl Error {
     const WITHOUT_FEATURE: &str = if cfg!(feature = "tls") {
         "Set sasl.mechanism to PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512, which the cluster has to allow for this user"
     } else {
-        "TLS and SCRAM were left out of it: build it with its default features \
-         (cargo build --release -p topology-cli), which needs OpenSSL's headers (Debian: libssl-dev), \
-         or use a listener of the cluster without them"
+        "This build has no TLS or SCRAM support: build it with its default features (cargo build --release -p \
+         topology-cli), which needs OpenSSL's headers (Debian: libssl-dev), or connect to a listener that uses \
+         neither"
     };
 
     /// The client refused its settings: because of a mistake in them, or of what it was built without.
@@ -258,7 +258,7 @@ impl Error {
             KafkaError::ClientConfig(_, reason, name, _) => (name, reason),
             other if text.contains("mechanism") => {
                 let mechanism = given("sasl.mechanism").or_else(|| given("sasl.mechanisms"));
-                let none = || "no sasl.mechanism (the client then takes GSSAPI)".to_owned();
+                let none = || "the default sasl.mechanism (GSSAPI)".to_owned();
                 (mechanism.unwrap_or_else(none), other.to_string())
             }
             other => (given("security.protocol").unwrap_or_else(|| "security.protocol".to_owned()), other.to_string()),
@@ -361,11 +361,11 @@ fn announce(config: &Config, address: SocketAddr, users: Option<&Users>) {
     if users.is_none() {
         tracing::warn!(
             %address,
-            "EVERYBODY who reaches this address can read, change and delete every schema: \
-             give the registry users (--auth), or let it listen on 127.0.0.1"
+            "authentication is off: ANY client that can reach this address can read, change and delete every schema; \
+             configure users (--auth), or listen on 127.0.0.1"
         );
     } else if !encrypted {
-        tracing::warn!(%address, "passwords cross the network as clear text: give the registry a certificate (--tls-cert)");
+        tracing::warn!(%address, "passwords cross the network as clear text: configure a TLS certificate (--tls-cert)");
     }
 }
 
@@ -373,7 +373,7 @@ async fn finish(mut server: JoinHandle<Result<(), std::io::Error>>) -> Result<()
     if let Ok(Ok(ended)) = tokio::time::timeout(GRACE, &mut server).await {
         return ended.map_err(Error::Http);
     }
-    tracing::warn!("requests that were still under way were cut off");
+    tracing::warn!("aborted the requests that were still in flight");
     server.abort();
     Ok(())
 }
@@ -403,14 +403,14 @@ mod tests {
     #[test]
     fn what_the_kafka_client_cannot_do_is_said_with_what_to_do() {
         let kerberos = said(&[("security.protocol", "sasl_plaintext"), ("sasl.mechanism", "GSSAPI")]);
-        assert!(kerberos.contains("cannot do what sasl.mechanism=GSSAPI asks for"), "{kerberos}");
+        assert!(kerberos.contains("does not support sasl.mechanism=GSSAPI"), "{kerberos}");
         let unsaid = said(&[("security.protocol", "sasl_plaintext")]);
-        assert!(unsaid.contains("what no sasl.mechanism (the client then takes GSSAPI) asks for"), "{unsaid}");
+        assert!(unsaid.contains("does not support the default sasl.mechanism (GSSAPI)"), "{unsaid}");
         for text in [kerberos, unsaid] {
             let advice = if cfg!(feature = "tls") { "Set sasl.mechanism to PLAIN" } else { "libssl-dev" };
-            assert!(text.contains("it can do: ") && text.contains(advice), "{text}");
+            assert!(text.contains("supported features: ") && text.contains(advice), "{text}");
         }
         let mistaken = said(&[("security.protocol", "nonsense")]);
-        assert_eq!(mistaken, "the Kafka client does not accept its settings");
+        assert_eq!(mistaken, "the Kafka client rejects its configuration");
     }
 }

@@ -20,7 +20,7 @@ pub enum Unusable {
         text: String,
     },
     /// A store that only Java reads.
-    #[error("{name}={value}: only PEM is read here; convert the store (keytool, openssl) and set {name}=PEM")]
+    #[error("{name}={value}: only PEM is supported; convert the store (keytool, openssl) and set {name}=PEM")]
     Store {
         /// The setting.
         name: String,
@@ -28,7 +28,7 @@ pub enum Unusable {
         value: String,
     },
     /// A login without a name or a password.
-    #[error("sasl.jaas.config names no {0}: write it as `...LoginModule required username=\"..\" password=\"..\";`")]
+    #[error("sasl.jaas.config has no {0}: write it as `...LoginModule required username=\"..\" password=\"..\";`")]
     Login(&'static str),
 }
 

@@ -176,7 +176,7 @@ impl Service {
             let left = deadline.saturating_duration_since(Instant::now());
             let answer = tokio::select! {
                 answer = self.forwarder.send(&claim.instance.url, request, left) => answer,
-                () = self.replaced(&claim.instance) => Err(Silence::Lost("another registry leads by now".to_owned())),
+                () = self.replaced(&claim.instance) => Err(Silence::Lost("the leader has changed".to_owned())),
             };
             match search.hear(&claim, request, answer, Instant::now()) {
                 Heard::Answer(answer) => return Ok(self.known_here(answer, deadline).await),
@@ -203,7 +203,7 @@ impl Service {
         if let Some(applied) = answer.applied
             && timeout_at(deadline.into(), self.replica.applied(applied - 1)).await.is_err()
         {
-            tracing::warn!("the leader's write could not be read here in time");
+            tracing::warn!("this registry did not catch up with the leader's write in time");
         }
         Turn::Done(answer)
     }
@@ -225,7 +225,7 @@ impl Service {
             }
             if !self.may_lead {
                 let why = unheard.map(|why| format!(": {why}")).unwrap_or_default();
-                return Err(Refusal::UnknownLeader(format!("no registry that may lead can be reached{why}")));
+                return Err(Refusal::UnknownLeader(format!("no leader-eligible registry is reachable{why}")));
             }
             match self.committer.claim(claim.map(|claim| claim.offset)).await {
                 Ok(()) => return Ok(Leader::Me { unheard }),
@@ -240,7 +240,7 @@ impl Service {
     async fn is_believed(&self, claim: &Claim, trust: Trust) -> Result<(), String> {
         let url = &claim.instance.url;
         match trust {
-            Trust::Denied(offset) if offset == claim.offset => Err(format!("{url} says that it does not lead")),
+            Trust::Denied(offset) if offset == claim.offset => Err(format!("{url} reports that it is not the leader")),
             // Its address is this registry's own by now: it was the one that ran here before.
             _ if *url == self.me.url => Err(format!("{url} is this registry's own address")),
             Trust::Doubted(offset) if offset == claim.offset => {
@@ -277,7 +277,7 @@ impl Service {
                 }
                 Ok(Leader::Other(claim)) => {
                     if said.as_ref() != Some(&claim) {
-                        tracing::info!(leader = %claim.instance.url, "this registry follows");
+                        tracing::info!(leader = %claim.instance.url, "this registry is now a follower");
                     }
                     (said, warned) = (Some(claim), None);
                 }
@@ -299,19 +299,19 @@ impl Service {
         if *url == self.me.url {
             tracing::warn!(
                 %url, instance = %id,
-                "another registry on the same topic says that it is at the address of this one: \
-                 start each with its own --advertise"
+                "another registry on the same topic advertises this registry's address: start each with its own \
+                 --advertise"
             );
         } else {
             tracing::warn!(
                 %url, instance = %id,
-                "this registry took the lead again from one that does not answer ({unheard}): if that one lives, \
-                 start it with --advertise and an address that reaches it from here"
+                "this registry took leadership back from an unreachable registry ({unheard}): if that registry is \
+                 running, start it with --advertise and an address that is reachable from here"
             );
         }
     }
 }
 
 fn unknown_leader() -> Refusal {
-    Refusal::UnknownLeader("this registry does not lead".to_owned())
+    Refusal::UnknownLeader("this registry is not the leader".to_owned())
 }

@@ -27,7 +27,7 @@ pub struct TlsFiles {
 #[non_exhaustive]
 pub enum TlsError {
     /// A file cannot be read, or is not PEM.
-    #[error("{} holds no usable {what}", path.display())]
+    #[error("{} contains no usable {what}", path.display())]
     File {
         /// The file.
         path: PathBuf,
@@ -38,7 +38,7 @@ pub enum TlsError {
         source: rustls::pki_types::pem::Error,
     },
     /// The key is not the certificate's, or of a kind that is not used any more.
-    #[error("the certificate {} and the key {} do not go together", certificate.display(), key.display())]
+    #[error("the certificate {} does not match the key {}", certificate.display(), key.display())]
     Pair {
         /// The certificate.
         certificate: PathBuf,

@@ -70,8 +70,8 @@ pub(crate) fn survive(cluster: &Cluster, kills: usize) {
 fn leader(registries: &[Registry]) -> Option<usize> {
     let last = |registry: &Registry| {
         let said = registry.said();
-        let leads = said.rfind("this registry leads")?;
-        (said.rfind("this registry follows").is_none_or(|follows| follows < leads)).then_some(())
+        let leads = said.rfind("this registry is now the leader")?;
+        (said.rfind("this registry is now a follower").is_none_or(|follows| follows < leads)).then_some(())
     };
     registries.iter().position(|registry| last(registry).is_some())
 }

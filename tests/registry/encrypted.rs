@@ -30,8 +30,8 @@ fn registries_with_certificates_of_a_private_authority_reach_each_other_when_the
     let (status, answer) = register(&stranger);
     let message = answer["message"].as_str().unwrap_or_default();
     assert_eq!((status, &answer["error_code"]), (500, &json!(50004)), "{answer}");
-    assert!(message.contains("name that with --tls-ca"), "{message}");
-    assert!(stranger.said().contains("name that with --tls-ca"), "{}", stranger.said());
+    assert!(message.contains("CA certificate with --tls-ca"), "{message}");
+    assert!(stranger.said().contains("CA certificate with --tls-ca"), "{}", stranger.said());
     let friend = start(&["--follow", "--tls-ca", ca]);
     let (status, answer) = register(&friend);
     assert_eq!((status, &answer["id"]), (200, &json!(1)), "{answer}\n{}", friend.said());

@@ -26,7 +26,7 @@ fn a_follower_forwards_writes_and_knows_them_when_it_answers() {
         assert_eq!(leader.register(&subject, &schema), id, "the leader has it too");
     }
     assert_eq!(follower.get("/subjects"), leader.get("/subjects"));
-    assert!(!follower.said().contains("this registry leads"), "{}", follower.said());
+    assert!(!follower.said().contains("this registry is now the leader"), "{}", follower.said());
 }
 
 #[test]
@@ -216,7 +216,7 @@ fn a_reader_that_lags_behind_its_own_writes_gives_no_id_twice() {
     let unconfirmed = registry.get(&format!("/subjects/lagging{number}/versions/1"));
     assert!(unconfirmed["id"].as_u64().is_some_and(|unconfirmed| unconfirmed < id), "{unconfirmed} comes before {id}");
     assert!(registry.get(&format!("/schemas/ids/{id}"))["schema"].to_string().contains("Next"));
-    assert!(!registry.said().contains("passed over a record"), "{}", registry.said());
+    assert!(!registry.said().contains("skipped a record"), "{}", registry.said());
 }
 
 #[test]

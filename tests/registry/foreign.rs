@@ -66,7 +66,7 @@ fn logs_of_other_registries_are_served_and_what_is_added_is_as_confluent_writes_
     assert_eq!(registry.get("/schemas/ids/8")["schema"], json!("\"int\""));
     assert_eq!(registry.get("/config/k")["compatibilityLevel"], json!("FULL"));
     assert_eq!(registry.get("/subjects/r/versions")[0], json!(1));
-    assert_eq!(registry.said().matches("passed over a record of the log").count(), 4, "{}", registry.said());
+    assert_eq!(registry.said().matches("skipped a record of the schemas topic").count(), 4, "{}", registry.said());
     assert_eq!(registry.register("new", r#""string""#), 7, "a schema that is known keeps its id");
     assert_eq!(registry.register("new2", r#""boolean""#), 11, "the next id is after every one that was used");
     registry.ask("PUT", "/config/new", Some(&json!({ "compatibility": "NONE" })));

@@ -150,10 +150,10 @@ fn who_is_not_let_in_is_told_why_and_does_not_wait() {
     let secured = Secured::start();
     let cluster = secured.at("SASL_SSL");
     let said = last_words(&cluster, &secured.login("alice", "wrong", "ca.pem"));
-    assert_says(&said, &["does not let the user alice in", "--command-config"]);
+    assert_says(&said, &["cannot authenticate to the Kafka cluster as user alice", "--command-config"]);
     assert!(!said.contains("wrong"), "the password is nobody's business: {said}");
     let said = last_words(&cluster, &secured.login("alice", "alice-secret", "other.pem"));
-    assert_says(&said, &["no encrypted connection", "certificate", "ssl.truststore.location"]);
+    assert_says(&said, &["cannot establish a TLS connection", "certificate", "ssl.truststore.location"]);
 }
 
 #[test]
@@ -162,7 +162,10 @@ fn what_is_not_allowed_is_named_with_the_command_that_allows_it() {
     let cluster = secured.at("SASL_SSL");
     let login = |user: &str| secured.login(user, &format!("{user}-secret"), "ca.pem");
     let said = last_words(&cluster, &login("stranger"));
-    assert_says(&said, &["no topic _schemas to be seen", "--allow-principal User:stranger --topic _schemas"]);
+    assert_says(
+        &said,
+        &["topic _schemas does not exist or is not visible", "--allow-principal User:stranger --topic _schemas"],
+    );
     let registry = Registry::start(&cluster, &["--command-config", &login("alice")]);
     let id = registry.register("a", &record("A"));
     drop(registry);
@@ -194,7 +197,7 @@ fn settings_that_are_not_told_keep_no_registry_from_serving() {
     let reader = secured.login("reader", "reader-secret", "ca.pem");
     let follower = Registry::start(&cluster, &["--follow", "--command-config", &reader]);
     assert_eq!(follower.get("/subjects"), json!(["a"]));
-    assert_says(&follower.said(), &["does not tell the log's settings", "DescribeConfigs"]);
+    assert_says(&follower.said(), &["cannot read the configuration of the schemas topic", "DescribeConfigs"]);
 }
 
 /// A registry that says who it is to Apache Kafka.
@@ -214,7 +217,7 @@ pub(crate) fn serves_behind_a_login(kafka: &Kafka) {
     let registry = Registry::start(&cluster, &["--topic", "_secured", "--command-config", &settings("alice-secret")]);
     let id = registry.register("a", &record("A"));
     assert_eq!(registry.get(&format!("/schemas/ids/{id}"))["schema"], json!(record("A")));
-    assert_says(&last_words(&cluster, &settings("wrong")), &["does not let the user alice in"]);
+    assert_says(&last_words(&cluster, &settings("wrong")), &["cannot authenticate to the Kafka cluster as user alice"]);
 }
 
 fn text_of(path: &Path) -> String {

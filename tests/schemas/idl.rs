@@ -16,11 +16,11 @@ const FILES: u64 = 700;
 /// Where the two disagree about what an IDL text is: a piece of what the one that refuses says, and why.
 const EXPLAINED: &[(&str, &str)] = &[
     (
-        "found a character that means nothing here",
+        "found an unexpected character",
         "Java's lexer skips characters that it does not know, and says so on the error stream only. A typing error is \
          told to a person.",
     ),
-    ("found a comment that does not end", "Java's lexer skips what opens the comment, as any other such character."),
+    ("found an unterminated comment", "Java's lexer skips what opens the comment, as any other such character."),
     (
         "found a backquote that encloses no name",
         "Java allows dashes between backquotes. Only the name of a protocol can have them, which no schema has.",

@@ -76,11 +76,11 @@ pub(crate) struct Encoded {
 pub(crate) enum Poison {
     #[error("it has no key")]
     NoKey,
-    #[error("its key is not one of this log")]
+    #[error("its key is not a schema registry key")]
     Key(#[source] serde_json::Error),
     #[error("its key lacks {0}")]
     Lacks(&'static str),
-    #[error("its value is not what its key announces")]
+    #[error("its value does not match its key type")]
     Value(#[source] serde_json::Error),
     #[error("its key has the magic number {0}")]
     Magic(i64),
@@ -88,7 +88,7 @@ pub(crate) enum Poison {
     Number(String),
     #[error("its subject cannot be used: {0}")]
     Subject(String),
-    #[error("its mode is not known here: {0}")]
+    #[error("its mode is unknown: {0}")]
     Mode(String),
 }
 

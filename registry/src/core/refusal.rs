@@ -34,7 +34,7 @@ pub(crate) enum Refusal {
     NoSubjectMode(String),
     #[error("{0}")]
     Incompatible(String),
-    #[error("The request body is not the JSON that this path takes: {0}")]
+    #[error("The request body is not valid JSON for this endpoint: {0}")]
     MalformedBody(String),
     #[error("{0}")]
     InvalidSchema(String),
@@ -52,7 +52,7 @@ pub(crate) enum Refusal {
     InvalidCompatibilityPolicy(String),
     #[error("Invalid mode `{0}`. Valid values are READWRITE, READONLY, READONLY_OVERRIDE, IMPORT, and FORWARD")]
     InvalidMode(String),
-    #[error("Invalid mode `{mode}` for {scope}: it is for the registry as a whole. Set it with PUT /mode")]
+    #[error("Invalid mode `{mode}` for {scope}: it applies only to the whole registry. Set it with PUT /mode")]
     ModeOutOfPlace { mode: &'static str, scope: String },
     #[error("{0}")]
     OperationNotPermitted(String),
@@ -65,13 +65,19 @@ pub(crate) enum Refusal {
     IdDoesNotMatch { existing: SchemaId, asked: SchemaId },
     #[error("The specified subject '{subject}' is not a valid subject: {why}")]
     InvalidSubject { subject: String, why: &'static str },
-    #[error("The schema is larger than the log accepts: raise max.message.bytes of its topic to store it")]
+    #[error(
+        "The schema exceeds the maximum record size of the schemas topic: raise the topic's max.message.bytes to \
+        store it"
+    )]
     SchemaTooLarge,
     #[error("Invalid rule set: {0}")]
     InvalidRuleSet(String),
     #[error("The specified context '{0}' is not empty: delete its subjects permanently first")]
     ContextNotEmpty(String),
-    #[error("Unrecognized field: {0}. It would be lost, so nothing was done: correct its name, or leave it out")]
+    #[error(
+        "Unrecognized field: {0}. The request was rejected because the field would be lost: correct its name or \
+        remove it"
+    )]
     UnsupportedField(String),
     #[error("Error in the backend data store: {0}")]
     Store(String),
@@ -81,7 +87,7 @@ pub(crate) enum Refusal {
     #[error("Error while forwarding the request to the leader: {0}")]
     Forwarding(String),
     /// As [`Refusal::Timeout`], where the leader did not say what became of it.
-    #[error("Error while forwarding the request to the leader, which may or may not have done it: {0}")]
+    #[error("Error while forwarding the request to the leader, which may or may not have applied it: {0}")]
     ForwardedInVain(String),
     #[error("{0}")]
     UnknownLeader(String),

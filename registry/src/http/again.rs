@@ -28,8 +28,8 @@ fn advice(asked: &Asked) -> String {
     let (is_permanent, is_recursive) = (asked.query.flag("permanent"), asked.query.flag("recursive"));
     let done = match (&asked.method, asked.endpoint) {
         (&Method::DELETE, Endpoint::Version) if names_latest(asked) => {
-            return "Do not send it again: `latest` may be an earlier version by now. \
-                    GET the versions of the subject, and delete one by its number"
+            return "Do not send it again: `latest` may now refer to an earlier version. GET the versions of the \
+                subject, and delete one by its number"
                 .to_owned();
         }
         (&Method::DELETE, Endpoint::Version) if is_permanent => "40402 (or 40401, if it was the only version)",
@@ -39,13 +39,13 @@ fn advice(asked: &Asked) -> String {
         (&Method::DELETE, Endpoint::GlobalConfig | Endpoint::Config) if !is_of_all(asked) => "40401",
         (&Method::DELETE, Endpoint::GlobalMode | Endpoint::Mode) if !is_of_all(asked) && !is_recursive => "40401",
         (_, Endpoint::Versions) => {
-            return "Sending the same request again is safe: \
-                    a schema that was registered is answered with the id and the version that it got"
+            return "Sending the same request again is safe: if the schema was registered, the response has its \
+                existing id and version"
                 .to_owned();
         }
-        _ => return "Sending the same request again is safe: doing it twice comes to the same".to_owned(),
+        _ => return "Sending the same request again is safe: it is idempotent".to_owned(),
     };
-    format!("Sending the same request again is safe; the answer {done} then says that it was done the first time")
+    format!("Sending the same request again is safe; the response {done} then means that the first attempt succeeded")
 }
 
 /// What is set for all has a default to go back to, so that it can be deleted again and again.
@@ -105,7 +105,7 @@ mod tests {
         }
         for (path, query) in [("/contexts/.c", ""), ("/config", ""), ("/mode", ""), ("/mode/a", "recursive=true")] {
             let text = message(Method::DELETE, path, query);
-            assert!(text.contains("comes to the same"), "{path}: {text}");
+            assert!(text.contains("is idempotent"), "{path}: {text}");
         }
     }
 

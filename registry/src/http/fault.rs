@@ -25,36 +25,39 @@ pub(crate) enum Fault {
     UnreadableQuery,
     #[error("HTTP 405 Method Not Allowed: this path takes {allowed}")]
     MethodNotAllowed { allowed: String },
-    #[error("HTTP 406 Not Acceptable: the answers are application/vnd.schemaregistry.v1+json or application/json")]
+    #[error("HTTP 406 Not Acceptable: responses are application/vnd.schemaregistry.v1+json or application/json")]
     NotAcceptable,
     #[error("HTTP 408 Request Timeout: the body did not arrive within {} s", .0.as_secs())]
     BodyTooSlow(Duration),
-    #[error("HTTP 400 Bad Request: the body could not be read to its end")]
+    #[error("HTTP 400 Bad Request: the body could not be read completely")]
     BodyCutOff,
     #[error("HTTP 413 Request Entity Too Large: the body is larger than {limit} bytes; --max-body raises the limit")]
     BodyTooLarge { limit: usize },
     #[error("HTTP 414 Request-URI Too Long: the path and the query are longer than {limit} bytes")]
     UriTooLong { limit: usize },
     #[error(
-        "HTTP 415 Unsupported Media Type: `{0}` is not read here; send application/vnd.schemaregistry.v1+json, \
+        "HTTP 415 Unsupported Media Type: `{0}` is not supported; send application/vnd.schemaregistry.v1+json, \
          application/vnd.schemaregistry+json, application/json or application/octet-stream"
     )]
     UnsupportedMediaType(String),
-    #[error("HTTP 415 Unsupported Media Type: a body in the encoding `{0}` is not read here; send it as it is")]
+    #[error("HTTP 415 Unsupported Media Type: the content encoding `{0}` is not supported; send the body unencoded")]
     UnsupportedEncoding(String),
-    #[error("Unauthorized: this registry asks for a user name and a password (HTTP basic authentication)")]
+    #[error("Unauthorized: this registry requires a user name and a password (HTTP basic authentication)")]
     Unauthorized,
-    #[error("Service Unavailable: {waiting} passwords wait to be checked already; try again in a moment")]
+    #[error("Service Unavailable: {waiting} password checks are already queued; try again in a moment")]
     TooManyLogins { waiting: usize },
     #[error("User is denied operation {operation}: `{user}` has the role {has} and this needs {needs}")]
     Forbidden { user: String, operation: String, has: &'static str, needs: &'static str },
-    #[error("Too Many Requests: this address has used up its requests; try again in {} s", .retry_after.as_secs())]
+    #[error("Too Many Requests: this address has exceeded its rate limit; try again in {} s", .retry_after.as_secs())]
     TooManyRequests { retry_after: Duration },
-    #[error("Service Unavailable: {running} checks of schemas run and {waiting} wait already; try again in a moment")]
+    #[error("Service Unavailable: {running} schema checks are running and {waiting} are queued; try again in a moment")]
     Busy { running: usize, waiting: usize },
     #[error("Subject {subject} is in read-only mode: this registry was started with --read-only")]
     ReadOnly { subject: String },
-    #[error("Internal Server Error: the request met a mistake in the registry, which its log describes")]
+    #[error(
+        "Internal Server Error: the request failed because of a bug in the registry; see the registry's log \
+        output"
+    )]
     Panicked,
 }
 

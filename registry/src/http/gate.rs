@@ -136,7 +136,8 @@ impl Gate {
                 return Ok(leader::answered(answer));
             }
         }
-        let why = "the registries take the lead from one another; let each reach the others at what it advertises";
+        let why = "leadership keeps changing between the registries; make sure that each can reach the others at \
+            their advertised addresses";
         Err(Refusal::UnknownLeader(why.to_owned()).into())
     }
 

@@ -85,15 +85,25 @@ pub(super) fn metrics(service: &Service) -> String {
     let offset = u64::try_from(progress.next_offset).unwrap_or(0);
     let (gauge, counter) = ("gauge", "counter");
     let samples = [
-        (gauge, "ready", "Whether the log has been read to its end.", u64::from(progress.caught_up)),
-        (gauge, "leader", "Whether this registry writes the log.", u64::from(service.role() == Role::Leader)),
+        (gauge, "ready", "Whether the schemas topic has been read to its end.", u64::from(progress.caught_up)),
+        (
+            gauge,
+            "leader",
+            "Whether this registry is the leader, which writes to the schemas topic.",
+            u64::from(service.role() == Role::Leader),
+        ),
         (gauge, "log_offset", "The offset after the last record applied.", offset),
-        (counter, "log_poison_total", "Records of the log that could not be used.", service.replica.poison_count()),
+        (
+            counter,
+            "log_poison_total",
+            "Records of the schemas topic that were skipped as unusable.",
+            service.replica.poison_count(),
+        ),
         (gauge, "subjects", "Subjects with a live version.", number(size.subjects)),
         (gauge, "versions", "Live versions of all subjects.", number(size.versions)),
         (gauge, "schemas", "Schemas with an id.", number(size.schemas)),
-        (counter, "writes_total", "Writes confirmed by the log.", read(&service.counters.writes)),
-        (counter, "failed_writes_total", "Writes not confirmed.", read(&service.counters.failed_writes)),
+        (counter, "writes_total", "Writes acknowledged by Kafka.", read(&service.counters.writes)),
+        (counter, "failed_writes_total", "Writes not acknowledged by Kafka.", read(&service.counters.failed_writes)),
     ];
     let mut text = String::new();
     for (kind, name, help, value) in samples {

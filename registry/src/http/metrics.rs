@@ -70,7 +70,7 @@ impl Requests {
     pub(crate) fn write(&self, text: &mut String) {
         let requests = self.answered.lock().unwrap_or_else(PoisonError::into_inner);
         let name = "topology_registry_requests_total";
-        line(text, format_args!("# HELP {name} Requests answered, by route, method and status."));
+        line(text, format_args!("# HELP {name} Completed requests, by route, method and status."));
         line(text, format_args!("# TYPE {name} counter"));
         for ((route, method), series) in &*requests {
             for (status, count) in &series.statuses {
@@ -79,12 +79,12 @@ impl Requests {
             }
         }
         let name = "topology_registry_request_seconds";
-        line(text, format_args!("# HELP {name} Time from the head of a request to its answer."));
+        line(text, format_args!("# HELP {name} Request latency, from the request headers to the response."));
         line(text, format_args!("# TYPE {name} histogram"));
         for ((route, method), series) in &*requests {
             series.write_latencies(text, name, &format!("route=\"{route}\",method=\"{method}\""));
         }
-        let (name, help) = ("requests_under_way", "Requests that have begun and are not answered yet.");
+        let (name, help) = ("requests_under_way", "Requests in flight.");
         Sample { name, kind: "gauge", help, value: self.under_way.load(Ordering::Relaxed) }.write(text);
     }
 }

@@ -115,8 +115,8 @@ impl Acceptance {
         };
         match timeout(HANDSHAKE_TIMEOUT, tls.acceptor().accept(stream)).await {
             Ok(Ok(stream)) => self.converse(stream, peer, watcher, place).await,
-            Ok(Err(error)) => tracing::debug!(%peer, "no agreement on encryption: {error}"),
-            Err(_) => tracing::debug!(%peer, "no agreement on encryption in time"),
+            Ok(Err(error)) => tracing::debug!(%peer, "TLS handshake failed: {error}"),
+            Err(_) => tracing::debug!(%peer, "TLS handshake timed out"),
         }
     }
 
@@ -140,7 +140,7 @@ impl Acceptance {
             ended = watcher.watch(connection) => if let Err(error) = ended {
                 tracing::debug!(%peer, "a connection ended early: {error}");
             },
-            () = place.ended() => tracing::debug!(%peer, "a connection made room for another one"),
+            () = place.ended() => tracing::debug!(%peer, "closed a connection to make room for a new one"),
         }
     }
 }
@@ -166,7 +166,7 @@ async fn rest_after(error: &io::Error) {
 }
 
 async fn keep_files_current(acceptance: Arc<Acceptance>) {
-    let (mut certificate, mut file_of_users) = (Watched::new("certificate"), Watched::new("file of users"));
+    let (mut certificate, mut file_of_users) = (Watched::new("certificate"), Watched::new("users file"));
     loop {
         sleep(RELOAD_INTERVAL).await;
         if let Some(tls) = &acceptance.tls {
@@ -196,12 +196,12 @@ impl Watched {
             Ok(is_new) => {
                 self.said = None;
                 if is_new {
-                    tracing::info!("the {what} was read again");
+                    tracing::info!("reloaded the {what}");
                 }
             }
             Err(error) if self.said.as_ref() == Some(&error) => {}
             Err(error) => {
-                tracing::warn!("the {what} has changed and cannot be used, the old one stays: {error}");
+                tracing::warn!("cannot reload the changed {what}, so the previous one stays in use: {error}");
                 self.said = Some(error);
             }
         }

@@ -39,7 +39,7 @@ impl<S> Unstalled<S> {
         self.is_writing.store(true, Ordering::Relaxed);
         let patience = self.patience;
         let stalled = self.stalled.get_or_insert_with(|| Box::pin(sleep(patience)));
-        let late = || io::Error::new(io::ErrorKind::TimedOut, "the client does not take its answers");
+        let late = || io::Error::new(io::ErrorKind::TimedOut, "the client is not reading its responses");
         stalled.as_mut().poll(context).map(|()| Err(late()))
     }
 }

@@ -139,7 +139,7 @@ impl<T: Send, F: Fn(&State) -> Result<Decision<T>, Refusal> + Send> Job for Requ
     }
 
     fn decide(&mut self, state: &State) -> Vec<Record> {
-        let panicked = |_| Err(Refusal::Store("the decision panicked".to_owned()));
+        let panicked = |_| Err(Refusal::Store("the write handler panicked".to_owned()));
         let decided = catch_unwind(AssertUnwindSafe(|| (self.decide)(state))).unwrap_or_else(panicked);
         let (answer, records) = match decided {
             Ok(Decision { answer, records }) => (Ok(answer), records),
@@ -258,7 +258,7 @@ impl Worker {
             return Err(Failure::Fenced);
         }
         self.leads.store(true, Ordering::Release);
-        tracing::info!(topic = %self.config.topic, url = %self.me.url, "this registry leads");
+        tracing::info!(topic = %self.config.topic, url = %self.me.url, "this registry is now the leader");
         Ok(())
     }
 
@@ -268,7 +268,7 @@ impl Worker {
         let claim = self.claim_message();
         let Some(session) = self.session.as_ref().filter(|_| self.is_leader()) else { return };
         if let Err(Broken { failure, .. }) = session.claim(claim, &self.replica, self.deadline()) {
-            tracing::warn!(topic = %self.config.topic, "the claim to lead was not confirmed: {failure}");
+            tracing::warn!(topic = %self.config.topic, "the leadership claim was not confirmed: {failure}");
             // Whoever fenced this registry leads now; otherwise the next search for a leader opens another session.
             self.close();
         }
@@ -289,7 +289,7 @@ impl Worker {
             if !self.is_leader() {
                 self.close();
                 let refusal =
-                    Refusal::UnknownLeader("this registry does not lead, and its leader is not known".to_owned());
+                    Refusal::UnknownLeader("this registry is not the leader, and the leader is unknown".to_owned());
                 return jobs.iter_mut().for_each(|job| job.refuse(refusal.clone()));
             }
             match self.attempt(&mut jobs) {

@@ -249,7 +249,7 @@ fn assign(consumer: &BaseConsumer<Quiet>, replica: &Replica, config: &Config) ->
             Err(error) => {
                 let reason = error.to_string();
                 if said != reason {
-                    tracing::info!("the beginning of the log is not known yet: {reason}");
+                    tracing::info!("the log start offset is not known yet: {reason}");
                     said = reason;
                 }
             }
@@ -257,7 +257,7 @@ fn assign(consumer: &BaseConsumer<Quiet>, replica: &Replica, config: &Config) ->
         thread::sleep(POLL);
     };
     if start > 0 {
-        let lost = "records before it were deleted, and the schemas in them are lost unless they were written again";
+        let lost = "earlier records were deleted, and their schemas are lost unless they were written again";
         tracing::warn!(topic, start, "the log does not begin at offset 0: {lost}");
     }
     let mut partitions = TopicPartitionList::new();
@@ -288,7 +288,7 @@ fn read(consumer: &BaseConsumer<Quiet>, replica: &Replica, config: &Config) -> R
                 }
                 if !trouble {
                     let reason = denial.unwrap_or_else(|| error.to_string());
-                    tracing::warn!("the log cannot be read at the moment, what was read is served: {reason}");
+                    tracing::warn!("cannot read the schemas topic; serving the schemas read so far: {reason}");
                 }
                 trouble = true;
             }
@@ -299,7 +299,7 @@ fn read(consumer: &BaseConsumer<Quiet>, replica: &Replica, config: &Config) -> R
 
 fn note_recovery(trouble: &mut bool) {
     if std::mem::take(trouble) {
-        tracing::info!("the log can be read again");
+        tracing::info!("the schemas topic is readable again");
     }
 }
 
@@ -342,7 +342,11 @@ fn apply(replica: &Replica, message: &BorrowedMessage<'_>) {
             let mut state = replica.state.write().unwrap_or_else(PoisonError::into_inner);
             if let Some(Oddity::IdTaken { id, .. }) = state.apply(key, record, at) {
                 replica.poison.fetch_add(1, Ordering::Relaxed);
-                tracing::warn!(offset, "passed over a record of the log: id {id} belongs to another schema already");
+                tracing::warn!(
+                    offset,
+                    "skipped a record of the schemas topic: id {id} already belongs to another \
+                    schema"
+                );
             }
         }
         Err(poison) => warn_of(replica, offset, &poison),
@@ -357,5 +361,5 @@ fn apply(replica: &Replica, message: &BorrowedMessage<'_>) {
 fn warn_of(replica: &Replica, offset: i64, poison: &Poison) {
     replica.poison.fetch_add(1, Ordering::Relaxed);
     let cause = poison.source().map(|cause| format!(": {cause}")).unwrap_or_default();
-    tracing::warn!(offset, "passed over a record of the log: {poison}{cause}");
+    tracing::warn!(offset, "skipped a record of the schemas topic: {poison}{cause}");
 }

@@ -52,12 +52,12 @@ pub(crate) async fn prepare(config: &Config) -> Result<(), Error> {
             Attempt::Untold if untold.get_or_insert_with(Instant::now).elapsed() >= UNTOLD => {
                 tracing::warn!(
                     topic = %config.topic,
-                    "the cluster does not tell the log's settings: see to it that its cleanup.policy is compact, \
-                     and allow this registry the operation DescribeConfigs"
+                    "cannot read the configuration of the schemas topic: make sure that its cleanup.policy is \
+                     compact, and allow this registry the operation DescribeConfigs"
                 );
                 return Ok(());
             }
-            Attempt::Untold => format!("the settings of topic {} are not told", config.topic),
+            Attempt::Untold => format!("the cluster returned no configuration for topic {}", config.topic),
         };
         if Instant::now() >= deadline {
             let bootstrap_servers = config.bootstrap_servers.clone();
@@ -132,19 +132,19 @@ async fn create(config: &Config, admin: &AdminClient<Quiet>, brokers: usize) -> 
     match admin.create_topics(&[topic], &options()).await {
         Ok(results) => match results.into_iter().next() {
             None | Some(Ok(_)) => {
-                tracing::info!(topic = %config.topic, replication_factor = factor, "created the log");
-                Ok(Attempt::Later("the log was created just now".to_owned()))
+                tracing::info!(topic = %config.topic, replication_factor = factor, "created the schemas topic");
+                Ok(Attempt::Later("the schemas topic has just been created".to_owned()))
             }
             Some(Err((_, RDKafkaErrorCode::TopicAlreadyExists))) => {
-                Ok(Attempt::Later("another registry creates the log".to_owned()))
+                Ok(Attempt::Later("another registry is creating the schemas topic".to_owned()))
             }
             Some(Err((_, RDKafkaErrorCode::InvalidReplicationFactor))) => Ok(Attempt::Later(format!(
-                "topic {} is to have {factor} replicas, and {brokers} brokers are up",
+                "topic {} needs {factor} replicas, and {brokers} brokers are up",
                 config.topic
             ))),
             Some(Err((_, code))) if denied::advice(config, code).is_some() => {
                 let advice = denied::advice(config, code).unwrap_or_default();
-                Err(Error::Denied(format!("there is no topic {} to be seen, and {advice}", config.topic)))
+                Err(Error::Denied(format!("topic {} does not exist or is not visible, and {advice}", config.topic)))
             }
             Some(Err((_, code))) if is_lasting(code) => {
                 Err(Error::CreateTopic { topic: config.topic.clone(), source: KafkaError::AdminOp(code) })
@@ -184,17 +184,20 @@ fn advice(replicas: usize, brokers: usize, min_insync: &str) -> Option<String> {
     if brokers > 1 && replicas == 1 {
         let how = "reassign it to three (kafka-reassign-partitions) and set min.insync.replicas=2";
         return Some(format!(
-            "the log has one replica on a cluster of {brokers} brokers and is lost with its disk; {how}"
+            "the schemas topic has one replica on a cluster of {brokers} brokers, so one disk failure loses it; {how}"
         ));
     }
     if replicas > 2 && min_insync < 2 {
         let how = "kafka-configs --alter --add-config min.insync.replicas=2";
-        return Some(format!("a write to the log is confirmed by one broker and is lost with it; {how}"));
+        return Some(format!(
+            "writes to the schemas topic are acknowledged by only one broker, and can be lost if it \
+            fails; {how}"
+        ));
     }
     if min_insync >= replicas && replicas > 1 {
         let how = format!("set it to {}", replicas - 1);
         return Some(format!(
-            "min.insync.replicas={min_insync} lets no broker be down while schemas are written; {how}"
+            "with min.insync.replicas={min_insync}, schemas cannot be written while any replica is down; {how}"
         ));
     }
     None
@@ -223,8 +226,8 @@ mod tests {
 
     #[test]
     fn advises_where_a_log_can_be_lost_or_blocked_by_one_broker() {
-        assert!(advice(1, 3, "1").unwrap().contains("lost with its disk"));
-        assert!(advice(3, 3, "1").unwrap().contains("confirmed by one broker"));
+        assert!(advice(1, 3, "1").unwrap().contains("one disk failure"));
+        assert!(advice(3, 3, "1").unwrap().contains("acknowledged by only one broker"));
         assert!(advice(3, 3, "3").unwrap().contains("set it to 2"));
     }
 

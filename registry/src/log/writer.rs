@@ -197,7 +197,7 @@ impl Failure {
     pub(crate) fn into_refusal(self) -> Refusal {
         let unwritten = |why: &str| Refusal::Store(format!("nothing was written: {why}"));
         match self {
-            Self::Fenced => unwritten("another registry writes to the same topic all the time"),
+            Self::Fenced => unwritten("another registry keeps writing to the same topic"),
             Self::Late => unwritten("the Kafka cluster did not answer in time"),
             Self::Denied(advice) => unwritten(&advice),
             Self::Kafka(error) => match error.rdkafka_error_code() {
@@ -212,7 +212,7 @@ impl Failure {
 impl std::fmt::Display for Failure {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            Self::Fenced => f.write_str("another registry opened the log"),
+            Self::Fenced => f.write_str("another registry has taken over writing to the schemas topic"),
             Self::Late => f.write_str("the Kafka cluster did not answer in time"),
             Self::Denied(advice) => f.write_str(advice),
             Self::Kafka(error) => error.fmt(f),

@@ -61,7 +61,7 @@ impl Search {
         match answer {
             Ok(answer) if answer.is_from_a_follower() => {
                 self.deny(claim.offset, now);
-                Heard::Nothing(format!("{url}: it says that it does not lead"))
+                Heard::Nothing(format!("{url}: it reports that it is not the leader"))
             }
             Ok(answer) => Heard::Answer(answer),
             Err(Silence::Lost(why)) if !request.is_repeatable() => {

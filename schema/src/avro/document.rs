@@ -229,7 +229,7 @@ fn read(file: usize, name: &str, (text, notation): (&Arc<str>, Notation), findin
 fn no_type() -> Finding {
     let place = Place { file: 0, span: crate::Span::default() };
     Finding::error("schema::no-type", place, "file defines no type")
-        .label("nothing but imports here")
-        .note("An IDL file stands for its `schema` declaration, or for the last type that it defines.")
+        .label("the file contains only imports")
+        .note("The schema of an IDL file is its `schema` declaration, or else the last type that it defines.")
         .help("define a record, or declare an imported type as the main one: `schema NAME;`")
 }

@@ -120,13 +120,13 @@ pub(super) fn duplicate_finding(file: usize, duplicate: &DuplicateKey<'_>) -> Fi
     )
     .label("given again here")
     .also(Place { file, span: duplicate.first }, "given first here")
-    .note("JSON readers disagree about which of the two counts, so two programs would see two schemas.")
+    .note("JSON parsers disagree about which duplicate wins, so programs could see different schemas.")
     .help("remove one of the two")
 }
 
 pub(super) fn syntax_finding(file: usize, name: &str, error: &JsonError) -> Finding {
     let what = if name.is_empty() { "the schema".to_owned() } else { format!("schema file `{name}`") };
-    let rules = "An Avro schema or protocol is one JSON value: without trailing commas, with comments if need be.";
+    let rules = "An Avro schema or protocol is one JSON value. Comments are allowed; trailing commas are not.";
     error.finding(file, Severity::Error, format!("{what} is {error}"), rules)
 }
 

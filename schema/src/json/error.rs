@@ -38,19 +38,19 @@ impl JsonError {
         let place = Place { file, span: self.span };
         let finding = |code| Finding::new(severity, code, place, message);
         let finding = match self.fault {
-            JsonFault::Syntax => finding("schema::not-json").label("reading stopped here").note(rules),
+            JsonFault::Syntax => finding("schema::not-json").label("parsing stopped here").note(rules),
             JsonFault::TooDeep => finding("schema::too-deep")
                 .label(format!("level {} begins here", MAX_DEPTH + 1))
-                .note("Texts that nest without end would exhaust the stack of whoever reads them.")
-                .help("close the brackets before, or give the inner parts names and refer to those"),
+                .note("Unlimited nesting could overflow the parser's stack.")
+                .help("reduce the nesting: give the inner parts names and refer to them"),
             JsonFault::HalfOfPair => finding("schema::not-json")
                 .label("the other half is missing")
-                .note("Half of a pair is no character, so no program can keep or print this text.")
+                .note("An unpaired surrogate is not a Unicode character, so the string cannot be stored or printed.")
                 .help("write both halves, or the character itself"),
         };
         match self.opened {
             Some(span) if self.span.start == self.span.end => {
-                finding.also(Place { file, span }, "opened here").help("close what is opened there")
+                finding.also(Place { file, span }, "opened here").help("add the missing closing delimiter")
             }
             Some(span) => finding.also(Place { file, span }, "opened here"),
             None => finding,

@@ -93,7 +93,7 @@ impl Reader<'_> {
             let rest = &self.text[self.at..];
             let is_comment = may_comment && (rest.starts_with("//") || rest.starts_with("/*"));
             return self.expected(if is_comment {
-                "the end of the text after the value, behind which no comment may stand"
+                "the end of the text after the value (a trailing comment is not allowed)"
             } else {
                 "the end of the text after the value"
             });
@@ -291,7 +291,9 @@ impl Reader<'_> {
         let (found, length) = match self.text[self.at..].chars().next() {
             None => ("the end of the text".to_owned(), 0),
             Some('\n') => ("the end of the line".to_owned(), 1),
-            Some(MARK) => ("a byte order mark, which only the start of a text may have".to_owned(), MARK.len_utf8()),
+            Some(MARK) => {
+                ("a byte order mark, which is allowed only at the start of the text".to_owned(), MARK.len_utf8())
+            }
             Some(other) if other.is_control() => (format!("the control character {other:?}"), other.len_utf8()),
             Some(other) => (format!("`{other}`"), other.len_utf8()),
         };

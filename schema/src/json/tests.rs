@@ -29,7 +29,7 @@ fn says_what_is_expected_and_where() {
     assert_eq!(error("[1,]"), "not JSON: expected a value, found `]` at 3..4");
     assert_eq!(error("[1 2]"), "not JSON: expected `,` or `]`, found `2` at 3..4");
     assert_eq!(error("{} // no"), "not JSON: expected the end of the text after the value, found `/` at 3..4");
-    let mark = "a byte order mark, which only the start of a text may have";
+    let mark = "a byte order mark, which is allowed only at the start of the text";
     assert_eq!(error("\u{feff}\u{feff}{}"), format!("not JSON: expected a value, found {mark} at 3..6"));
     assert_eq!(error("{\u{feff}}"), format!("not JSON: expected a key in double quotes, found {mark} at 1..4"));
     assert_eq!(error("nulls"), "not JSON: expected a value, found `n` at 0..1");

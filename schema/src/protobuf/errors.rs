@@ -95,20 +95,21 @@ const EXPLANATIONS: &[Explanation] = &[
     Explanation {
         pattern: "is defined twice",
         code: Some("schema::duplicate-type"),
-        note: "Messages, fields, enums, enum values and oneofs of one scope share their names; enum values belong to \
-               the scope around the enum.",
+        note: "Messages, fields, enums, enum values and oneofs of one scope share a namespace; enum values belong to \
+            the scope that encloses the enum.",
         help: "rename one of the two",
     },
     Explanation {
         pattern: "is already defined in file",
         code: Some("schema::duplicate-type"),
-        note: "A full name means one definition in a file and everything that it imports.",
+        note: "A full name must identify one definition in a file and everything that it imports.",
         help: "rename it, give this file a package of its own, or import the definition that exists",
     },
     Explanation {
         pattern: "is already used",
         code: Some("schema::duplicate-number"),
-        note: "The number is all that data says about a field: two fields with one number cannot be told apart.",
+        note: "Encoded data identifies a field only by its number, so two fields with the same number cannot be \
+            distinguished.",
         help: "give one of the two a number that has never been used",
     },
     Explanation {
@@ -138,7 +139,7 @@ const EXPLANATIONS: &[Explanation] = &[
     Explanation {
         pattern: "must have a label with proto2",
         code: None,
-        note: "A file without a `syntax` line is proto2, where every field says whether it may be absent.",
+        note: "A file without a `syntax` line is proto2, where every field needs a label.",
         help: "add `syntax = \"proto3\";` as the first line, or a label to the field",
     },
     Explanation {

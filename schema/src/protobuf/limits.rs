@@ -92,8 +92,8 @@ impl Scan<'_> {
         let place = Place { file: self.file, span: Span::from(at..at + 1) };
         let finding = Finding::error("schema::too-deep", place, format!("brackets nest more than {MAX_DEPTH} deep"))
             .label(format!("bracket {} is opened here", MAX_DEPTH + 1))
-            .note("Texts that nest without end would exhaust the stack of whoever reads them.")
-            .help("close the brackets before, or define the inner messages on their own");
+            .note("Unlimited nesting could overflow the parser's stack.")
+            .help("reduce the nesting, or define the inner messages at the top level");
         Box::new(finding)
     }
 }
@@ -113,7 +113,7 @@ pub(super) fn check_file(descriptor: &FileDescriptorProto, file: usize) -> Resul
         if depth > MAX_MESSAGE_DEPTH {
             let message = format!("message `{}` is nested more than {MAX_MESSAGE_DEPTH} deep", message.name());
             let finding =
-                Finding::error("schema::too-deep", place, message).help("define the inner messages on their own");
+                Finding::error("schema::too-deep", place, message).help("define the inner messages at the top level");
             return Err(Box::new(finding));
         }
         let inner = scope + 1 + message.name().len();
@@ -155,7 +155,7 @@ impl Sums {
 
 fn too_large(place: Place, message: String) -> Box<Finding> {
     let finding = Finding::error("schema::too-large", place, message)
-        .note("The limit keeps one schema from using up the memory of everything that reads it.")
-        .help("split the file: what it defines can be imported");
+        .note("The limit prevents one schema from exhausting the memory of the programs that parse it.")
+        .help("split the file, and import the parts");
     Box::new(finding)
 }

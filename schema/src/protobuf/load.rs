@@ -66,7 +66,10 @@ fn edition(text: &str, file: usize) -> Option<Finding> {
     Some(
         Finding::error("schema::edition", place, format!("edition `{}` is not supported", edition.name))
             .label("the edition is chosen here")
-            .note("Editions replace proto2 and proto3 by features per field, which the compiler does not know yet.")
+            .note(
+                "Editions replace proto2 and proto3 with per-field features, which the compiler does not support \
+                yet.",
+            )
             .help("write `syntax = \"proto3\";`, and `optional` where a field's presence matters"),
     )
 }

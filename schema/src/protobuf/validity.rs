@@ -59,9 +59,9 @@ impl Check<'_> {
             let place = self.place(&at(5, 0));
             self.findings.push(
                 Finding::error("schema::protobuf", place, "extension ranges are not allowed in proto3")
-                    .label("the range is set aside here")
-                    .note("proto3 has extensions of options alone.")
-                    .help("remove the range, or hold what is open in a `google.protobuf.Any`"),
+                    .label("the range is declared here")
+                    .note("proto3 allows extensions only for custom options.")
+                    .help("remove the range, or use a `google.protobuf.Any` field"),
             );
         }
         self.map_entry(path, message);
@@ -125,12 +125,12 @@ impl Check<'_> {
         ranges.retain(|range| range.first <= range.last);
         ranges.sort_by_key(|range| (range.first, range.last));
         for pair in ranges.windows(2).filter(|pair| pair[1].first <= pair[0].last) {
-            let message = format!("number {} is set aside twice", pair[1].first);
+            let message = format!("number {} is in two reserved or extension ranges", pair[1].first);
             self.findings.push(
                 Finding::error("schema::protobuf", self.place(&pair[1].path), message)
-                    .label("set aside again here")
-                    .also(self.place(&pair[0].path), "set aside here")
-                    .note("A number is reserved or left to extensions, once.")
+                    .label("declared again here")
+                    .also(self.place(&pair[0].path), "first declared here")
+                    .note("A number can belong to only one reserved or extension range.")
                     .help("shorten or remove one of the two ranges"),
             );
         }

@@ -114,11 +114,11 @@ impl<'a> Case<'a> {
             (Some(_), Mode::Import | Mode::Forward) | (None, Mode::ReadWrite) => Ok(()),
             (Some(id), _) => Err(not_permitted(
                 &scope,
-                &format!("not in import mode: its ids are given here, so leave `id` ({id}) out or set the mode IMPORT"),
+                &format!("not in import mode: the registry assigns ids, so omit `id` ({id}) or set the mode to IMPORT"),
             )),
             (None, mode) => Err(not_permitted(
                 &scope,
-                &format!("not in read-write mode: in mode {mode} a schema brings its `id` with it"),
+                &format!("not in read-write mode: in mode {mode} the request must include the schema's `id`"),
             )),
         }
     }

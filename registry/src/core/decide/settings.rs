@@ -83,7 +83,7 @@ fn cleared(state: &State, scope: &Scope) -> Result<Vec<Record>, Refusal> {
     if let Some(first) = live.first() {
         return Err(Refusal::OperationNotPermitted(format!(
             "Cannot import since found existing subjects: {} of them, such as '{first}'. Delete them, or set \
-             force=true if what is imported has no id or version in common with them",
+             force=true if the imported schemas share no id or version with them",
             live.len()
         )));
     }

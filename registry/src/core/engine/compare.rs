@@ -93,8 +93,8 @@ impl Engine {
     fn understood(&self, state: &State, subject: &Subject, entry: &Entry) -> Result<Arc<Document>, Refusal> {
         self.stored(state, &subject.context(), &entry.content).map_err(|refusal| {
             Refusal::InvalidSchema(format!(
-                "Invalid schema, details: version {} of subject \"{subject}\" in the log cannot be understood, so \
-                 nobody can tell whether this one fits: {refusal}",
+                "Invalid schema, details: version {} of subject \"{subject}\" in the log cannot be parsed, so \
+                 compatibility cannot be checked: {refusal}",
                 entry.version
             ))
         })

@@ -71,11 +71,11 @@ impl FromStr for Subject {
         let why = if text.len() > Self::MAX_BYTES {
             "it is longer than 32768 bytes"
         } else if text.chars().any(char::is_control) {
-            "it holds a control character"
+            "it contains a control character"
         } else if matches!(name, "__GLOBAL" | "__EMPTY") {
             "Confluent reserves this word"
         } else if text.starts_with(":.") && context.is_none() {
-            "its context does not end: write `:.context:subject`"
+            "its context prefix is not terminated: write `:.context:subject`"
         } else if context == Some(".") {
             return Ok(Self(name.into()));
         } else {

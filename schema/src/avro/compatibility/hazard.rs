@@ -221,7 +221,7 @@ impl<'a> Walk<'a> {
         let what = format!("field `{new}` may be the old field `{was}` under a new name");
         let help = Some(match self.direction {
             Direction::Backward => format!("if it is, add `\"aliases\": [\"{was}\"]` to `{new}`"),
-            Direction::Forward => format!("if it is, keep the name `{was}`, by which the old schema looks for it"),
+            Direction::Forward => format!("if it is, keep the name `{was}`, which the old schema uses to find it"),
         });
         self.tell(&rules::FIELD_RENAMED, at, Hazard { what, help, reader: field.place, writer: old.place });
     }
@@ -245,7 +245,7 @@ impl<'a> Walk<'a> {
             if !is_same_branch(now, before) && are_same_size {
                 let [new, old] = self.direction.by_age(shown(now), shown(before));
                 let what = format!("the union starts with {new} and started with {old}");
-                let help = Some(format!("keep {old} first: the default is a value of it"));
+                let help = Some(format!("keep {old} first: the default is a value of that type"));
                 let (reader, writer) = (now.place(), before.place());
                 self.tell(&rules::UNION_FIRST_BRANCH_CHANGED, at, Hazard { what, help, reader, writer });
             }
@@ -266,7 +266,8 @@ impl<'a> Walk<'a> {
         let more = if more == 0 { String::new() } else { format!(" and {more} more") };
         let what =
             format!("enum {} has the new symbol `{}`{more}, and no default before it", shown(reader), first.name);
-        let help = Some("roll out the readers before anybody writes it, and give the enum a `default`".to_owned());
+        let help =
+            Some("deploy the readers before any producer writes the symbol, and give the enum a `default`".to_owned());
         let (reader, writer) = (first.place, writer.attribute("symbols"));
         self.tell(&rules::ENUM_SYMBOL_WITHOUT_DEFAULT, at, Hazard { what, help, reader, writer });
     }

@@ -104,7 +104,7 @@ impl Case<'_, '_> {
                 Direction::Backward => {
                     format!("keep the name, or add `\"aliases\": [\"{}\"]` to the new type", name_of(self.writer))
                 }
-                Direction::Forward => format!("keep the name {old}: readers of the old schema look for no other"),
+                Direction::Forward => format!("keep the name {old}: readers of the old schema accept only that name"),
             },
             reader: place(self.reader),
             writer: place(self.writer),
@@ -140,8 +140,7 @@ impl Case<'_, '_> {
         let (what, help) = match self.direction {
             Direction::Backward => (
                 format!("enum {name} lacks the symbol{plural} {names}"),
-                "keep the symbols, or give the enum a `default`, which readers take for symbols they do not know"
-                    .to_owned(),
+                "keep the symbols, or give the enum a `default`, which readers use for unknown symbols".to_owned(),
             ),
             Direction::Forward => (
                 format!("enum {name} has the new symbol{plural} {names}, and no default before"),
@@ -174,9 +173,7 @@ impl Case<'_, '_> {
             ),
             Direction::Forward => (
                 format!("field `{name}` of record {record} is gone, and had no default"),
-                format!(
-                    "keep `{name}`: the old schema cannot be given a default for it any more, nor an alias for a new name"
-                ),
+                format!("keep `{name}`: a default, or an alias for a new name, cannot be added to the old schema"),
             ),
         };
         Words {
@@ -198,7 +195,7 @@ impl Case<'_, '_> {
         let (what, help) = match self.direction {
             Direction::Backward => (
                 format!("field `{name}` has the names of several fields of the data"),
-                format!("leave one of the names and `aliases` of `{name}` that the data has"),
+                format!("change the name or `aliases` of `{name}` so that only one field of the writer matches"),
             ),
             Direction::Forward => (
                 format!("several fields of the data have a name that field `{name}` of the old schema has"),
@@ -241,7 +238,7 @@ impl Case<'_, '_> {
         let help = match self.direction {
             Direction::Forward => format!("leave out {missing} until every reader has a branch for it"),
             Direction::Backward if branch.kind() == Kind::Null => {
-                "keep `\"null\"` in the union, and write `null` no more before you remove it".to_owned()
+                "keep `\"null\"` in the union, and stop writing `null` before you remove it".to_owned()
             }
             Direction::Backward if self.writer.kind() == Kind::Union => format!("keep {missing} in the union"),
             Direction::Backward => format!("add {missing} as a branch"),
@@ -277,7 +274,7 @@ impl Case<'_, '_> {
             info: format!("places of more than {MAX_PLACES} steps"),
             description: format!("The {by} schema and the {from} schema differ in more places than can be told"),
             what: format!("there are more differences, whose places have more than {MAX_PLACES} steps together"),
-            help: "mend the differences that are told, or split the schema: types in it nest too deep".to_owned(),
+            help: "fix the reported differences, or split the schema: its types are nested too deeply".to_owned(),
             reader: self.reader.place(),
             writer: self.writer.place(),
         }

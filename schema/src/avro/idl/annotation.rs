@@ -33,7 +33,8 @@ impl Cursor<'_> {
                         self.place(key_span),
                         format!("annotation `{key}` is given twice"),
                     );
-                    let finding = finding.label("this one counts").also(self.place(known.key_span), "given first here");
+                    let finding =
+                        finding.label("this one takes effect").also(self.place(known.key_span), "given first here");
                     self.findings.push(finding.help("remove one of the two"));
                     known.value = value;
                 }
@@ -55,10 +56,10 @@ impl Cursor<'_> {
             let finding = Finding::error(
                 "schema::idl-annotation",
                 self.place(annotation.key_span),
-                format!("`{key}` cannot be given by an annotation here"),
+                format!("`{key}` cannot be set by an annotation here"),
             )
             .label("this annotation")
-            .note("Avro IDL has a syntax of its own for it, or it has a meaning elsewhere only.");
+            .note("Avro IDL has dedicated syntax for it, or it applies only elsewhere.");
             self.findings.push(match &**key {
                 "aliases" | "order" => finding.help(format!("write `@{key}(...)` before the name of the field")),
                 "doc" => finding.help("write `/** ... */` before the definition"),
@@ -87,7 +88,7 @@ impl Cursor<'_> {
             (Kind::Integer, _) => return self.integer("a number"),
             (Kind::Float, text) => {
                 let Some(kind) = literal::float(text) else {
-                    return Err(self.stop(start, "number that Avro IDL does not have".to_owned()).into());
+                    return Err(self.stop(start, "number format that Avro IDL does not support".to_owned()).into());
                 };
                 self.bump();
                 kind

@@ -91,7 +91,7 @@ impl<'t> Cursor<'t> {
         }
         let token = self.bump();
         let number = literal::integer(token.text)
-            .ok_or_else(|| self.stop(token.span, format!("`{}` is no whole number of 64 bits", token.text)))?;
+            .ok_or_else(|| self.stop(token.span, format!("`{}` is not a 64-bit integer", token.text)))?;
         Ok(Json { span: token.span, kind: JsonKind::Number(number.to_string().into()) })
     }
 
@@ -125,14 +125,14 @@ impl<'t> Cursor<'t> {
 
     pub(super) fn stop(&self, span: Span, message: String) -> Finding {
         Finding::error("schema::not-idl", self.place(span), message)
-            .label("reading stopped here")
+            .label("parsing stopped here")
             .note("An `.avdl` file is Avro IDL: a namespace, imports and definitions of types, or one protocol.")
     }
 
     /// Tells of documentation that no definition follows.
     pub(super) fn report_unplaced(&mut self) {
         for span in std::mem::take(&mut self.unplaced) {
-            let finding = super::advice(self.place(span), "documentation comment that documents nothing")
+            let finding = super::advice(self.place(span), "documentation comment is not attached to a declaration")
                 .label("ignored: another one follows")
                 .help("begin it with `/*` and a space, or join it with the one that follows");
             self.findings.push(finding);

@@ -103,7 +103,7 @@ impl Cursor<'_> {
             "enum" => self.enumeration(&mut members)?,
             "fixed" => {
                 self.symbol("(", "and the size after the name of the fixed")?;
-                members.push(member("size", self.integer("the size, a whole number")?));
+                members.push(member("size", self.integer("the size, an integer")?));
                 self.symbol(")", "after the size")?;
                 self.symbol(";", "after the fixed")?;
             }
@@ -127,11 +127,11 @@ impl Cursor<'_> {
         if !TAKEN.contains(&simple) {
             return;
         }
-        let message = format!("type `{name}` has the name of a type of Avro IDL");
+        let message = format!("type `{name}` has the name of a built-in Avro IDL type");
         self.findings.push(
             Finding::error("schema::name", self.place(span), message)
                 .label("this name is taken")
-                .note("A reference to it would mean the type that Avro IDL knows by this word.")
+                .note("A reference to this name would resolve to the built-in type.")
                 .help("rename the type"),
         );
     }

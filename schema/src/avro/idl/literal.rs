@@ -8,7 +8,7 @@ pub(super) fn string(quoted: &str) -> Result<String, &'static str> {
     let mut units: Vec<u16> = Vec::with_capacity(inner.len());
     while let Some(first) = inner.chars().next() {
         if matches!(first, '\u{8}' | '\t' | '\u{c}') {
-            return Err("a control character, which a string has as an escape such as `\\t`");
+            return Err("a control character, which must be written as an escape such as `\\t`");
         }
         if first != '\\' {
             units.extend(first.encode_utf16(&mut [0; 2]).iter());

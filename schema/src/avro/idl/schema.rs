@@ -97,8 +97,8 @@ impl Cursor<'_> {
 
     fn decimal(&mut self, span: Span) -> Result<Vec<Member>, Stop> {
         self.symbol("(", "and the precision after `decimal`")?;
-        let precision = self.integer("the precision, a whole number")?;
-        let scale = if self.eat(",") { Some(self.integer("the scale, a whole number")?) } else { None };
+        let precision = self.integer("the precision, an integer")?;
+        let scale = if self.eat(",") { Some(self.integer("the scale, an integer")?) } else { None };
         self.symbol(")", "after the digits of the decimal")?;
         Ok(vec![
             member("type", string("bytes", span)),
@@ -113,11 +113,11 @@ impl Cursor<'_> {
             let finding = Finding::error(
                 "schema::idl-annotation",
                 self.place(first.key_span),
-                format!("the name of a type cannot have the annotation `{}`", first.key),
+                format!("a type reference cannot have the annotation `{}`", first.key),
             )
             .label("this annotation")
             .also(self.place(span), "a type that is defined elsewhere")
-            .note("A name means the type as it is defined; it has no properties of its own.")
+            .note("A reference uses the type as it is defined, and cannot have properties of its own.")
             .help("write the annotation before the definition of the type, or before the name of the field");
             self.findings.push(finding);
         }
@@ -136,8 +136,8 @@ impl Cursor<'_> {
             self.findings.push(
                 Finding::error("schema::idl-annotation", self.place(annotation.key_span), message)
                     .label("this annotation")
-                    .also(self.place(known.value.span), "this word stands for it already")
-                    .note("Java's reader of IDL refuses a property that the type has with another value.")
+                    .also(self.place(known.value.span), "this keyword already implies it")
+                    .note("Java's IDL parser rejects a property that the type already has with a different value.")
                     .help(
                         "remove the annotation, or write the type without its logical type, such as `int` or `bytes`",
                     ),

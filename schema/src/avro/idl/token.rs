@@ -46,7 +46,7 @@ pub(super) fn next<'t>(text: &'t str, mut at: usize, ignored: &mut Vec<Span>) ->
             '/' if rest.starts_with("//") => at += rest.find(['\n', '\r']).unwrap_or(rest.len()),
             '/' if rest.starts_with("/*") => {
                 let Some(end) = rest[2..].find("*/") else {
-                    return token(Kind::Broken("a comment that does not end"), 2);
+                    return token(Kind::Broken("an unterminated comment"), 2);
                 };
                 let length = end + 4;
                 if rest.starts_with("/**") && length > 4 {
@@ -67,7 +67,7 @@ fn string<'t>(rest: &'t str, token: impl Fn(Kind, usize) -> Token<'t>) -> Token<
         match bytes.get(at) {
             Some(b'"') => return token(Kind::String, at + 1),
             Some(b'\\') if bytes.get(at + 1).is_some_and(u8::is_ascii) => at += 2,
-            None | Some(b'\n' | b'\r') => return token(Kind::Broken("a string that does not end"), 1),
+            None | Some(b'\n' | b'\r') => return token(Kind::Broken("an unterminated string"), 1),
             Some(_) => at += 1,
         }
     }
@@ -84,7 +84,7 @@ fn other<'t>(rest: &'t str, first: char, token: impl Fn(Kind, usize) -> Token<'t
     if "(){}[]:;,@=?<>".contains(first) {
         return token(Kind::Symbol, 1);
     }
-    let why = if first == '`' { "a backquote that encloses no name" } else { "a character that means nothing here" };
+    let why = if first == '`' { "a backquote that encloses no name" } else { "an unexpected character" };
     token(Kind::Broken(why), first.len_utf8())
 }
 

@@ -41,7 +41,7 @@ impl Parser<'_> {
     pub(super) fn size(&mut self, value: &Json, what: &str, scope: Scope<'_>) -> Option<u32> {
         let size = whole_number(value).filter(|size| i32::try_from(*size).is_ok());
         if size.is_none() {
-            self.wrong_kind(value, what, "a whole number from 0 to 2147483647", scope);
+            self.wrong_kind(value, what, "an integer from 0 to 2147483647", scope);
         }
         size
     }

@@ -87,22 +87,20 @@ impl Parser<'_> {
 }
 
 fn unclear(name: &FullName, place: Place, first: Place, second: Place) -> Finding {
-    Finding::error("schema::duplicate-type", place, format!("`{name}` means two types"))
+    Finding::error("schema::duplicate-type", place, format!("`{name}` has two different definitions"))
         .label("this file uses the name and does not define it")
         .also(first, "defined here")
         .also(second, "and differently here")
-        .note(
-            "Each file that defines the name means its own type by it; any other file cannot tell which one is meant.",
-        )
-        .help("copy the definition that is meant into this file, or give one of the two types another name")
+        .note("Each file that defines the name uses its own definition; in any other file the name is ambiguous.")
+        .help("copy the intended definition into this file, or rename one of the two types")
 }
 
 fn two_in_one(root: &NamedType, name: &FullName, [first, second]: [Place; 2]) -> Finding {
     Finding::error("schema::duplicate-type", root.place, format!("`{}` holds two types named `{name}`", root.name))
-        .label("a registry gets all types of this schema in one text")
+        .label("this schema is registered with all its types in one document")
         .also(first, "defined here")
         .also(second, "and differently here")
-        .note("A full name means one type in a schema and all that it refers to.")
+        .note("A full name must identify one type in a schema and all its references.")
         .help("make the two definitions the same, or give one of the types another name")
 }
 

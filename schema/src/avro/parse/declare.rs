@@ -94,9 +94,9 @@ impl<'a> Parser<'a> {
                 .label("defined again here")
                 .also(known.place, "defined first here")
                 .note(if self.demand.is_registry() {
-                    "A full name means one type in a schema and all its references."
+                    "A full name must identify one type in a schema and all its references."
                 } else {
-                    "A full name means one type in a schema file."
+                    "A full name must identify one type in a schema file."
                 })
                 .help("rename one of the two, or define it once and refer to it by its name");
         self.report(finding);

@@ -57,7 +57,7 @@ fn check_field<'a>(checker: &mut Checker<'a>, field: &'a Field, demand: Demand) 
     let finding = Finding::error("schema::default", place, message)
         .label(format!("{} here; expected {}", misfit.found, misfit.expected))
         .also(field.place, "the field")
-        .note("A reader takes the default where the data lacks the field, so it must be a value of the field's type.");
+        .note("A reader uses the default when the data lacks the field, so it must be a value of the field's type.");
     let is_unreadable = !is_taken && is_text_for_number(field);
     Some(if is_unreadable { finding } else { demand.judge(refusal, finding) })
 }
@@ -228,9 +228,12 @@ fn too_large(field: &Field) -> Finding {
     let message =
         format!("default of field `{}` needs more than {MAX_STEPS} comparisons of values with types", field.name);
     Finding::error("schema::default", place, message)
-        .label("not checked to its end")
+        .label("not checked completely")
         .also(field.place, "the field")
-        .note("All defaults of a schema together may take so many; more would keep a registry busy for minutes.")
+        .note(
+            "The limit applies to all defaults of a schema together; exceeding it could keep a registry busy for \
+            minutes.",
+        )
         .help("give a shorter default, or a union with fewer branches")
 }
 
@@ -256,8 +259,8 @@ fn expectation(schema: &Type) -> String {
     let text = match schema {
         Type::Null => "null",
         Type::Boolean => "true or false",
-        Type::Int => "a whole number of 32 bits",
-        Type::Long => "a whole number of 64 bits",
+        Type::Int => "a 32-bit integer",
+        Type::Long => "a 64-bit integer",
         Type::Float | Type::Double => "a number",
         Type::Bytes => "a string of characters up to `\\u00ff`",
         Type::String => "a string",

@@ -102,7 +102,7 @@ impl Parser<'_> {
             format!("type `{text}` has the name of a primitive type"),
         )
         .label("this name is taken")
-        .note("A reference to it would mean the primitive, also from a namespace.")
+        .note("A reference to this name would resolve to the primitive type, even inside a namespace.")
         .help("rename the type");
         let is_full_name = full_name(json, scope).is_none_or(|name| name.namespace.is_none());
         if is_full_name {
@@ -165,7 +165,7 @@ impl Parser<'_> {
                         scope.place(logical.key_span.to(logical.value.span)),
                         format!("`logicalType` beside the type `{primitive}` has no effect"),
                     )
-                    .label("belongs into the type")
+                    .label("belongs inside the type")
                     .also(scope.place(schema.span), "the type is here")
                     .note("Avro reads `logicalType` only inside of the type's own object.")
                     .help(format!("write `\"type\": {{\"type\": \"{primitive}\", \"logicalType\": \"{text}\"}}`"));
@@ -209,7 +209,7 @@ impl Parser<'_> {
         if json.as_array().is_some_and(<[Json]>::is_empty) {
             let finding = Finding::error("schema::no-value", scope.place(json.span), "enum without symbols")
                 .label("no symbol here")
-                .note("No value of it exists, so no record that holds it can be written.");
+                .note("The type has no values, so no record that contains it can be written.");
             self.report_if(Refusal::Never, finding);
         }
         let written = names.iter().map(|(name, span)| (&***name, *span)).collect();
@@ -224,10 +224,10 @@ impl Parser<'_> {
         let finding = Finding::error(
             "schema::default",
             scope.place(json.span),
-            format!("enum default `{text}` is none of its symbols"),
+            format!("enum default `{text}` is not one of its symbols"),
         )
         .label("not a symbol")
-        .note("A reader that meets a symbol it does not know takes the default in its place.");
+        .note("A reader uses the default in place of an unknown symbol.");
         let near = crate::near::nearest(text, symbols.iter().map(|symbol| &*symbol.name));
         self.report(match near {
             Some(near) => finding.help(format!("did you mean `{near}`?")),

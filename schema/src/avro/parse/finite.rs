@@ -98,7 +98,7 @@ impl<'a> Settling<'a> {
         let name = &self.schemas.get(cycle[0]).name;
         let finding = Finding::error("schema::infinite-type", place, format!("record `{name}` always contains itself"))
             .label(label)
-            .note("A value would have no end, so none exists.")
+            .note("Every value would be infinitely large, so none can be written.")
             .help("make the field optional, `[\"null\", ...]`, or an array");
         let others = (1..cycle.len().min(SHOWN)).filter_map(step);
         Some(others.fold(finding, |finding, (place, label)| finding.also(place, label)))

@@ -40,13 +40,14 @@ impl Parser<'_> {
 fn left_out(member: &Member, kind: &Json, scope: Scope<'_>) -> Finding {
     let key = &member.key;
     let message = match kind.as_str() {
-        Some(kind) => format!("`{key}` means nothing beside the type `{kind}`"),
-        None => format!("`{key}` means nothing around another type"),
+        Some(kind) => format!("`{key}` has no effect beside the type `{kind}`"),
+        None => format!("`{key}` has no effect on an object that wraps another type"),
     };
     let finding = Finding::new(Severity::Advice, "schema::ignored-attribute", scope.place(member.key_span), message)
-        .label("left out by every Avro parser")
+        .label("dropped by every Avro parser")
         .note(
-            "Attributes of your own reach a registry unless Avro has the word for itself, or the type is only a name.",
+            "Custom attributes are registered with the schema, unless Avro reserves the name or the type is a \
+             reference.",
         );
     match &**key {
         "doc" => finding.help("write it as the `doc` of the field"),

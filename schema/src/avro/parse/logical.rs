@@ -105,7 +105,10 @@ impl Parser<'_> {
     fn ignored(&mut self, at: &Json, problem: impl Into<String>, scope: Scope<'_>) {
         let finding = Finding::warning("schema::ignored-logical-type", scope.place(at.span), problem)
             .label("ignored: the type is used without it")
-            .note("Avro says that a logical type that does not fit is ignored, so programs would see the bare type.");
+            .note(
+                "The Avro specification ignores an invalid logical type, so programs would see only the underlying \
+                type.",
+            );
         self.report(finding);
     }
 

@@ -38,7 +38,7 @@ impl Parser<'_> {
         let finding = match self.hint(written, &name) {
             Some(hint) => finding.help(hint),
             None if self.demand.is_registry() => {
-                finding.help("give the schema that defines it among the references, or correct the name")
+                finding.help("add the schema that defines it to the references, or correct the name")
             }
             None => finding.help("list the file that defines it under `schemas`, or correct the name"),
         };
@@ -70,7 +70,7 @@ impl Parser<'_> {
         if let Some(known) = elsewhere {
             return Some(match &known.namespace {
                 Some(_) => {
-                    format!("did you mean `{known}`? A name without a namespace is looked up in the one around it.")
+                    format!("did you mean `{known}`? An unqualified name is resolved in the enclosing namespace.")
                 }
                 None => format!("`{known}` is defined without a namespace; give its definition one, and use it here."),
             });

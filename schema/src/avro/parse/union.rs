@@ -19,7 +19,7 @@ impl Parser<'_> {
         if items.is_empty() {
             let finding = Finding::error("schema::no-value", scope.place(json.span), "union without branches")
                 .label("no branch here")
-                .note("No value of it exists, so no record that holds it can be written.");
+                .note("The type has no values, so no record that contains it can be written.");
             self.report_if(Refusal::Never, finding);
         }
         let mut seen = BTreeMap::new();
@@ -61,7 +61,7 @@ impl Parser<'_> {
         )
         .label("given again here")
         .also(scope.place(first), "given first here")
-        .note("A reader could not tell the two apart; logical types do not count.");
+        .note("A reader could not distinguish the two branches; logical types are ignored in this comparison.");
         self.report(finding);
     }
 }

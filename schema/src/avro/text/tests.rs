@@ -62,11 +62,11 @@ fn an_attribute_that_no_parser_keeps_is_told() {
     let field = |schema: &str| format!(r#"{{"type":"record","name":"R","fields":[{{"name":"a","type":{schema}}}]}}"#);
     assert_eq!(
         told(&field(r#"{"type":"string","size":36}"#)),
-        ["schema::ignored-attribute: `size` means nothing beside the type `string`"]
+        ["schema::ignored-attribute: `size` has no effect beside the type `string`"]
     );
     assert_eq!(
         told(r#"{"type":"record","name":"R","fields":[],"items":"x"}"#),
-        ["schema::ignored-attribute: `items` means nothing beside the type `record`"]
+        ["schema::ignored-attribute: `items` has no effect beside the type `record`"]
     );
     let twice = r#"["null",{"type":"int","name":"x"},{"type":"long","name":"y"}]"#;
     assert_eq!(told(&field(twice)).len(), 1, "once for each name");

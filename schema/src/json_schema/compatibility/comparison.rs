@@ -236,8 +236,8 @@ impl<'a> Comparison<'a> {
             // The circle does not lead into the value, so such a schema asks of a value what it asks of it.
             let mut out = self.findings();
             let what = "a schema refers to itself in a circle that does not lead into the value";
-            let help = "let one of the references lead to a schema that says something, or put it below a keyword such \
-                        as `properties` or `items`";
+            let help = "point one of the references to a concrete schema, or move it under a keyword such as \
+                `properties` or `items`";
             let places = Places::new(writer.place(), reader.place());
             out.add_with_help(
                 own::REFERENCE_NOT_RESOLVED,

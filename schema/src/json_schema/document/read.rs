@@ -66,10 +66,10 @@ fn text(text: &Arc<str>, file: usize, severity: Severity, findings: &mut Vec<Fin
 
 fn too_large(text: &str, file: usize, severity: Severity) -> Finding {
     let place = Place { file, span: Span::new(0, 0) };
-    let message = format!("a JSON Schema of {} bytes; at most {MAX_BYTES} are read", text.len());
+    let message = format!("the JSON Schema has {} bytes; the limit is {MAX_BYTES}", text.len());
     Finding::new(severity, "schema::too-large", place, message)
         .label("this text")
-        .note("A registry keeps a schema in one record, and brokers refuse records of this size.")
+        .note("A registry stores a schema in one record, and brokers reject records of this size.")
         .help("split the schema and refer to the parts")
 }
 
@@ -101,6 +101,6 @@ fn duplicate_key(duplicate: &DuplicateKey<'_>, file: usize, severity: Severity) 
     Finding::new(severity, "schema::duplicate-key", Place { file, span: duplicate.again }, message)
         .label("given again here")
         .also(Place { file, span: duplicate.first }, "given first here")
-        .note("JSON readers disagree about which of the two counts, so two programs would see two schemas.")
+        .note("JSON parsers disagree about which duplicate wins, so programs could see different schemas.")
         .help("remove one of the two")
 }

@@ -162,7 +162,7 @@ impl Comparison<'_> {
             |value: &Option<String>| value.as_ref().map_or("none".to_owned(), |value| format!("{value:?}"));
         let ([field, _], [new, old]) = (self.by_age(fields.map(shown)), self.by_age(defaults.map(shown_default)));
         let what = format!("the default of field {field} is {new} and was {old}");
-        let help = format!("keep the default {old}, or write the value always");
+        let help = format!("keep the default {old}, or always write the value");
         let places = fields.map(|field| Written::element(&field.parent_file(), field.path(), &[7, 1]));
         self.differ(Kind::FieldDefaultChanged, path, what).help(help).at(&places);
     }

@@ -48,7 +48,7 @@ impl Comparison<'_> {
     fn removed(&mut self, path: Path, message: &MessageDescriptor) {
         let (what, name) = (format!("message `{}` {}", message.full_name(), self.only_written()), message.name());
         let help = match self.direction {
-            Direction::Backward => format!("keep `message {name}`, if need be with `option deprecated = true;`"),
+            Direction::Backward => format!("keep `message {name}`, with `option deprecated = true;` if necessary"),
             Direction::Forward => {
                 format!("leave out `message {name}` until every reader has it, or give it a subject of its own")
             }
@@ -122,7 +122,7 @@ impl Comparison<'_> {
             let what = format!("member {shown} of oneof `{oneof}` {became}");
             let help = match self.direction {
                 Direction::Backward => {
-                    format!("keep `{name}` beside the others of `{oneof}`, if need be with `[deprecated = true]`")
+                    format!("keep `{name}` in `{oneof}`, with `[deprecated = true]` if necessary")
                 }
                 Direction::Forward => {
                     format!("leave out `{name}` until every reader has it, or add it outside of `{oneof}`")

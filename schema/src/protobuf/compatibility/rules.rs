@@ -26,9 +26,9 @@ impl Kind {
 
 rules! {
     PackageChanged "PACKAGE_CHANGED" Breaking:
-        "The package is another.",
-        "Every message gets another full name: generated code moves, `Any` values and descriptors name types that no \
-         longer exist.",
+        "The package has changed.",
+        "The full name of every message changes: generated code moves, and `Any` values and descriptors refer to \
+         types that no longer exist.",
         "Keep the package, and use another subject for a new one.";
     MessageAdded "MESSAGE_ADDED" Safe:
         "The reader has a message that the writer does not have.",
@@ -36,29 +36,29 @@ rules! {
         "Nothing needs to be done.";
     MessageRemoved "MESSAGE_REMOVED" Breaking:
         "The writer has a message that the reader does not have.",
-        "Data of a subject may be of any message of the file: what is written as this one has no type for the reader.",
-        "Keep the message, if need be marked `deprecated`.",
+        "A record can be of any message type in the file, and the reader has no type for records written as this one.",
+        "Keep the message, marked `deprecated` if necessary.",
         "Leave the message out until every reader has the new schema, or give it a subject of its own.";
     MessageMoved "MESSAGE_MOVED" Safe:
-        "A message is at another position among its neighbours.",
-        "Data names its message by position in the schema that it was written with, so old data stays right. Tools \
-         that assume one position for all versions do not.",
+        "The index of a message has changed.",
+        "A record identifies its message by its index in the writer's schema, so old data is still read correctly. \
+         Tools that assume the same index in all versions misread it.",
         "Add messages at the end of the file.";
     EnumAdded "ENUM_ADDED" Safe:
         "The reader has an enum that the writer does not have.",
-        "Data holds numbers, not enums.",
+        "Only the numbers of enum values are encoded.",
         "Nothing needs to be done.";
     EnumRemoved "ENUM_REMOVED" Safe:
         "The writer has an enum that the reader does not have.",
-        "Data holds numbers, not enums.",
+        "Only the numbers of enum values are encoded.",
         "Nothing needs to be done, if no field used it.";
     EnumConstAdded "ENUM_CONST_ADDED" Safe:
         "The reader knows an enum value that the writer does not know.",
         "Data of that writer cannot hold it.",
         "Nothing needs to be done.";
     EnumConstChanged "ENUM_CONST_CHANGED" Safe:
-        "An enum value of the same number has another name.",
-        "Data holds the number alone. JSON and text hold the name.",
+        "An enum value is renamed and keeps its number.",
+        "The binary format encodes only the number. The JSON and text formats use the name.",
         "Keep the name where data is also exchanged as JSON, or add the other name with `allow_alias`.";
     EnumConstRemoved "ENUM_CONST_REMOVED" Safe:
         "The writer knows an enum value that the reader does not know.",
@@ -70,45 +70,45 @@ rules! {
         "Nothing needs to be done.";
     FieldRemoved "FIELD_REMOVED" Safe:
         "The writer has a field that the reader does not have.",
-        "Readers skip what they do not know.",
-        "Reserve the number and the name, so that nobody uses them for something else.";
+        "Readers skip unknown fields.",
+        "Reserve the number and the name, so that they cannot be reused.";
     FieldNameChanged "FIELD_NAME_CHANGED" Safe:
-        "A field of the same number has another name.",
-        "Data holds the number alone.",
+        "A field is renamed and keeps its number.",
+        "The binary format encodes only the number.",
         "See FIELD_JSON_NAME_CHANGED, if the data is also exchanged as JSON.";
     FieldKindChanged "FIELD_KIND_CHANGED" Breaking:
         "A field is a scalar on one side and a message or a map on the other.",
-        "They are written in different ways: the reader fails, or takes bytes of one for the other.",
-        "Keep the type, or add a field with a new number and reserve the old one when nobody writes it any more.";
+        "The encodings differ: the reader fails, or misinterprets the bytes.",
+        "Keep the type, or add a field with a new number and reserve the old one once no producer writes it.";
     FieldScalarKindChanged "FIELD_SCALAR_KIND_CHANGED" Breaking:
-        "A field has a scalar type that is written in another way.",
-        "The reader takes the bytes of one type for another: it fails, or reads a wrong value without noticing.",
-        "Keep the type, or add a field with a new number and reserve the old one when nobody writes it any more.";
+        "A field has changed to a scalar type with a different encoding.",
+        "The reader misinterprets the bytes: it fails, or silently reads a wrong value.",
+        "Keep the type, or add a field with a new number and reserve the old one once no producer writes it.";
     FieldNamedTypeChanged "FIELD_NAMED_TYPE_CHANGED" Breaking:
-        "A field holds a message of another name.",
-        "Confluent's registry takes messages of different names to be different, whatever their fields.",
+        "A field has a message type with a different name.",
+        "Confluent Schema Registry treats messages with different names as different types, whatever their fields.",
         "Keep the message's name, or add a field with a new number.";
     FieldStringOrBytesLabelChanged "FIELD_STRING_OR_BYTES_LABEL_CHANGED" Safe:
         "A field of strings or bytes is repeated on one side only.",
-        "A single reader takes the last element, a repeated reader sees one element.",
-        "Nothing needs to be done, if losing the other elements is meant.";
+        "A reader of a singular field keeps the last element; a reader of a repeated field sees one element.",
+        "Nothing needs to be done if losing the other elements is intended.";
     FieldNumericLabelChanged "FIELD_NUMERIC_LABEL_CHANGED" Breaking:
         "A field of numbers is repeated on one side only.",
         "Repeated numbers are packed into one block of bytes: a reader of a single number cannot be relied on to read it.",
         "Keep the label, or add a field with a new number.";
     RequiredFieldAdded "REQUIRED_FIELD_ADDED" Breaking:
         "The reader requires a field that the writer does not have.",
-        "All data of that writer is refused.",
+        "The reader rejects all data from that writer.",
         "Make the field `optional`.",
-        "Keep the field: readers of the old schema refuse data without it.";
+        "Keep the field: readers of the old schema reject data without it.";
     RequiredFieldRemoved "REQUIRED_FIELD_REMOVED" Breaking:
         "The writer has a required field that the reader does not have.",
-        "What the reader writes, everybody else who still requires the field refuses.",
-        "Make the field `optional` first, and remove it when nobody requires it any more.",
+        "Data written with the reader's schema is rejected by every consumer that still requires the field.",
+        "Make the field `optional` first, and remove it once no consumer requires it.",
         "Make the field `optional`.";
     OneofAdded "ONEOF_ADDED" Safe:
         "The reader has a oneof that the writer does not have.",
-        "A oneof is not written: its members are fields.",
+        "A oneof is not encoded: its members are encoded as ordinary fields.",
         "Nothing needs to be done.";
     OneofRemoved "ONEOF_REMOVED" Safe:
         "The writer has a oneof that the reader does not have.",
@@ -120,12 +120,12 @@ rules! {
         "Nothing needs to be done.";
     OneofFieldRemoved "ONEOF_FIELD_REMOVED" Breaking:
         "The writer knows a member of a oneof that the reader does not have.",
-        "Where it is set, the reader sees a oneof with nothing in it, and cannot tell that from one never set.",
-        "Keep the member, if need be marked `deprecated`.",
+        "When that member is set, the reader sees an empty oneof, and cannot distinguish it from an unset one.",
+        "Keep the member, marked `deprecated` if necessary.",
         "Leave the member out until every reader has the new schema, or add the field outside of the oneof.";
     OneofFieldMovedToTopLevel "ONEOF_FIELD_MOVED_TO_TOP_LEVEL" Safe:
         "A member of a oneof is an ordinary field for the reader.",
-        "It is written in the same way. Nothing keeps writers from setting it together with the others any more.",
+        "The encoding is the same, but writers can now set the field together with the other members.",
         "Nothing needs to be done for reading.";
     MultipleFieldsMovedToOneof "MULTIPLE_FIELDS_MOVED_TO_ONEOF" Breaking:
         "Several fields of the writer are one oneof for the reader.",
@@ -133,84 +133,84 @@ rules! {
         "Move at most one field into a new oneof.",
         "Keep the oneof, or leave at most one of its fields outside.";
     FieldMovedToExistingOneof "FIELD_MOVED_TO_EXISTING_ONEOF" Breaking:
-        "A field of the writer is a member of a oneof for the reader that the writer has too.",
+        "A field of the writer is moved into an existing oneof in the reader's schema.",
         "Where the data holds the field and another member, the reader keeps the last and loses the other.",
         "Keep the field outside, or add a new member with a new number.",
         "Keep the field in the oneof, or add a new field with a new number.";
 
     FieldRemovedWithoutReserved "FIELD_REMOVED_WITHOUT_RESERVED" Risky:
-        "A field is gone, and its number or name may be used again.",
-        "Whoever takes the number for another field reads old data with a wrong meaning, and nothing warns them.",
+        "A field is removed, and its number or name can be reused.",
+        "A later field that reuses the number silently misreads old data.",
         "Add `reserved` statements for the number and the name.";
     ReservedNumberUsed "RESERVED_NUMBER_USED" Risky:
         "A number that was reserved is a field, or is not reserved any more.",
-        "It was reserved because data exists that holds something else under it.",
+        "It was reserved because existing data uses it for something else.",
         "Give the field a number that was never used, and keep the reservation.";
     ReservedNameUsed "RESERVED_NAME_USED" Risky:
         "A name that was reserved is a field or a value, or is not reserved any more.",
-        "It was reserved because JSON and code exist that mean something else by it.",
+        "It was reserved because existing JSON and code use it for something else.",
         "Choose another name, and keep the reservation.";
     FieldJsonNameChanged "FIELD_JSON_NAME_CHANGED" Risky:
-        "A field has another name in JSON.",
-        "Readers of JSON ignore or refuse the other name, and generated code changes.",
+        "The JSON name of a field has changed.",
+        "JSON readers ignore or reject the other name, and generated code changes.",
         "Keep the old name by `[json_name = ..]`, or rename everywhere at once.";
     FieldScalarTypeChanged "FIELD_SCALAR_TYPE_CHANGED" Risky:
-        "A field has another scalar type that is written in the same way.",
-        "The bytes can be read, but values that the reader's type cannot hold are cut off or refused. To a reader \
-         whose type holds all of them it is safe.",
+        "A field has changed to a scalar type with the same encoding.",
+        "The bytes can be read, but values outside the range of the reader's type are truncated or rejected. The \
+         change is safe if the reader's type can represent all values.",
         "Add a field with a new number, unless every value that exists fits both types.";
     FieldLabelChanged "FIELD_LABEL_CHANGED" Risky:
-        "A field is repeated on one side only, where Confluent's registry does not look.",
-        "The registry compares labels only if both are written: in proto3 a single field has none. A reader of a single value \
-         keeps the last element, and numbers are packed.",
+        "A field is repeated on one side only, in a way that Confluent Schema Registry does not check.",
+        "The registry compares labels only if both are explicit, and a singular proto3 field has none. A reader of a \
+         singular field keeps the last element, and repeated numbers are packed.",
         "Keep the label, or add a field with a new number.";
     FieldPresenceChanged "FIELD_PRESENCE_CHANGED" Risky:
         "Only one side can tell an absent field from one that has its default.",
-        "Where presence is not tracked, a default is not written: the other side takes it for absent.",
+        "Without presence tracking a default value is not encoded, so the other side treats the field as absent.",
         "Keep `optional` as it was.";
     FieldRequiredChanged "FIELD_REQUIRED_CHANGED" Risky:
         "A field is required on one side only.",
-        "Readers that require it refuse data of writers that may leave it out. The other way about it is safe.",
+        "Readers that require the field reject data from writers that omit it. The opposite direction is safe.",
         "Keep the label until every reader and writer has the same one.";
     FieldDefaultChanged "FIELD_DEFAULT_CHANGED" Risky:
-        "A field has another default.",
-        "Defaults are not written: the same data means one value here and another there.",
-        "Keep the default, or write the value always.";
+        "The default of a field has changed.",
+        "Defaults are not encoded, so the two schemas read different values from the same data.",
+        "Keep the default, or always write the value.";
     FieldEnumChanged "FIELD_ENUM_CHANGED" Risky:
-        "A field holds another enum.",
-        "Only the number is written, and the two enums need not mean the same by it.",
+        "A field has a different enum type.",
+        "Only the number is encoded, and it may have a different meaning in each enum.",
         "Keep the enum, or add a field with a new number.";
     OneofFieldMoved "ONEOF_FIELD_MOVED" Risky:
-        "A member of one oneof is a member of another.",
-        "Generated code changes, and which members exclude each other is not the same on both sides.",
+        "A field has moved from one oneof to another.",
+        "Generated code changes, and the two sides disagree about which members are mutually exclusive.",
         "Keep the oneof's name and members.";
     EnumValueRemovedWithoutReserved "ENUM_VALUE_REMOVED_WITHOUT_RESERVED" Risky:
-        "An enum value is gone, and its number or name may be used again.",
-        "Whoever takes the number for another value reads old data with a wrong meaning.",
+        "An enum value is removed, and its number or name can be reused.",
+        "A later value that reuses the number misreads old data.",
         "Add `reserved` statements for the number and the name.";
     EnumValueRenamed "ENUM_VALUE_RENAMED" Risky:
-        "An enum value of the same number has another name.",
+        "An enum value is renamed and keeps its number.",
         "If it means something else, data is misread; in JSON the other name is unknown.",
         "Keep the name, or give the new meaning a new number.";
     EnumDefaultChanged "ENUM_DEFAULT_CHANGED" Risky:
-        "The first value of an enum is another.",
-        "It is what an absent field of proto2 reads as: the same data means another value.",
+        "The first value of an enum has changed.",
+        "In proto2 an absent field reads as the first value, so the same data yields a different value.",
         "Keep the first value.";
     ExtensionRangeRemoved "EXTENSION_RANGE_REMOVED" Risky:
-        "Numbers that extensions may use are no longer set aside for them.",
+        "Numbers are removed from an extension range.",
         "Extensions that exist elsewhere do not compile any more, and their data is unknown.",
         "Keep the range.";
     ServiceRemoved "SERVICE_REMOVED" Risky:
-        "A service is gone.",
+        "A service is removed.",
         "Clients call it until they are rebuilt.",
-        "Keep the service, if need be marked `deprecated`.";
+        "Keep the service, marked `deprecated` if necessary.";
     RpcRemoved "RPC_REMOVED" Risky:
-        "A method of a service is gone.",
+        "A method of a service is removed.",
         "Clients call it until they are rebuilt, and are told that it is not implemented.",
-        "Keep the method, if need be marked `deprecated`.";
+        "Keep the method, marked `deprecated` if necessary.";
     RpcSignatureChanged "RPC_SIGNATURE_CHANGED" Risky:
-        "A method takes or gives another message, or streams where it did not.",
-        "Clients and servers of different versions do not understand each other.",
+        "The request type, response type or streaming mode of a method has changed.",
+        "Clients and servers of different versions are incompatible.",
         "Add a method with another name.";
 }
 

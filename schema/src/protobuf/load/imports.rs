@@ -53,7 +53,7 @@ impl Loader<'_> {
                 finding
                     .label("imported again here")
                     .also(first, "imported first here")
-                    .note("Compilers refuse a file that imports another twice.")
+                    .note("Compilers reject duplicate imports.")
                     .help("remove one of the two imports"),
             );
         }
@@ -68,8 +68,8 @@ impl Loader<'_> {
             self.import_place(unit, next),
             format!("`{import}` imports itself, directly or through others"),
         )
-        .label("the circle is closed here")
-        .note("Files are linked after those that they import; in a circle none can be the first.")
+        .label("the import cycle closes here")
+        .note("A file is linked after its imports, so imports cannot form a cycle.")
         .help("move what both files need into a third that imports neither");
         let circle = stack.iter().skip_while(|(unit, _)| *unit != other);
         for &(unit, next) in circle.take(stack.len().saturating_sub(1)).filter(|(one, _)| *one != unit) {
@@ -85,13 +85,13 @@ impl Loader<'_> {
             None => format!("add a reference named `{import}` with the subject and version that define it"),
         };
         let place = self.import_place(unit, next);
-        let message = format!("nothing is known of `{import}`");
+        let message = format!("import `{import}` is not found");
         self.findings.push(
             Finding::new(self.severity(), "schema::missing-reference", place, message)
                 .label("imported here")
                 .note(
-                    "A registry has no files: an import is found by the name of a reference, or is one of those \
-                     that every registry knows, such as `google/protobuf/timestamp.proto`.",
+                    "A registry has no file system: an import must match the name of a reference, or be built in, \
+                     such as `google/protobuf/timestamp.proto`.",
                 )
                 .help(help),
         );

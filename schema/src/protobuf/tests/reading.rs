@@ -81,8 +81,8 @@ fn a_missing_import_is_an_error_in_a_new_schema_and_a_warning_in_a_stored_one() 
     assert_eq!(
         found,
         [
-            "schema::missing-reference | nothing is known of `google/protobuf/timestmp.proto` | import \"google/protobuf/timestmp.proto\";",
-            "schema::missing-reference | nothing is known of `x.proto` | import \"x.proto\";",
+            "schema::missing-reference | import `google/protobuf/timestmp.proto` is not found | import \"google/protobuf/timestmp.proto\";",
+            "schema::missing-reference | import `x.proto` is not found | import \"x.proto\";",
         ]
     );
     assert_eq!(findings(text, &[], Strictness::Lenient), found);
@@ -159,11 +159,15 @@ fn what_protoc_refuses_in_a_new_file_is_refused() {
             "message M { reserved 1 to 3; }",
             "the range 3 to 1 ends before it begins | 3 to 1",
         ),
-        ("message M { reserved 1 to 3, 3; }", "message M { reserved 1 to 3, 4; }", "number 3 is set aside twice | 3"),
+        (
+            "message M { reserved 1 to 3, 3; }",
+            "message M { reserved 1 to 3, 4; }",
+            "number 3 is in two reserved or extension ranges | 3",
+        ),
         (
             "enum E { A = 0; reserved 5, 3 to 9; }",
             "enum E { A = 0; reserved 5, 6 to max; reserved -1; }",
-            "number 5 is set aside twice | 5",
+            "number 5 is in two reserved or extension ranges | 5",
         ),
         ("message M { extensions 4 to 10; }", "message M {}", "extension ranges are not allowed in proto3 | 4 to 10"),
         (
@@ -189,7 +193,7 @@ fn what_protoc_refuses_in_a_new_file_is_refused() {
         (
             "message M { option map_entry = true; int32 key = 1; int32 value = 2; }",
             "message M { map<int32, int32> a = 1; }",
-            "message `M` cannot be made the entry of a map | message M { option map_entry = true; int32 key = 1; int32 value = 2; }",
+            "message `M` cannot be declared as a map entry | message M { option map_entry = true; int32 key = 1; int32 value = 2; }",
         ),
         (
             "enum E { option allow_alias = true; A = 0; }",
@@ -209,5 +213,5 @@ fn what_protoc_refuses_in_a_new_file_is_refused() {
         assert_eq!(findings(&text(refused), &[], Strictness::Lenient), [""; 0], "{refused}");
     }
     let proto2 = "syntax = \"proto2\"; message M { reserved 1 to 5; extensions 4 to 9; }";
-    assert_eq!(errors(proto2), ["schema::protobuf | number 4 is set aside twice | 4 to 9"]);
+    assert_eq!(errors(proto2), ["schema::protobuf | number 4 is in two reserved or extension ranges | 4 to 9"]);
 }

@@ -14,10 +14,7 @@ impl Check<'_> {
         let has_length = field.type_name.is_none() && matches!(field.r#type(), Type::String | Type::Bytes);
         if value(options, "packed") == Some("true") && (field.label() != Label::Repeated || has_length) {
             self.refuse(path, format!("field `{}` cannot be packed", field.name()), |finding| {
-                finding
-                    .label("packed here")
-                    .note("Only repeated numbers can be written as one block.")
-                    .help("remove `packed`")
+                finding.label("packed here").note("Only repeated numeric fields can be packed.").help("remove `packed`")
             });
         }
         let is_long =
@@ -26,7 +23,10 @@ impl Check<'_> {
             self.refuse(path, format!("field `{}` cannot have a `jstype`", field.name()), |finding| {
                 finding
                     .label("its type is chosen here")
-                    .note("It says what JavaScript makes of numbers of 64 bits; other types are one thing only.")
+                    .note(
+                        "`jstype` selects the JavaScript representation of 64-bit integers, and does not apply to \
+                        other types.",
+                    )
                     .help("remove `jstype`")
             });
         }
@@ -35,7 +35,7 @@ impl Check<'_> {
             self.refuse(path, format!("the JSON name `{name}` is in brackets"), |finding| {
                 finding
                     .label("named here")
-                    .note("Names in brackets are those of extensions in JSON.")
+                    .note("In JSON, names in brackets are reserved for extensions.")
                     .help("leave the brackets out")
             });
         }
@@ -44,10 +44,10 @@ impl Check<'_> {
     pub(super) fn map_entry(&mut self, path: &[i32], message: &DescriptorProto) {
         let options = message.options.as_ref().map_or(&[][..], |options| &options.uninterpreted_option);
         if value(options, "map_entry").is_some() {
-            self.refuse(path, format!("message `{}` cannot be made the entry of a map", message.name()), |finding| {
+            self.refuse(path, format!("message `{}` cannot be declared as a map entry", message.name()), |finding| {
                 finding
                     .label("declared here")
-                    .note("The compiler makes these messages itself.")
+                    .note("The compiler generates map entry messages itself.")
                     .help("write `map<KEY, VALUE>` where the map is used, and remove the option")
             });
         }
@@ -64,7 +64,10 @@ impl Check<'_> {
             self.refuse(path, format!("enum `{}` has no aliases to allow or forbid", one.name()), |finding| {
                 finding
                     .label("declared here")
-                    .note("Aliases are forbidden anyway; once they are allowed, a number that is given twice by mistake is not found.")
+                    .note(
+                        "Aliases are forbidden by default; allowing them hides a number that is duplicated by \
+                        mistake.",
+                    )
                     .help("remove `allow_alias`")
             });
         }

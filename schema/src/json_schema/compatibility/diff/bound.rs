@@ -40,7 +40,7 @@ pub(super) fn compare(out: &mut Findings, writer: Node<'_>, reader: Node<'_>, bo
                     Some((_, old)) => format!("keep `{keyword}` {old} or a {looser} one"),
                     None => format!("leave out `{keyword}`"),
                 };
-                let help = format!("{help}, and hold new data to the new bound in the application");
+                let help = format!("{help}, and enforce the new bound on new data in the application");
                 let forward =
                     format!("keep `{keyword}` {new} or a {tighter} one until every reader has the new schema");
                 out.add_with_help(rule, path, places, [what, help, forward]);

@@ -136,14 +136,14 @@ fn added_to_open(out: &mut Findings, (name, path): (&str, String), places: Place
     );
     let required = if kind.is_required { format!("take `{name}` out of `required`, and then ") } else { String::new() };
     let help = format!(
-        "{required}close the content model from the next subject on with `\"additionalProperties\": false`, which makes \
-         optional properties safe to add; if nobody ever sent an undeclared `{name}`, set the compatibility policy of \
-         the subject to `lenient`; or declare `\"{name}\": true` and check the value in the application"
+        "{required}close the content model in the next subject with `\"additionalProperties\": false`, which makes \
+         optional properties safe to add; if no producer has ever sent an undeclared `{name}`, set the compatibility \
+         policy of the subject to `lenient`; or declare `\"{name}\": true` and check the value in the application"
     );
     let required = if kind.is_required { ", and keep it in `required`" } else { "" };
     let forward = format!(
-        "keep `{name}` in `properties` as {describe}{required}; if nobody ever sends another value under an undeclared \
-         `{name}`, set the compatibility policy of the subject to `lenient`"
+        "keep `{name}` in `properties` as {describe}{required}; if no producer will send a different value as an \
+         undeclared `{name}`, set the compatibility policy of the subject to `lenient`"
     );
     out.add_with_help(rule, path, places, [what, help, forward]);
 }

@@ -38,14 +38,14 @@ macro_rules! rule {
     (added $name:ident $keyword:literal $side:ident $measured:literal) => {
         Rule::new(concat!(stringify!($name), "_ADDED"), Format::Json, Breaking, &[
             concat!("The reader has ", word!($side with_article), " bound `", $keyword, "` and the writer has none."),
-            concat!("The writer does not have to keep to it: ", $measured, " ", word!($side beyond), " the bound may be in the data."),
+            concat!("The writer does not enforce it: ", $measured, " ", word!($side beyond), " the bound may be in the data."),
             concat!("Remove `", $keyword, "` again, or check the bound in the application for new data only."),
             concat!("Keep the reader's `", $keyword, "` or a ", word!($side tighter), " one until every reader has the new schema."),
         ])
     };
     (removed $name:ident $keyword:literal $side:ident) => {
         Rule::new(concat!(stringify!($name), "_REMOVED"), Format::Json, Safe, &[
-            concat!("The ", stringify!($side), " bound `", $keyword, "` is gone."),
+            concat!("The ", stringify!($side), " bound `", $keyword, "` is removed."),
             "Everything that was within it is still accepted.",
             "Nothing needs to be done for readers of old data.",
         ])

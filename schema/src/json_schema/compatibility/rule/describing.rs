@@ -2,23 +2,23 @@
 
 rules! {
     ID_CHANGED Safe [
-        "The `$id` of a schema is not the same.",
-        "An identifier is not a part of the data. References by the old identifier have to follow.",
+        "The `$id` of a schema has changed.",
+        "An identifier is not part of the data. References to the old identifier must be updated.",
         "Nothing needs to be done.",
     ]
     DESCRIPTION_CHANGED Safe [
-        "The `description` of a schema is not the same.",
-        "It describes the schema and asks nothing of the data.",
+        "The `description` of a schema has changed.",
+        "It is an annotation and does not constrain the data.",
         "Nothing needs to be done.",
     ]
     TITLE_CHANGED Safe [
-        "The `title` of a schema is not the same.",
-        "It describes the schema and asks nothing of the data.",
+        "The `title` of a schema has changed.",
+        "It is an annotation and does not constrain the data.",
         "Nothing needs to be done.",
     ]
     DEFAULT_CHANGED Safe [
-        "The `default` of a schema is not the same.",
-        "Validators do not look at defaults. An application that fills them in sees another value in old data.",
+        "The `default` of a schema has changed.",
+        "Validators ignore defaults. An application that fills them in sees a different value in old data.",
         "Nothing needs to be done, unless readers fill in defaults.",
     ]
     SCHEMA_ADDED Breaking [
@@ -35,7 +35,7 @@ rules! {
     TYPE_EXTENDED Safe [
         "An integer became a number.",
         "Every integer is a number.",
-        "Nothing needs to be done; readers that keep the value in an integer must be prepared for fractions.",
+        "Nothing needs to be done; readers that store the value as an integer must be prepared for fractions.",
     ]
     TYPE_NARROWED Breaking [
         "A number became an integer.",

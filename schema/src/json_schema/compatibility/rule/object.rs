@@ -19,48 +19,48 @@ rules! {
         "Nothing needs to be done for readers of old data.",
     ]
     ADDITIONAL_PROPERTIES_ADDED Safe [
-        "The reader allows properties that `additionalProperties` forbade the writer.",
+        "The reader's `additionalProperties` allows properties that the writer's forbids.",
         "Objects without such properties are accepted as before.",
         "Nothing needs to be done for readers of old data.",
     ]
     ADDITIONAL_PROPERTIES_REMOVED Breaking [
-        "`additionalProperties` forbids the reader properties that the writer allowed.",
-        "The writer may have sent any further property; an object that has one is rejected.",
+        "The reader's `additionalProperties` forbids properties that the writer allows.",
+        "The writer may have sent any additional property; an object that has one is rejected.",
         "Leave the content model open, or declare every property that is in the data before it is closed. Policy `lenient` allows this.",
         "Keep `additionalProperties` as it was until every reader has the new schema. Policy `lenient` allows this.",
     ]
     ADDITIONAL_PROPERTIES_EXTENDED Safe [
-        "`additionalProperties` no longer checks further properties.",
+        "`additionalProperties` no longer checks additional properties.",
         "Everything that was valid stays valid.",
         "Nothing needs to be done for readers of old data.",
     ]
     ADDITIONAL_PROPERTIES_NARROWED Breaking [
-        "`additionalProperties` checks further properties that the writer left unchecked.",
-        "The writer may have sent further properties with any value; those that do not fit are rejected.",
+        "`additionalProperties` checks additional properties that the writer left unchecked.",
+        "The writer may have sent additional properties with any value; those that do not match are rejected.",
         "Leave `additionalProperties` out. Policy `lenient` allows this.",
-        "Keep what `additionalProperties` asked of further properties. Policy `lenient` allows this.",
+        "Keep the schema of `additionalProperties`. Policy `lenient` allows this.",
     ]
     UNEVALUATED_PROPERTIES_ADDED Safe [
-        "The reader allows properties that `unevaluatedProperties` forbade the writer.",
+        "The reader's `unevaluatedProperties` allows properties that the writer's forbids.",
         "Objects without such properties are accepted as before.",
         "Nothing needs to be done for readers of old data.",
     ]
     UNEVALUATED_PROPERTIES_REMOVED Breaking [
-        "`unevaluatedProperties` forbids the reader properties that the writer allowed.",
-        "The writer may have sent any further property; an object that has one is rejected.",
+        "The reader's `unevaluatedProperties` forbids properties that the writer allows.",
+        "The writer may have sent any additional property; an object that has one is rejected.",
         "Leave the content model open, or declare every property that is in the data before it is closed. Policy `lenient` allows this.",
         "Keep `unevaluatedProperties` as it was until every reader has the new schema. Policy `lenient` allows this.",
     ]
     UNEVALUATED_PROPERTIES_EXTENDED Safe [
-        "`unevaluatedProperties` no longer checks further properties.",
+        "`unevaluatedProperties` no longer checks additional properties.",
         "Everything that was valid stays valid.",
         "Nothing needs to be done for readers of old data.",
     ]
     UNEVALUATED_PROPERTIES_NARROWED Breaking [
-        "`unevaluatedProperties` checks further properties that the writer left unchecked.",
-        "The writer may have sent further properties with any value; those that do not fit are rejected.",
+        "`unevaluatedProperties` checks additional properties that the writer left unchecked.",
+        "The writer may have sent additional properties with any value; those that do not match are rejected.",
         "Leave `unevaluatedProperties` out. Policy `lenient` allows this.",
-        "Keep what `unevaluatedProperties` asked of further properties. Policy `lenient` allows this.",
+        "Keep the schema of `unevaluatedProperties`. Policy `lenient` allows this.",
     ]
     DEPENDENCY_ARRAY_ADDED Breaking [
         "A property requires others that it did not require.",
@@ -74,30 +74,30 @@ rules! {
         "Nothing needs to be done for readers of old data.",
     ]
     DEPENDENCY_ARRAY_EXTENDED Breaking [
-        "A property requires more others than before.",
+        "A property has more dependent properties than before.",
         "Data may have the property without the added ones.",
         "Leave the added ones optional.",
         "Keep all of the names that the property required.",
     ]
     DEPENDENCY_ARRAY_NARROWED Safe [
-        "A property requires fewer others than before.",
+        "A property has fewer dependent properties than before.",
         "Everything that was valid stays valid.",
         "Nothing needs to be done for readers of old data.",
     ]
     DEPENDENCY_ARRAY_CHANGED Breaking [
-        "A property requires other properties than before.",
+        "A property has different dependent properties than before.",
         "Data may have the property without those that only the reader requires.",
         "Require only what was required before.",
         "Keep the names that the property required, and require others beside them.",
     ]
     DEPENDENCY_SCHEMA_ADDED Breaking [
-        "Objects with a property must match a further schema.",
+        "Objects with a property must match an additional schema.",
         "Data with the property never had to match it.",
         "Leave the schema out, or make it depend on a property that is new.",
         "Keep the schema of the dependency.",
     ]
     DEPENDENCY_SCHEMA_REMOVED Safe [
-        "Objects with a property need not match a further schema any more.",
+        "Objects with a property need not match an additional schema any more.",
         "Everything that was valid stays valid.",
         "Nothing needs to be done for readers of old data.",
     ]

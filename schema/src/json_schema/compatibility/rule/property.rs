@@ -3,20 +3,20 @@
 rules! {
     REQUIRED_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL Breaking [
         "A required property is added to an open content model.",
-        "The writer's data does not have the property, and the reader asks for it. The writer's schema has an open content model: it allows properties that it does not declare, which is the default of JSON Schema. Its data may therefore hold a property of this name with a value of any type, and the reader checks that value.",
-        "Make the property optional. Declare `\"additionalProperties\": false` from the first version on: then optional properties can be added. For a schema that is open already, choose compatibility policy `lenient` if you know that nobody has sent undeclared properties; or give the property the empty schema `true` and check it in the application; or start a new subject.",
+        "The writer's data does not have the property, and the reader requires it. The writer's schema has an open content model: it allows properties that it does not declare, which is the default of JSON Schema. Its data may therefore hold a property of this name with a value of any type, and the reader checks that value.",
+        "Make the property optional. Declare `\"additionalProperties\": false` from the first version on: then optional properties can be added. For a schema that is open already, choose compatibility policy `lenient` if you know that no producer has sent undeclared properties; or give the property the empty schema `true` and check it in the application; or start a new subject.",
         "Keep the property with its schema, and keep it in `required`.",
     ]
     REQUIRED_PROPERTY_WITH_DEFAULT_ADDED_TO_OPEN_CONTENT_MODEL Breaking [
         "A required property with a default is added to an open content model.",
         "The writer's schema has an open content model: it allows properties that it does not declare, which is the default of JSON Schema. Its data may therefore hold a property of this name with a value of any type, and the reader checks that value.",
-        "Declare `\"additionalProperties\": false` from the first version on: then optional properties can be added. For a schema that is open already, choose compatibility policy `lenient` if you know that nobody has sent undeclared properties; or give the property the empty schema `true` and check it in the application; or start a new subject.",
+        "Declare `\"additionalProperties\": false` from the first version on: then optional properties can be added. For a schema that is open already, choose compatibility policy `lenient` if you know that no producer has sent undeclared properties; or give the property the empty schema `true` and check it in the application; or start a new subject.",
         "Keep the property with its schema, and keep it in `required`.",
     ]
     OPTIONAL_PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL Breaking [
         "An optional property is added to an open content model.",
         "The writer's schema has an open content model: it allows properties that it does not declare, which is the default of JSON Schema. Its data may therefore hold a property of this name with a value of any type, and the reader checks that value.",
-        "Declare `\"additionalProperties\": false` from the first version on: then optional properties can be added. For a schema that is open already, choose compatibility policy `lenient` if you know that nobody has sent undeclared properties; or give the property the empty schema `true` and check it in the application; or start a new subject.",
+        "Declare `\"additionalProperties\": false` from the first version on: then optional properties can be added. For a schema that is open already, choose compatibility policy `lenient` if you know that no producer has sent undeclared properties; or give the property the empty schema `true` and check it in the application; or start a new subject.",
         "Keep the property with its schema: without it, data may hold anything under its name. Policy `lenient` allows its removal.",
     ]
     PROPERTY_WITH_EMPTY_SCHEMA_ADDED_TO_OPEN_CONTENT_MODEL Safe [
@@ -26,7 +26,7 @@ rules! {
     ]
     REQUIRED_PROPERTY_ADDED_TO_UNOPEN_CONTENT_MODEL Breaking [
         "A required property is added.",
-        "The writer's data does not have the property, and the reader asks for it.",
+        "The writer's data does not have the property, and the reader requires it.",
         "Make the property optional and let the application supply a value where it is absent.",
         "Keep the property, and keep it in `required`.",
     ]
@@ -58,12 +58,12 @@ rules! {
         "Leave the property out until every reader has the new schema. Policy `lenient` allows this.",
     ]
     PROPERTY_REMOVED_IS_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL Safe [
-        "A property is no longer declared, and what the reader asks of undeclared properties accepts it.",
+        "A property is no longer declared, and the reader's schema for undeclared properties accepts its values.",
         "Data with the property is accepted.",
         "Nothing needs to be done for readers of old data.",
     ]
     PROPERTY_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL Breaking [
-        "A property is no longer declared, and what the reader asks of undeclared properties does not accept it.",
+        "A property is no longer declared, and the reader's schema for undeclared properties rejects some of its values.",
         "Records that have the property may be rejected.",
         "Keep the property in the schema, or let `additionalProperties` accept its values as well.",
         "Leave the property out until every reader has the new schema, or give it a schema that undeclared properties had.",

@@ -8,15 +8,15 @@ rules! {
         "Keep the pattern: readers of the old schema reject what does not match it.",
     ]
     PATTERN_REMOVED Safe [
-        "The `pattern` is gone.",
+        "The `pattern` is removed.",
         "Every string that matched is still accepted.",
         "Nothing needs to be done for readers of old data.",
     ]
     PATTERN_CHANGED Breaking [
-        "The `pattern` is not the same.",
-        "Whether one regular expression accepts everything that another accepts is not decided: strings that match the writer's pattern may not match the reader's.",
+        "The `pattern` has changed.",
+        "The check does not determine whether one regular expression accepts everything that another accepts: strings that match the writer's pattern may not match the reader's.",
         "Keep the old pattern as an alternative, `(old)|(new)` under `anyOf`, or remove it.",
-        "Keep the pattern, or ask for a second one beside it with `allOf`.",
+        "Keep the pattern, or require a second one with `allOf`.",
     ]
     MULTIPLE_OF_ADDED Breaking [
         "The reader has `multipleOf` and the writer has none.",
@@ -25,13 +25,13 @@ rules! {
         "Keep `multipleOf`: readers of the old schema reject other numbers.",
     ]
     MULTIPLE_OF_REMOVED Safe [
-        "`multipleOf` is gone.",
+        "`multipleOf` is removed.",
         "Every number that was accepted still is.",
         "Nothing needs to be done for readers of old data.",
     ]
     MULTIPLE_OF_EXPANDED Breaking [
         "`multipleOf` is a multiple of the writer's.",
-        "The steps became wider: some numbers that the writer could write lie between them.",
+        "Some numbers that the writer allows are not multiples of the reader's larger value.",
         "Keep the writer's `multipleOf`, or one that divides it.",
         "Keep `multipleOf`, or use a multiple of it.",
     ]
@@ -41,7 +41,7 @@ rules! {
         "Nothing needs to be done for readers of old data.",
     ]
     MULTIPLE_OF_CHANGED Breaking [
-        "`multipleOf` neither divides the writer's nor is it the same.",
+        "`multipleOf` has changed to a value that does not divide the writer's.",
         "Most multiples of the writer's number are not multiples of the reader's.",
         "Use a number that divides the old one, such as their greatest common divisor.",
         "Keep `multipleOf`, or use a multiple of it.",

@@ -63,7 +63,7 @@ fn a_reference_to_itself_is_a_hazard_and_not_a_loop() {
     let found = strict(circle, &circle.replace("Length\":1", "Length\":2"));
     let circle = found.iter().find(|difference| difference.rule.name == "REFERENCE_NOT_RESOLVED").unwrap();
     assert!(circle.what.contains("in a circle"), "{}", circle.what);
-    assert!(circle.help.as_deref().unwrap().contains("lead to a schema"), "{circle:?}");
+    assert!(circle.help.as_deref().unwrap().contains("to a concrete schema"), "{circle:?}");
 }
 
 /// A definition at each level that uses the next one twice.

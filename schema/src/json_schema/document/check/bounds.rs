@@ -48,13 +48,13 @@ fn contradiction(node: Node<'_>, low: &str, high: &str, at_least: Ordering) -> O
     let finding = Finding::warning(
         "schema::contradictory-bounds",
         node.place_of(lower),
-        format!("`{low}` {verb} `{high}`, so nothing keeps both"),
+        format!("`{low}` {verb} `{high}`, so no value satisfies both"),
     );
     Some(
         finding
             .label(format!("at least {lower}"))
             .also(node.place_of(upper), format!("at most {upper}"))
-            .note("Every value that the limits are about is refused.")
+            .note("Every value that these limits apply to is rejected.")
             .help("swap the limits or change one of them"),
     )
 }
@@ -78,9 +78,17 @@ fn wrong_type(node: Node<'_>, keyword: &str, json: &Json) -> Option<Finding> {
         return None;
     }
     let (message, note) = if keyword == "default" {
-        ("the default is not of the type".to_owned(), "Readers that fill in the default make a value that is refused.")
+        (
+            "the default does not match the type".to_owned(),
+            "Readers that fill in the default produce a value that fails \
+            validation.",
+        )
     } else {
-        (format!("a value of `{keyword}` is not of the type"), "No value is both, so this one is never accepted.")
+        (
+            format!("a value of `{keyword}` does not match the type"),
+            "A value must satisfy both keywords, so this one is \
+            never accepted.",
+        )
     };
     let finding = Finding::warning("schema::value-of-other-type", node.place_of(json), message);
     Some(

@@ -136,16 +136,21 @@ fn finding(circle: &[Visit<'_>], is_all_references: bool) -> Finding {
     let first = *references.first().expect("no schema is a part of itself, so a reference leads back");
     let mut finding = if is_all_references {
         let severity = if first.file == 0 { Severity::Error } else { Severity::Warning };
-        let message = "references lead round in a circle without a schema";
+        let message = "references form a cycle that contains no schema";
         Finding::new(severity, "schema::endless-reference", first, message)
     } else {
-        Finding::warning("schema::endless-schema", first, "a schema applies itself to the same value for ever")
+        Finding::warning(
+            "schema::endless-schema",
+            first,
+            "a schema applies itself to the same value recursively \
+            without end",
+        )
     };
     for place in references.iter().skip(1).take(SHOWN) {
-        finding = finding.also(*place, "which leads on from here");
+        finding = finding.also(*place, "the cycle continues here");
     }
     finding
-        .label(if references.len() == 1 { "this leads back to the schema around it" } else { "the circle starts here" })
-        .note("A validator never comes to an end here, or runs out of stack.")
-        .help("let one of the references lead to a schema that says something, or put it below `properties` or `items`")
+        .label(if references.len() == 1 { "this refers back to the enclosing schema" } else { "the cycle starts here" })
+        .note("A validator loops forever here, or overflows its stack.")
+        .help("point one of the references to a concrete schema, or move it under `properties` or `items`")
 }

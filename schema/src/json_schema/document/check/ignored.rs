@@ -58,8 +58,8 @@ fn sibling(node: Node<'_>, member: &Member, known: Option<&Keyword>) -> Option<F
     known.filter(|known| !ANNOTATIONS.contains(&known.name))?;
     let finding = warning(node, member, format!("`{}` beside `$ref` is ignored", member.key));
     let finding = finding
-        .label("this means nothing here")
-        .note(format!("Until draft 7 a `$ref` stands for the whole schema, and this is {}.", node.draft()))
+        .label("this has no effect here")
+        .note(format!("Up to draft 7 a `$ref` replaces the whole schema, and this is {}.", node.draft()))
         .help("put the `$ref` and the other keywords into two schemas of an `allOf`");
     Some(match node.member("$ref") {
         Some(reference) => finding.also(node.place_of(&reference.value), "because of this reference"),
@@ -77,10 +77,10 @@ fn other_version(node: Node<'_>, member: &Member, known: &Keyword) -> Option<Fin
     let other = if draft < known.since { known.since } else { known.until };
     let finding = warning(node, member, format!("{draft} ignores `{}`", member.key))
         .label(format!("known {since} {other}"))
-        .note("Values that this keyword was meant to refuse are accepted.");
+        .note("Values that this keyword was meant to reject are accepted.");
     Some(finding.help(match replacement(known.name, draft < known.since) {
         Some(replacement) => format!("write `{replacement}`"),
-        None => format!("say `\"$schema\": \"{}\"` if the schema is written in {other}", other.metaschema()),
+        None => format!("set `\"$schema\": \"{}\"` if the schema is written in {other}", other.metaschema()),
     }))
 }
 
@@ -117,11 +117,11 @@ fn unknown(node: Node<'_>, member: &Member) -> Option<Finding> {
     let known =
         keyword::names().filter(|name| keyword::keyword(name).is_some_and(|name| name.is_known_in(node.draft())));
     let near = nearest(key, known).filter(|near| distance(key.as_bytes(), near.as_bytes(), 2).is_some())?;
-    let finding = warning(node, member, format!("`{key}` is no keyword of {}", node.draft()));
+    let finding = warning(node, member, format!("`{key}` is not a keyword of {}", node.draft()));
     Some(
         finding
             .label("ignored")
-            .note("Unknown keywords are comments: values that this one was meant to refuse are accepted.")
+            .note("Unknown keywords are ignored: values that this one was meant to reject are accepted.")
             .help(format!("did you mean `{near}`?")),
     )
 }

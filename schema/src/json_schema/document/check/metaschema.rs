@@ -128,7 +128,7 @@ fn finding(found: &Located<'_>, error: &ValidationError<'_>) -> Finding {
         let missing = property.as_str().unwrap_or_default();
         return new(format!("`{missing}` is missing"))
             .label(format!("this needs a `{missing}`"))
-            .note(format!("The metaschema of {draft} asks for it."))
+            .note(format!("The metaschema of {draft} requires it."))
             .help(format!("add `{missing}`"));
     }
     let is = shown(found.json);
@@ -136,13 +136,13 @@ fn finding(found: &Located<'_>, error: &ValidationError<'_>) -> Finding {
         let must = if draft == Draft::Draft4 { "an object" } else { "an object or a boolean" };
         return new(format!("a schema must be {must}, but this is {is}"))
             .label(format!("{is} here"))
-            .note(format!("So says the metaschema of {draft}; validators refuse the whole schema."))
+            .note(format!("The metaschema of {draft} requires this; validators reject the whole schema."))
             .help("write a schema such as `{\"type\": \"string\"}`");
     };
     let must = must(name, draft);
     let finding = new(format!("`{name}` must be {must}, but this is {is}"))
         .label(format!("{is} here"))
-        .note(format!("So says the metaschema of {draft}; validators refuse the whole schema."));
+        .note(format!("The metaschema of {draft} requires this; validators reject the whole schema."));
     finding.help(help(name, found, must))
 }
 
@@ -153,11 +153,11 @@ fn help(name: &str, found: &Located<'_>, must: &str) -> String {
             Some(near) => format!("did you mean `{near}`?"),
             None => format!("write {must}"),
         },
-        "required" if is_bool => "list the name in the `required` of the object around it".to_owned(),
+        "required" if is_bool => "list the name in the `required` of the enclosing object".to_owned(),
         "exclusiveMaximum" if is_bool => "write the limit itself here instead of in `maximum`".to_owned(),
         "exclusiveMinimum" if is_bool => "write the limit itself here instead of in `minimum`".to_owned(),
         "items" if found.json.as_array().is_some() && found.node.draft() == Draft::Draft2020 => {
-            "call a list of schemas `prefixItems`".to_owned()
+            "use `prefixItems` for a list of schemas".to_owned()
         }
         _ => format!("write {must}"),
     }
@@ -180,7 +180,7 @@ fn must(name: &str, draft: Draft) -> &'static str {
             "one of `array`, `boolean`, `integer`, `null`, `number`, `object`, `string`, or a list of them without repetition"
         }
         "minLength" | "maxLength" | "minItems" | "maxItems" | "minProperties" | "maxProperties" | "minContains"
-        | "maxContains" => "a whole number of 0 or more",
+        | "maxContains" => "a non-negative integer",
         "multipleOf" => "a number above 0",
         "exclusiveMaximum" | "exclusiveMinimum" if draft == Draft::Draft4 => "a boolean beside the limit",
         "minimum" | "maximum" | "exclusiveMaximum" | "exclusiveMinimum" => "a number",

@@ -43,7 +43,7 @@ fn undeclared(node: Node<'_>, json: &Json, name: &str, properties: &[Member]) ->
     let note = if is_closed {
         "Other properties are forbidden here, so no object is accepted at all."
     } else {
-        "The property must be there, but nothing is said about its value; a slip in the name looks like this."
+        "The property is required, but its value is unconstrained; this often indicates a misspelled name."
     };
     let message = format!("`{name}` is required but not among the `properties`");
     let finding =

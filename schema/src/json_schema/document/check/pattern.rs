@@ -37,33 +37,41 @@ fn expression(place: Place, text: &str) -> Option<Finding> {
     if text.len() > LONGEST {
         let message = format!("a regular expression of {} bytes is not checked; the limit is {LONGEST}", text.len());
         let finding = new(Severity::Warning, "schema::unread-pattern", &message).label("this expression");
-        return Some(finding.note("Validators may refuse it, too.").help("list the values in an `enum`"));
+        return Some(finding.note("Validators may also reject it.").help("list the values in an `enum`"));
     }
     let is_ecma = is_valid_ecma_regex(text);
     match (is_ecma, is_rust(text)) {
         (true, true) => None,
         (true, false) => Some(
-            new(Severity::Warning, "schema::unread-pattern", "this regular expression cannot be read by our validator")
-                .label("valid, but beyond our validator")
-                .note("Topics that are validated by this schema refuse every record.")
-                .help("use simpler means, such as a character class instead of a name"),
+            new(
+                Severity::Warning,
+                "schema::unread-pattern",
+                "topology's validator does not support this regular \
+                expression",
+            )
+            .label("valid, but not supported")
+            .note("Every record of a topic that is validated with this schema is rejected.")
+            .help("use simpler syntax, such as a character class instead of a name"),
         ),
         (false, true) => Some(dialect(place)),
         (false, false) if is_rust(&without_other_escapes(text)) => Some(dialect(place)),
         (false, false) => Some(
             new(Severity::Error, "schema::invalid-pattern", "this is not a regular expression")
-                .label("not an expression of ECMA-262")
-                .note("Validators refuse the whole schema, and Confluent's registry does not take it.")
-                .help("escape the characters `\\ ^ $ . * + ? ( ) [ ] { } |` with a `\\` to mean them literally"),
+                .label("not an ECMA-262 regular expression")
+                .note("Validators and Confluent Schema Registry reject the whole schema.")
+                .help("escape the characters `\\ ^ $ . * + ? ( ) [ ] { } |` with a `\\` to match them literally"),
         ),
     }
 }
 
 fn dialect(place: Place) -> Finding {
-    Finding::warning("schema::foreign-pattern", place, "this regular expression is not one of ECMA-262")
-        .label("some validators refuse this")
-        .note("JSON Schema uses the expressions of JavaScript; what others add means something else or nothing there.")
-        .help("keep to what JavaScript reads with the flag `u`")
+    Finding::warning("schema::foreign-pattern", place, "this regular expression is not valid in ECMA-262")
+        .label("some validators reject this")
+        .note(
+            "JSON Schema uses JavaScript's regular expressions; extensions from other dialects are invalid there \
+            or have a different meaning.",
+        )
+        .help("use only syntax that JavaScript accepts with the `u` flag")
 }
 
 /// The translation reads the text again for each `\c`, so more than a few are not tried.

@@ -27,11 +27,11 @@ pub(super) fn check(document: &Document, schemas: &[Node<'_>], findings: &mut Ve
         identifier(node, findings);
     }
     for clash in &document.index.clashes {
-        let message = format!("two schemas are called `{}`", uri::shown_name(&clash.name));
+        let message = format!("two schemas are named `{}`", uri::shown_name(&clash.name));
         let finding = Finding::warning("schema::duplicate-id", clash.again, message)
-            .label("called so again here")
-            .also(clash.first, "called so first here")
-            .note("References to this name lead to the first of the two; other validators may take the second.")
+            .label("named again here")
+            .also(clash.first, "first named here")
+            .note("References to this name resolve to the first schema; other validators may use the second.")
             .help("give one of the two another name");
         findings.push(finding);
     }
@@ -55,12 +55,12 @@ fn unresolved(document: &Document, node: Node<'_>, member: &Member, may_suggest:
     let place = node.place_of(&member.value);
     let new = |message: String| {
         Finding::new(severity(node), "schema::unresolved-reference", place, message)
-            .note("Nothing says which values are valid here, so a validator refuses the whole schema.")
+            .note("A validator rejects the whole schema if it cannot resolve a reference.")
     };
     let key = &member.key;
     let Some(root) = node.resource_root(location) else {
         let finding = new(format!("`{key}` refers to `{location}`, which is not among the references"))
-            .label("no text and no `$id` has this name");
+            .label("no referenced schema or `$id` has this name");
         let near = if may_suggest { near_text(document, location) } else { None };
         return finding.help(match near {
             Some(near) => format!("did you mean `{near}`?"),
@@ -68,8 +68,8 @@ fn unresolved(document: &Document, node: Node<'_>, member: &Member, may_suggest:
         });
     };
     if let Some(target) = root.fragment(fragment) {
-        return new(format!("`{key}` refers to `{reference}`, which is no schema but {}", target.json().describe()))
-            .label("this leads to a value that is no schema")
+        return new(format!("`{key}` refers to `{reference}`, which is {}, not a schema", target.json().describe()))
+            .label("the target is not a schema")
             .also(target.place_of(target.json()), format!("{} here", target.json().describe()))
             .help("refer to an object or a boolean");
     }
@@ -111,9 +111,9 @@ fn no_such_member(finding: Finding, at: Node<'_>, path: &str, token: &str, may_s
     let finding = finding.label(format!("`{path}` has no `{key}`"));
     if let Some(whole) = at.place_in_whole_text(path, token) {
         return finding
-            .also(whole, "this is where the whole text has it")
-            .also(at.place(), "the `$id` of this schema makes `#` mean this schema and not the whole text")
-            .help("refer to it by the `$id` of the whole text, or remove the inner `$id`");
+            .also(whole, "it exists here, relative to the document root")
+            .also(at.place(), "this `$id` makes `#` refer to this subschema instead of the document root")
+            .help("refer to it by the `$id` of the root schema, or remove the inner `$id`");
     }
     finding.help(match near {
         Some(near) => format!("did you mean `{path}/{}`?", near.replace('~', "~0").replace('/', "~1")),
@@ -135,10 +135,16 @@ fn unknown_draft(node: Node<'_>, findings: &mut Vec<Finding>) {
     let (location, _) = uri::split_fragment(uri);
     let is_named = built_in::metaschemas().named(None, location).is_some();
     let near = nearest(location, Draft::ALL.into_iter().map(Draft::metaschema));
-    let finding =
-        Finding::warning("schema::unknown-draft", node.place_of(schema), format!("`{uri}` is no known version"))
-            .label(format!("read as {}", node.draft()))
-            .note("A registry reads a schema of an unknown version as draft 7, whatever its author meant.");
+    let finding = Finding::warning(
+        "schema::unknown-draft",
+        node.place_of(schema),
+        format!(
+            "`{uri}` is not a known JSON Schema \
+            draft"
+        ),
+    )
+    .label(format!("read as {}", node.draft()))
+    .note("A registry treats a schema with an unknown `$schema` as draft 7.");
     findings.push(finding.help(match near.filter(|_| !is_named) {
         Some(near) => format!("did you mean `{near}`?"),
         None => format!("write `{}`", Draft::Draft2020.metaschema()),
@@ -154,8 +160,8 @@ fn identifier(node: Node<'_>, findings: &mut Vec<Finding>) {
     let key = node.draft().id_keyword();
     let value: &Json = node.get(key).unwrap_or(node.json());
     let finding = Finding::warning("schema::unreadable-id", node.place_of(value), format!("`{id}` is not a URI"))
-        .label("this names nothing")
-        .note("References are relative to this name; without it only those that start with `#` lead anywhere.")
+        .label("not a valid identifier")
+        .note("References are resolved against this URI; without it, only references that start with `#` resolve.")
         .help("write a URI such as `https://example.com/order.json`");
     findings.push(finding);
 }
