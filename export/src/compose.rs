@@ -261,7 +261,7 @@ impl System<'_> {
         }
         if service::has_state(service) {
             variables.push(Variable::text("HTTP_STATE", "on"));
-            variables.push(Variable::text("STATE_DIR", service::STATE));
+            variables.push(Variable::state_dir(service::STATE));
         }
         let value = |Variable { name, value }| match value {
             Value::Literal(text) => (name, literal(&text).into()),

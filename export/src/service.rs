@@ -48,6 +48,11 @@ impl Variable {
         Self { name: format!("TOPOLOGY_{name}"), value: Value::Literal(value.into()) }
     }
 
+    /// The state directory, under the name that services of every release read.
+    pub(crate) fn state_dir(path: impl Into<String>) -> Self {
+        Self::text("STATE_FOLDER", path)
+    }
+
     fn external(name: &str, owner: SecretScope, key: &str) -> Self {
         Self { name: format!("TOPOLOGY_{name}"), value: Value::External(owner, key.to_owned()) }
     }

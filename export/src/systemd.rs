@@ -97,7 +97,7 @@ impl System<'_> {
         if service::has_state(service) {
             let folder =
                 format!("/var/lib/{}/{}{}", self.topology.name.value, service.name, Self::suffix(service, number));
-            variables.push(Variable::text("STATE_DIR", folder));
+            variables.push(Variable::state_dir(folder));
         }
         let (mut known, mut given) = (Vec::new(), Vec::new());
         for Variable { name, value } in variables {

@@ -54,13 +54,14 @@ impl ReplicaOperation {
 pub fn apply(connection: &Connection, plan: &Plan) -> Result<Report, Failure> {
     let applying = Box::pin(provision::apply(connection, plan, Parallelism::new(PARALLELISM), |_| {}));
     let report = interrupt::block_on(async { Ok(applying.await?) })?;
-    let incomplete = |step: &str, why: &str| {
-        Failure::world(format!("only {} of {} steps completed; {step}: {why}", report.done(), report.steps.len()))
-    };
-    let failure = report.steps.iter().find_map(|step| match &step.outcome {
+    let incomplete = report.steps.iter().filter_map(|step| match &step.outcome {
         Outcome::Done { .. } => None,
-        Outcome::Failed { why, help } => Some(incomplete(&step.step, why).help(help)),
-        Outcome::NotAttempted { why } => Some(incomplete(&step.step, why)),
+        Outcome::Failed { why, help } => Some(format!("{}: {why}; {help}", step.step)),
+        Outcome::NotAttempted { why } => Some(format!("{}: {why}", step.step)),
     });
-    failure.map_or(Ok(report), Err)
+    let incomplete = incomplete.collect::<Vec<_>>().join("\n");
+    if incomplete.is_empty() {
+        return Ok(report);
+    }
+    Err(Failure::world(format!("only {} of {} steps completed:\n{incomplete}", report.done(), report.steps.len())))
 }

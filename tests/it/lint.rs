@@ -81,7 +81,7 @@ consumers: { audit: { topics: [events] } }
     let rules = "impl crate::Aggregate for crate::Account {}";
     fs::write(folder.path().join("account.rs"), rules).expect("a temporary folder is writable");
     let told = binary::run(folder.path(), &["lint"]).expect_code(0).stderr;
-    for part in ["manifest::needless-key", "aggregate `account` needs no `snapshot`", "topology.yaml:12:5"] {
+    for part in ["manifest::needless-key", "aggregate `account` does not need `snapshot`", "topology.yaml:12:5"] {
         assert!(told.contains(part), "{told}");
     }
 }

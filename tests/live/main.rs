@@ -54,6 +54,10 @@ const CLAIMS: &[Claim] = &[
     ("a_service_has_more_instances_until_the_next_up", operations::a_service_has_more_instances_until_the_next_up),
     ("a_service_is_moved_while_it_is_down", operations::a_service_is_moved_while_it_is_down_and_runs_again),
     (
+        "a_console_that_is_stopped_during_a_reset_restarts_the_service",
+        operations::a_console_that_is_stopped_during_a_reset_restarts_the_service,
+    ),
+    (
         "a_record_that_stops_a_service_is_skipped",
         operations::a_record_that_stops_a_service_is_skipped_and_the_service_goes_on,
     ),

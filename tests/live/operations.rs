@@ -1,13 +1,17 @@
 //! Services that run are scaled and moved by hand.
 
 use std::collections::BTreeSet;
+use std::io::{BufRead as _, BufReader};
+use std::process::Stdio;
+use std::thread;
 
+use rustix::process::Signal;
 use serde_json::Value;
-use topology_tests::poll;
 use topology_tests::project::edit;
+use topology_tests::{binary, poll};
 
 use crate::audit::{nothing_is_lost, python};
-use crate::story::{Story, phase_in, pid_in};
+use crate::story::{Story, phase_in, pid_in, send};
 
 pub(crate) fn a_service_has_more_instances_until_the_next_up(story: &mut Story) {
     let first = story.pid("billing");
@@ -67,6 +71,32 @@ pub(crate) fn a_service_is_moved_while_it_is_down_and_runs_again(story: &mut Sto
     let partitions = moved["partitions"].as_array().expect("it lists partitions");
     assert!(!partitions.is_empty() && partitions.iter().all(|partition| partition["after"] == 0), "{moved:#}");
     assert_ne!(story.pid("billing"), before);
+    nothing_is_lost(story);
+}
+
+pub(crate) fn a_console_that_is_stopped_during_a_reset_restarts_the_service(story: &mut Story) {
+    let before = story.pid("billing");
+    let mut command = binary::command();
+    command.args(["console", "--port", "0", "--allow-writes"]).current_dir(story.shop()).stdout(Stdio::piped());
+    let mut console = command.spawn().expect("the binary starts");
+    let mut lines = BufReader::new(console.stdout.take().expect("stdout is piped")).lines();
+    let address = lines.next().and_then(Result::ok).expect("it prints its address");
+    let page = ureq::get(format!("{address}/actions/move?name=billing&to=earliest")).call();
+    let page = page.and_then(|mut page| page.body_mut().read_to_string()).expect("the console answers");
+    let token = page.split("name=\"token\" value=\"").nth(1).and_then(|rest| rest.split('"').next());
+    let form = [("name", "billing"), ("to", "earliest"), ("token", token.expect("the form has a token"))];
+    // A paused process keeps the action between its stop and its start.
+    send(before, Signal::STOP);
+    thread::scope(|scope| {
+        scope.spawn(|| drop(ureq::post(format!("{address}/actions/move")).header("Origin", &address).send_form(form)));
+        story.status_until("billing is stopping", 30, |status| phase_in(status, "billing") == "stopping");
+        send(console.id(), Signal::TERM);
+        send(before, Signal::CONT);
+    });
+    assert!(console.wait().expect("the console is a child").success());
+    story.status_until("billing runs again", 60, |status| {
+        phase_in(status, "billing") == "ready" && pid_in(status, "billing") != Some(before)
+    });
     nothing_is_lost(story);
 }
 

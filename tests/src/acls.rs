@@ -32,7 +32,7 @@ pub fn every_kind_is_applied_and_imported(servers: &str) {
     team.says(&["apply", "--yes"], 0, &["12 of 12 steps done"]);
     team.comes_to_say(&["drift"], "No drift: 12 of 12");
     team.says(&["plan", "--delete", "--detailed-exitcode"], 0, &["No changes"]);
-    team.says(&["access", "who-can", "read", "hr.salaries"], 0, &["User:bi  denied", "an ACL denies it"]);
+    team.says(&["access", "who-can", "read", "hr.salaries"], 0, &["User:bi    denied", "an ACL denies it"]);
     team.says(&["access", "why", "User:bi"], 0, &["not read topic hr.salaries", "read group * from 10.0.0.8"]);
 
     team.says(&["import", "found"], 0, &["the plan is empty"]);

@@ -6,7 +6,7 @@ mod manifest;
 mod reassignment;
 
 use std::ops::ControlFlow;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 
 use console::{Actor, Coming, Comparison, Letters, Now, Question, Records, Subject, System, Told, Versions, Wanted};
 use launch::state::State;
@@ -42,6 +42,7 @@ pub(crate) fn run(args: &ConsoleArgs, scope: &Scope) -> Result<ExitStatus, Failu
     let loaded = Loaded::new(Session::open(scope, &endpoints)?, &scope.global)?;
     let allows_writes = args.allow_writes;
     let client_runtime = client_runtime()?;
+    let actions: Arc<RwLock<()>> = Arc::default();
     let served = interrupt::block_on(async {
         let listener = listener::listen(args.listen, args.port).await?;
         let address = listener
@@ -66,10 +67,13 @@ pub(crate) fn run(args: &ConsoleArgs, scope: &Scope) -> Result<ExitStatus, Failu
             allows_writes,
             client_runtime,
             reassignment: Mutex::default(),
+            actions: Arc::clone(&actions),
         };
         let served = console::serve(listener, access, backend).await;
         served.map_err(|error| Failure::world("the console server failed").because(&error))
     });
+    // An action that has stopped a service must start it again before the process exits.
+    drop(actions.write());
     match served {
         // Ctrl-C is the normal way to stop.
         Err(failure) if !failure.is_interrupt() => Err(failure),
@@ -105,6 +109,8 @@ struct Backend {
     endpoints: Endpoints,
     /// Whether actions are enabled.
     allows_writes: bool,
+    /// Each running action holds this for reading.
+    actions: Arc<RwLock<()>>,
     client_runtime: &'static Runtime,
     follower: Arc<Follower>,
     brokers: Arc<tokio::sync::Mutex<BrokerFollower>>,

@@ -182,7 +182,10 @@ impl Job<'_> {
     ) -> Result<Vec<ProcessSpec>, Failure> {
         let mut environment = self.variables(&infrastructure.endpoints)?;
         let state = running::folder(self.project).environment(self.environment.name.as_str()).state();
-        environment.insert("TOPOLOGY_STATE_DIR".to_owned(), state.to_string_lossy().into_owned());
+        // A project can name a runtime that knows only the earlier variable.
+        for name in ["TOPOLOGY_STATE_DIR", "TOPOLOGY_STATE_FOLDER"] {
+            environment.insert(name.to_owned(), state.to_string_lossy().into_owned());
+        }
         let surroundings = Surroundings {
             root: &self.project.root,
             built,

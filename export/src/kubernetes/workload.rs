@@ -133,7 +133,7 @@ impl System<'_> {
         variables.push(Variable::text("HTTP_LISTEN", format!("0.0.0.0:{HTTP_PORT}")));
         if service::has_state(service) {
             variables.push(Variable::text("HTTP_STATE", "on"));
-            variables.push(Variable::text("STATE_DIR", STATE));
+            variables.push(Variable::state_dir(STATE));
         }
         variables.push(Variable::text("LOG_FORMAT", "json"));
         let mut known =

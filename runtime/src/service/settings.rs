@@ -140,8 +140,7 @@ impl Settings {
             rejoin_within: env.rejoin_within(),
             stuck_after: env.stuck_after(),
             on_gap: env.on_gap(),
-            // The earlier name wins: exports set the new one, and an existing deployment may override it with the old one.
-            state_dir: env.take("TOPOLOGY_STATE_FOLDER").or(env.take("TOPOLOGY_STATE_DIR")).map(PathBuf::from),
+            state_dir: env.take("TOPOLOGY_STATE_DIR").or(env.take("TOPOLOGY_STATE_FOLDER")).map(PathBuf::from),
             log: env.log(),
             log_format: env.log_format(),
         };

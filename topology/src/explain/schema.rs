@@ -84,7 +84,7 @@ pub(super) const RULES: &[Rule] = &[
         code: "schema::not-json",
         severity: Severity::Error,
         summary: "A schema file that is not JSON.",
-        why: "An `.avsc` file is one JSON value, without comments and trailing commas.",
+        why: "An `.avsc` file is one JSON value. It may have comments, but no trailing commas.",
         example: "{\"type\": \"record\", \"name\": \"Order\", \"fields\": [,]}\n",
         fix: "{\"type\": \"record\", \"name\": \"Order\", \"fields\": []}\n",
     },

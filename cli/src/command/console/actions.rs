@@ -65,8 +65,9 @@ impl Actor for Backend {
 impl Backend {
     /// Runs an action, and returns its events followed by its report or its failure.
     fn transcribe(&self, action: &Action, mode: Mode) -> Result<String, String> {
-        // If the manifest has errors now, its last valid version stays in use.
-        drop(self.reload());
+        // The guards of an action must not rely on an outdated manifest.
+        self.reload().map_err(|failure| format!("cannot use the manifest: {}", failure.sentence()))?;
+        let _running = (mode == Mode::Execute).then(|| self.actions.read());
         let transcript = Transcript::default();
         let result = self.run(action, mode, &transcript);
         let output = |end: &str| format!("{}{end}", lock(&transcript.0)).trim().to_owned();

@@ -166,7 +166,7 @@ fn serves_state_only_on_loopback_by_default() {
 }
 
 #[test]
-fn reads_the_state_dir_under_both_names_and_lets_the_alias_override() {
+fn prefers_the_state_dir_variable_and_accepts_its_alias() {
     let directory = |variables: &[(&str, &str)]| {
         let settings = read(&[&[("TOPOLOGY_BOOTSTRAP_SERVERS", "b:9092")], variables].concat()).unwrap();
         settings.state_dir().map(Path::to_path_buf)
@@ -175,7 +175,7 @@ fn reads_the_state_dir_under_both_names_and_lets_the_alias_override() {
     assert_eq!(directory(&[]), None);
     assert_eq!(directory(&[old]), Some(PathBuf::from("/old")));
     assert_eq!(directory(&[new]), Some(PathBuf::from("/new")));
-    assert_eq!(directory(&[new, old]), Some(PathBuf::from("/old")));
+    assert_eq!(directory(&[new, old]), Some(PathBuf::from("/new")));
 }
 
 #[test]
