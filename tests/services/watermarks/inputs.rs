@@ -155,7 +155,9 @@ pub(crate) fn a_final_window_follows_its_closing_record_within_a_second() {
     let delays = (1..=5).map(|minute| {
         let began = Instant::now();
         write(&producer, &Input::of([order(minute)]));
-        let window = consumer.poll(Duration::from_secs(30));
+        // A poll also returns nothing after an event of the client, such as an offset commit.
+        let mut polls = std::iter::repeat_with(|| consumer.poll(Duration::from_secs(1)));
+        let window = polls.find(|window| window.is_some() || began.elapsed() > Duration::from_secs(30)).flatten();
         assert!(matches!(window, Some(Ok(_))), "minute {minute}: {window:?}\n{}", service.said());
         began.elapsed()
     });
