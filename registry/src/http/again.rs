@@ -101,7 +101,7 @@ mod tests {
         ];
         for (path, query, code) in cases {
             let text = message(Method::DELETE, path, query);
-            assert!(text.contains(&format!("the answer {code}")), "{path}: {text}");
+            assert!(text.contains(&format!("the response {code}")), "{path}: {text}");
         }
         for (path, query) in [("/contexts/.c", ""), ("/config", ""), ("/mode", ""), ("/mode/a", "recursive=true")] {
             let text = message(Method::DELETE, path, query);

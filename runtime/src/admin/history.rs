@@ -333,12 +333,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_kept_of_more_events_than_there_are_is_told() {
+    fn state_that_is_ahead_of_the_event_topic_is_reported() {
         // A form, and then a version in Avro's encoding.
         let after = |events: u8| vec![0, 0, 0, 1, events * 2];
         let made = HashMap::from([(b"ada".to_vec(), (after(2), 0)), (b"bob".to_vec(), (after(1), 0))]);
         let kept = HashMap::from([(b"ada".to_vec(), after(5)), (b"bob".to_vec(), after(1))]);
         let problems: Vec<_> = differences(made, kept, HashMap::new()).values().map(Difference::problem).collect();
-        assert_eq!(problems, [Some("what is kept follows from 5 events, and the topic has 2".to_owned())]);
+        assert_eq!(problems, [Some("the stored state reflects 5 events, but the topic has 2".to_owned())]);
     }
 }
