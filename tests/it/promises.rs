@@ -7,7 +7,8 @@
 //! TOPOLOGY_BIN=/path/to/released/topology TOPOLOGY_RECORD=1 cargo test -p topology-tests --test it promises -- --test-threads 1
 //! ```
 //!
-//! Three files come from the release's source instead; see [`examples`], [`manifest`] and [`names`].
+//! Four files come from the release's source instead; see [`examples`], [`manifest`], [`names`] and
+//! [`topology_tests::fields`].
 
 mod cluster;
 mod documents;

@@ -12,12 +12,14 @@
 //! * [`acls`]: every kind of ACL, on any cluster.
 //! * [`renames`]: what becomes of a topic that gets another name, on any cluster.
 //! * [`stakes`]: steps that can delete records or replace a throttle, on any cluster.
+//! * [`fields`]: the fields of JSON documents, compared with released ones.
 //! * [`ports`]: ports that nothing listens on.
 //! * [`poll`]: waiting for a condition with a deadline; nothing here sleeps for a fixed time and hopes.
 
 pub mod acls;
 pub mod binary;
 pub mod browser;
+pub mod fields;
 pub mod jars;
 pub mod kafka;
 pub mod owners;

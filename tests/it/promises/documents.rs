@@ -5,8 +5,8 @@ use std::fs;
 use std::path::Path;
 
 use serde_json::Value;
-use topology_tests::binary;
 use topology_tests::project::copy;
+use topology_tests::{binary, fields};
 
 use super::servers::{Cluster, Registry};
 use super::{assert_kept, evidence};
@@ -76,16 +76,6 @@ impl Told {
 
     /// Adds every field below a value with its type; null could be of any.
     pub(super) fn read(&mut self, place: &str, value: &Value) {
-        let kind = match value {
-            Value::Null => return,
-            Value::Bool(_) => "bool",
-            Value::Number(_) => "number",
-            Value::String(_) => "string",
-            Value::Array(items) => return items.iter().for_each(|item| self.read(&format!("{place}[]"), item)),
-            Value::Object(members) => {
-                return members.iter().for_each(|(name, member)| self.read(&format!("{place} .{name}"), member));
-            }
-        };
-        self.0.insert(format!("{place}: {kind}"));
+        fields::collect(place, value, &mut self.0);
     }
 }

@@ -30,8 +30,8 @@ fn collect(command: &[String], surface: &mut BTreeSet<String>) {
                 if inner != "help" {
                     let inner = [command, &[inner.to_owned()]].concat();
                     surface.insert(inner.join(" "));
-                    surface
-                        .extend(listed(&entry, "aliases: ").map(|alias| format!("{name} {alias}").trim().to_owned()));
+                    let aliases = listed(&entry, "alias: ").chain(listed(&entry, "aliases: "));
+                    surface.extend(aliases.map(|alias| format!("{name} {alias}").trim().to_owned()));
                     collect(&inner, surface);
                 }
             }

@@ -1,0 +1,37 @@
+//! The fields of JSON documents, for comparison with those that a release printed.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use crate::binary;
+
+/// The fields of the commands that need running services, as the source of `d97618be` writes them.
+const RELEASED: &str = "tests/fixtures/released/d97618be/aggregates.txt";
+
+/// Adds a line to `fields` for every field below `value`, with its type. A null has no type, and is left out.
+pub fn collect(path: &str, value: &Value, fields: &mut BTreeSet<String>) {
+    let kind = match value {
+        Value::Null => return,
+        Value::Bool(_) => "bool",
+        Value::Number(_) => "number",
+        Value::String(_) => "string",
+        Value::Array(items) => return items.iter().for_each(|item| collect(&format!("{path}[]"), item, fields)),
+        Value::Object(members) => {
+            return members.iter().for_each(|(name, member)| collect(&format!("{path} .{name}"), member, fields));
+        }
+    };
+    fields.insert(format!("{path}: {kind}"));
+}
+
+/// Asserts that the output of `command` has every field that was released for it.
+#[track_caller]
+pub fn assert_released(command: &str, document: &Value) {
+    let released = std::fs::read_to_string(binary::repository().join(RELEASED)).expect("the list can be read");
+    let mut expected: Vec<&str> = released.lines().filter(|line| line.starts_with(&format!("{command} ."))).collect();
+    assert!(!expected.is_empty(), "{RELEASED} has no fields of `{command}`");
+    let mut present = BTreeSet::new();
+    collect(command, document, &mut present);
+    expected.retain(|field| !present.contains(*field));
+    assert!(expected.is_empty(), "released, and missing now: {expected:#?}\n{document:#}");
+}
