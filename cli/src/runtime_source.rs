@@ -4,19 +4,35 @@
 
 use codegen::File;
 use include_dir::{Dir, include_dir};
+use sha2::{Digest as _, Sha256};
 
 static RUNTIME: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../runtime/src");
 static CODEC: Dir<'_> = include_dir!("$CARGO_MANIFEST_DIR/../codec/src");
 
 /// The files of `generated/runtime/` and `generated/codec/`.
 pub(crate) fn files() -> Vec<File> {
-    let mut files = vec![
-        File::generated("generated/runtime/Cargo.toml", include_str!("../../runtime/Cargo.toml")),
-        File::generated("generated/codec/Cargo.toml", include_str!("../../codec/Cargo.toml")),
-    ];
-    add(&RUNTIME, "generated/runtime/src", &mut files);
-    add(&CODEC, "generated/codec/src", &mut files);
+    let mut files = package("generated/runtime", include_str!("../../runtime/Cargo.toml"), &RUNTIME);
+    files.extend(package("generated/codec", include_str!("../../codec/Cargo.toml"), &CODEC));
     files
+}
+
+fn package(path: &str, manifest: &str, source: &Dir<'_>) -> Vec<File> {
+    let mut files = Vec::new();
+    add(source, &format!("{path}/src"), &mut files);
+    files.insert(0, File::generated(format!("{path}/Cargo.toml"), with_digest(manifest, &files)));
+    files
+}
+
+/// Adds an empty feature that is named after the package's source.
+///
+/// In a target directory that projects share, cargo would otherwise link the copy that another version of `topology`
+/// generated: name, version and relative path are the same, and it compares only modification times. It does rebuild a
+/// package whose declared features differ.
+fn with_digest(manifest: &str, source: &[File]) -> String {
+    let hash = source.iter().fold(Sha256::new(), |hash, file| hash.chain_update(&file.text));
+    let digest = format!("{:x}", hash.finalize());
+    let feature = format!("# Makes cargo rebuild this package when its source differs.\nsource-{} = []", &digest[..16]);
+    manifest.replacen("[features]\n", &format!("[features]\n{feature}\n"), 1)
 }
 
 fn add(folder: &Dir<'_>, prefix: &str, files: &mut Vec<File>) {
@@ -34,5 +50,19 @@ fn add(folder: &Dir<'_>, prefix: &str, files: &mut Vec<File>) {
     // So do the parts of `tests.rs`.
     for inner in folder.dirs().filter(|inner| !inner.path().ends_with("tests")) {
         add(inner, prefix, files);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_package_declares_other_features_when_its_source_differs() {
+        for manifest in [include_str!("../../runtime/Cargo.toml"), include_str!("../../codec/Cargo.toml")] {
+            let with = |text: &str| with_digest(manifest, &[File::generated("src/lib.rs", text)]);
+            assert_eq!(with("fn a() {}"), with("fn a() {}"));
+            assert_ne!(with("fn a() {}"), with("fn b() {}"));
+        }
     }
 }

@@ -14,7 +14,7 @@ use serde_json::Value;
 
 use crate::failure::Failure;
 
-/// Packages whose source comes with this program: no checkout has its own, and other projects build with them too.
+/// The vendored packages. Cargo rebuilds them when their source differs; see [`crate::runtime_source`].
 const SHARED: [&str; 2] = ["topology-codec", "topology-runtime"];
 
 /// Removes what was built of the project's packages if the last build was another checkout's. Says whether it was.
