@@ -25,6 +25,10 @@ pub fn collect(path: &str, value: &Value, fields: &mut BTreeSet<String>) {
 }
 
 /// Asserts that the output of `command` has every field that was released for it.
+///
+/// # Panics
+///
+/// If one is missing or has another type.
 #[track_caller]
 pub fn assert_released(command: &str, document: &Value) {
     let released = std::fs::read_to_string(binary::repository().join(RELEASED)).expect("the list can be read");
