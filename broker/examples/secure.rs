@@ -11,7 +11,7 @@ use topology_broker::{ClientCertificates, Cluster, Listener, Protocol, Tls};
 
 fn main() -> Result<(), Box<dyn Error>> {
     let mut arguments = std::env::args().skip(1);
-    let folder = PathBuf::from(arguments.next().ok_or("a folder is needed")?);
+    let folder = PathBuf::from(arguments.next().ok_or("pass a data directory as the first argument")?);
     let port: u16 = arguments.next().map_or(Ok(29_092), |port| port.parse())?;
     let tls = Tls::development()?;
     let authority = tls.authority().unwrap_or_default();
@@ -29,7 +29,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         .user("alice", "alice-secret")
         .user("admin", "admin-secret");
     for argument in arguments {
-        let (key, value) = argument.split_once('=').ok_or("a config is KEY=VALUE")?;
+        let (key, value) = argument.split_once('=').ok_or("expected a config in the form KEY=VALUE")?;
         builder = builder.config(key, value);
     }
     let _cluster = builder.start()?;

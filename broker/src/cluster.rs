@@ -119,7 +119,7 @@ impl Builder {
             }
         };
         let thread = std::thread::Builder::new().name("kafka-cluster".to_owned()).spawn(run).map_err(Error::Threads)?;
-        let ended = |_| Error::Threads(std::io::Error::other("the thread ended before the cluster was up"));
+        let ended = |_| Error::Threads(std::io::Error::other("the cluster thread exited before the cluster was ready"));
         let (shared, started) = ready.recv().map_err(ended)??;
         Ok(Cluster { shared, started, stop: Some(stop), thread: Some(thread) })
     }

@@ -51,14 +51,14 @@ impl Control {
 /// At start every configured broker is up: each is in sync again, and partitions without a leader get one.
 pub(crate) fn recover(machine: &mut Machine) {
     if let Err(error) = brokers::reconcile(machine) {
-        tracing::warn!(%error, "leaders could not be brought in line with the brokers");
+        tracing::warn!(%error, "cannot update partition leaders after a change of the live brokers");
     }
 }
 
 /// Does what time brings: fences frozen brokers, finishes reassignments, moves leaders back.
 pub(crate) fn tick(machine: &mut Machine) {
     if let Err(error) = pass_time(machine) {
-        tracing::warn!(%error, "the controller could not write what it decided");
+        tracing::warn!(%error, "the controller cannot write its metadata changes");
     }
 }
 

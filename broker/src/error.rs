@@ -10,7 +10,7 @@ use crate::net::tls::TlsError;
 #[non_exhaustive]
 pub enum Error {
     /// A fixed port is taken by somebody else.
-    #[error("port {port} of broker {broker} cannot be listened on")]
+    #[error("broker {broker} cannot listen on port {port}")]
     Port {
         /// The broker that was to listen there.
         broker: i32,
@@ -21,7 +21,7 @@ pub enum Error {
         source: io::Error,
     },
     /// Another process works on the folder.
-    #[error("{} is used by process {pid}", folder.display())]
+    #[error("{} is in use by process {pid}", folder.display())]
     FolderInUse {
         /// The folder.
         folder: PathBuf,
@@ -29,13 +29,13 @@ pub enum Error {
         pid: u32,
     },
     /// The folder holds files, and no cluster made it.
-    #[error("{} holds files that are not an embedded cluster's", folder.display())]
+    #[error("{} contains files that do not belong to an embedded cluster", folder.display())]
     FolderForeign {
         /// The folder.
         folder: PathBuf,
     },
     /// Another version of this program made the folder.
-    #[error("{} has format `{found}`, and format {known} is known", folder.display())]
+    #[error("{} has format `{found}`, but this version reads format {known}", folder.display())]
     FolderFormat {
         /// The folder.
         folder: PathBuf,
@@ -45,7 +45,7 @@ pub enum Error {
         known: u32,
     },
     /// The data folder cannot be read or written.
-    #[error("{} cannot be used as a data folder", folder.display())]
+    #[error("cannot use {} as a data directory", folder.display())]
     Folder {
         /// The folder.
         folder: PathBuf,
@@ -54,7 +54,7 @@ pub enum Error {
         source: io::Error,
     },
     /// The control socket cannot be opened.
-    #[error("the control socket {} cannot be opened", path.display())]
+    #[error("cannot open the control socket {}", path.display())]
     ControlSocket {
         /// Where it was to be.
         path: PathBuf,
@@ -66,7 +66,7 @@ pub enum Error {
     #[error("{0}")]
     Setting(String),
     /// A listener's TLS cannot be had.
-    #[error("the listener {listener} cannot have TLS")]
+    #[error("cannot set up TLS for listener {listener}")]
     Tls {
         /// The listener.
         listener: String,
@@ -75,7 +75,7 @@ pub enum Error {
         source: TlsError,
     },
     /// The threads of the cluster cannot be had.
-    #[error("the cluster's threads cannot be started")]
+    #[error("cannot start the cluster's threads")]
     Threads(#[source] io::Error),
 }
 
@@ -111,16 +111,16 @@ pub enum FaultError {
         code: String,
     },
     /// The fault is in force already.
-    #[error("this fault is in force already, as number {id}")]
+    #[error("this fault is already active, as number {id}")]
     InForce {
         /// Its number.
         id: u32,
     },
     /// No such fault is in force.
-    #[error("no such fault is in force")]
+    #[error("no such fault is active")]
     NotInForce,
     /// The broker cannot lead the partition now: it holds no replica in sync, or it is not up.
-    #[error("broker {broker} cannot lead {topic}-{partition}: it is not an in-sync replica that is up")]
+    #[error("broker {broker} cannot lead {topic}-{partition}: it is not a live in-sync replica")]
     NotEligible {
         /// The broker that was asked for; −1 where any would have done.
         broker: i32,
@@ -130,7 +130,7 @@ pub enum FaultError {
         partition: i32,
     },
     /// The change could not be written to the journal.
-    #[error("the journal cannot be written: {reason}")]
+    #[error("cannot write the metadata journal: {reason}")]
     Journal {
         /// What the system said.
         reason: String,

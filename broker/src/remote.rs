@@ -134,7 +134,7 @@ pub fn serve(builder: &Builder, ready: impl FnOnce(&Started), stop: impl Future<
 #[non_exhaustive]
 pub enum ClientError {
     /// Nobody listens on the socket: no cluster runs there.
-    #[error("no cluster answers at {}", path.display())]
+    #[error("no cluster responds at {}", path.display())]
     Unreachable {
         /// The socket.
         path: PathBuf,
@@ -143,16 +143,18 @@ pub enum ClientError {
         source: std::io::Error,
     },
     /// The conversation broke off.
-    #[error("the cluster did not answer")]
+    #[error("the cluster did not respond")]
     BrokenOff(#[source] std::io::Error),
     /// The reply does not read, or is not one to the request.
-    #[error("the cluster's answer does not read: {0}")]
+    #[error("cannot parse the cluster's response: {0}")]
     Unreadable(String),
     /// The cluster refuses.
     #[error(transparent)]
     Refused(FaultError),
     /// The cluster does not understand: it is of another version of this program.
-    #[error("the cluster speaks version {theirs} of the control protocol, this program {VERSION}: {reason}")]
+    #[error(
+        "the cluster uses version {theirs} of the control protocol, but this program uses version {VERSION}: {reason}"
+    )]
     OtherVersion {
         /// The cluster's version.
         theirs: u32,
@@ -296,5 +298,5 @@ impl Client {
 }
 
 fn unexpected(reply: &Reply) -> ClientError {
-    ClientError::Unreadable(format!("{reply:?} is not an answer to the request"))
+    ClientError::Unreadable(format!("unexpected response: {reply:?}"))
 }

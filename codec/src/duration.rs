@@ -17,6 +17,8 @@ pub enum ParseDurationError {
     NoNumber,
     /// A number has no unit.
     NoUnit,
+    /// A number has a decimal point, as in `1.5h`.
+    Fraction,
     /// A unit is not `ms`, `s`, `m`, `h`, `d` or `w`.
     UnknownUnit(String),
     /// The number of milliseconds does not fit in 64 bits.
@@ -28,6 +30,7 @@ impl fmt::Display for ParseDurationError {
         match self {
             Self::NoNumber => f.write_str("does not begin with a number"),
             Self::NoUnit => f.write_str("has no unit"),
+            Self::Fraction => f.write_str("has a fraction; only whole numbers are allowed, as in `1h30m`"),
             Self::UnknownUnit(unit) => write!(f, "has the unknown unit `{unit}`"),
             Self::TooLarge => f.write_str("is too large"),
         }
@@ -51,6 +54,7 @@ pub fn parse(text: &str) -> Result<Duration, ParseDurationError> {
         let factor = match UNITS.iter().find(|(name, _)| *name == unit.trim_end()) {
             Some((_, factor)) => *factor,
             None if unit.is_empty() => return Err(ParseDurationError::NoUnit),
+            None if unit == "." && !after.is_empty() => return Err(ParseDurationError::Fraction),
             None => return Err(ParseDurationError::UnknownUnit(unit.trim_end().to_owned())),
         };
         let millis = number.parse::<u64>().ok().and_then(|number| number.checked_mul(factor));

@@ -129,14 +129,14 @@ impl DecodeError {
 impl fmt::Display for DecodeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::EndOfInput { needed, .. } => write!(f, "the input ends where {needed} more bytes are needed"),
-            Self::VarintTooLong { .. } => f.write_str("a number does not end within 64 bits"),
-            Self::IntOutOfRange { value, .. } => write!(f, "{value} is outside the 32 bits of an int"),
+            Self::EndOfInput { needed, .. } => write!(f, "unexpected end of input: {needed} more bytes are needed"),
+            Self::VarintTooLong { .. } => f.write_str("a varint is longer than 64 bits"),
+            Self::IntOutOfRange { value, .. } => write!(f, "{value} does not fit into a 32-bit int"),
             Self::NegativeLength { length, .. } => write!(f, "the length {length} is negative"),
             Self::LengthBeyondInput { length, remaining, .. } => {
                 write!(f, "the length {length} is more than the {remaining} bytes that follow")
             }
-            Self::TooManyItems { .. } => f.write_str("a collection has too many items that take no bytes"),
+            Self::TooManyItems { .. } => f.write_str("a collection has too many zero-length items"),
             Self::NotUtf8 { .. } => f.write_str("a string is not UTF-8"),
             Self::NotBoolean { byte, .. } => write!(f, "a boolean is {byte:#04x}, neither 0 nor 1"),
             Self::UnknownSymbol { name, index, .. } => write!(f, "the enum `{name}` has no symbol {index}"),
@@ -144,7 +144,7 @@ impl fmt::Display for DecodeError {
             Self::TooDeep { limit, .. } => write!(f, "records are nested more than {limit} deep"),
             Self::NotUuid { .. } => f.write_str("a string is not a UUID"),
             Self::DecimalTooLarge { length, .. } => write!(f, "a decimal of {length} bytes does not fit into 128 bits"),
-            Self::TrailingBytes { count, .. } => write!(f, "{count} bytes follow the value"),
+            Self::TrailingBytes { count, .. } => write!(f, "{count} trailing bytes follow the value"),
         }?;
         write!(f, ", at byte {}", self.offset())
     }

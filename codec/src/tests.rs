@@ -372,7 +372,7 @@ fn a_duration_reads_iso_8601() {
 
 #[test]
 fn durations_add_up_their_parts() {
-    use duration::ParseDurationError::{NoNumber, NoUnit, TooLarge, UnknownUnit};
+    use duration::ParseDurationError::{Fraction, NoNumber, NoUnit, TooLarge, UnknownUnit};
 
     for (text, millis) in
         [("0s", 0), ("200ms", 200), ("1h30m", 5_400_000), (" 1 h 30m ", 5_400_000), ("1w", 604_800_000)]
@@ -383,6 +383,7 @@ fn durations_add_up_their_parts() {
         ("", NoNumber),
         ("-1d", NoNumber),
         ("1h30", NoUnit),
+        ("1.5h", Fraction),
         ("7 days", UnknownUnit("days".to_owned())),
         ("9999999999999999d", TooLarge),
     ] {

@@ -437,7 +437,7 @@ impl Display for Notice {
         Notice::RetractionsMissing { processor, stage } => format!(
             "Processor {processor} needs a replay: stage {stage} now retracts the previous value of each updated row, but its state \
              includes every intermediate value. Stop all instances before the first new one starts, and run `topology replay {processor}` \
-             to correct the state. To keep counting each update, put a `to_stream` upstream of the stage"
+             to correct the state (add `--restart` under `topology up`). To keep counting each update, put a `to_stream` upstream of the stage"
         ),
         Notice::KeysElsewhere { processor, topic } => format!(
             "Processor {processor} will miss matches for records of topic {topic}: its latest records are not in the \
@@ -452,7 +452,7 @@ impl Display for Notice {
         Notice::KeysMove { service, topic, is_aggregate: false } => format!(
             "Processor {service} will not find its state for most keys: the key schema of topic {topic} gets a new id, and producers hash \
              the id with the key. Revert the change of the key schema, or read the topic with `source` and `key_by: key` (then `to_table` \
-             for a table) and run `topology replay {service}`"
+             for a table) and run `topology replay {service}` (add `--restart` under `topology up`)"
         ),
         Notice::AbandonedTopicInUse { processor, topic, help } => format!(
             "Running instances of processor {processor} use topic {topic}, which the new flow does not read. Records that are unread there \

@@ -100,7 +100,7 @@ fn story(record: &Record, service: &str) -> Vec<Header> {
         timestamp,
         "0".to_owned(),
         "replayed".to_owned(),
-        "somebody asked for it again".to_owned(),
+        "a replay was requested".to_owned(),
         service.to_owned(),
         now,
     ];

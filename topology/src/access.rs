@@ -318,7 +318,7 @@ impl fmt::Display for Resource {
 impl fmt::Display for Operation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::All => "do all with",
+            Self::All => "perform all operations on",
             Self::Read => "read",
             Self::Write => "write",
             Self::Create => "create",
@@ -328,7 +328,7 @@ impl fmt::Display for Operation {
             Self::ClusterAction => "act as a broker on",
             Self::DescribeConfigs => "describe the settings of",
             Self::AlterConfigs => "alter the settings of",
-            Self::IdempotentWrite => "write once to",
+            Self::IdempotentWrite => "write idempotently to",
             Self::CreateTokens => "create tokens of",
             Self::DescribeTokens => "describe tokens of",
             Self::TwoPhaseCommit => "prepare transactions of",

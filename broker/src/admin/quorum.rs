@@ -24,7 +24,7 @@ pub(crate) fn unregister_broker(machine: &mut Machine, cx: &Context, request: &U
     let why = allowed(machine, cx).err().unwrap_or_else(|| {
         if machine.metadata.brokers.contains_key(&id) {
             let words =
-                format!("Broker {id} belongs to an embedded cluster, whose brokers are those that it was started with");
+                format!("Broker {id} cannot be unregistered, because an embedded cluster has a fixed set of brokers");
             return Refusal::new(ResponseError::InvalidRequest, words);
         }
         Refusal::new(ResponseError::BrokerIdNotRegistered, format!("Broker ID {id} is not currently registered"))

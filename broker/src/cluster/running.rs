@@ -133,7 +133,7 @@ impl Running {
         self.tasks.shutdown().await;
         self.shared.with(Machine::close);
         if let Some(Err(error)) = self.folder.take().map(Folder::close) {
-            tracing::warn!(%error, "the folder could not be left cleanly; the next start checks it");
+            tracing::warn!(%error, "cannot close the data directory cleanly; it is checked at the next start");
         }
         self.control.shutdown().await;
     }

@@ -13,39 +13,55 @@ pub(crate) fn of(definition: &Definition) -> String {
 
 fn about(name: &str) -> Option<&'static str> {
     Some(match name {
-        "segment.bytes" => "The size at which a segment of the log is closed and the next one begun.",
-        "segment.ms" => "The age at which a segment is closed even when it is not full.",
-        "segment.jitter.ms" => "How much earlier at random a segment may be closed, so that not all are at once.",
-        "segment.index.bytes" => "The size of the index that finds offsets in a segment.",
-        "flush.messages" => "After how many records the log is forced to disk.",
-        "flush.ms" => "After how long the log is forced to disk.",
-        "retention.bytes" => "How large a partition may grow before its oldest segments are deleted; -1 is no bound.",
-        "retention.ms" => "How old records may become before their segment is deleted; -1 is no bound.",
-        "max.message.bytes" => "The largest batch of records that is taken, as it is sent.",
-        "index.interval.bytes" => "How many bytes of records lie between two entries of the offset index.",
-        "delete.retention.ms" => "How long a compacted log keeps the records that say a key is gone.",
-        "min.compaction.lag.ms" => "How long a record is safe from compaction.",
-        "max.compaction.lag.ms" => "How long a record may wait for compaction.",
-        "file.delete.delay.ms" => "How long the file of a deleted segment stays on disk.",
-        "min.cleanable.dirty.ratio" => "The part of a log that must be new before it is compacted again.",
-        "cleanup.policy" => "Whether old segments are deleted, compacted, both, or kept for ever.",
-        "unclean.leader.election.enable" => "Whether a replica that is not in sync may lead when no other can.",
-        "min.insync.replicas" => "How many replicas must be in sync before acks=all is answered.",
-        "compression.type" => "The codec that records are kept in; producer keeps what was sent.",
-        "compression.gzip.level" => "How hard gzip tries, where it is the topic's codec.",
-        "compression.lz4.level" => "How hard lz4 tries, where it is the topic's codec.",
-        "compression.zstd.level" => "How hard zstd tries, where it is the topic's codec.",
-        "preallocate" => "Whether a segment's file has its full size from the start.",
-        "message.timestamp.type" => "Whose time a record carries: the producer's or the broker's.",
-        "message.timestamp.before.max.ms" => "How far in the past a producer's timestamp may lie.",
-        "message.timestamp.after.max.ms" => "How far in the future a producer's timestamp may lie.",
-        "leader.replication.throttled.replicas" => "The replicas whose leaders send at a bounded rate.",
-        "follower.replication.throttled.replicas" => "The replicas that fetch at a bounded rate.",
+        "segment.bytes" => "The size in bytes at which a log segment is rolled.",
+        "segment.ms" => "The age at which a log segment is rolled even if it is not full.",
+        "segment.jitter.ms" => {
+            "The maximum random jitter subtracted from segment.ms, so that segments do not all roll at once."
+        }
+        "segment.index.bytes" => "The size of the offset index of a segment, in bytes.",
+        "flush.messages" => "The number of records after which the log is flushed to disk.",
+        "flush.ms" => "The time after which the log is flushed to disk.",
+        "retention.bytes" => {
+            "The maximum size of a partition before its oldest segments are deleted; -1 means no limit."
+        }
+        "retention.ms" => "The maximum age of records before their segment is deleted; -1 means no limit.",
+        "max.message.bytes" => "The maximum size of a record batch, after compression.",
+        "index.interval.bytes" => "The number of bytes between two entries of the offset index.",
+        "delete.retention.ms" => "How long a compacted topic retains tombstones.",
+        "min.compaction.lag.ms" => "The minimum time before a record can be compacted.",
+        "max.compaction.lag.ms" => "The maximum time before a record becomes eligible for compaction.",
+        "file.delete.delay.ms" => "The delay before the file of a deleted segment is removed from disk.",
+        "min.cleanable.dirty.ratio" => {
+            "The minimum ratio of uncompacted to total log size at which the log is compacted."
+        }
+        "cleanup.policy" => "Whether old segments are deleted, compacted, both, or retained forever.",
+        "unclean.leader.election.enable" => {
+            "Whether an out-of-sync replica can become the leader when no in-sync replica is available."
+        }
+        "min.insync.replicas" => "The minimum number of in-sync replicas for a write with acks=all to succeed.",
+        "compression.type" => "The compression codec of stored records; 'producer' retains the producer's codec.",
+        "compression.gzip.level" => "The compression level if compression.type is gzip.",
+        "compression.lz4.level" => "The compression level if compression.type is lz4.",
+        "compression.zstd.level" => "The compression level if compression.type is zstd.",
+        "preallocate" => "Whether the file of a new segment is preallocated.",
+        "message.timestamp.type" => {
+            "Whether a record's timestamp is the producer's create time or the broker's append time."
+        }
+        "message.timestamp.before.max.ms" => "How much earlier than the broker's clock a record's timestamp may be.",
+        "message.timestamp.after.max.ms" => "How much later than the broker's clock a record's timestamp may be.",
+        "leader.replication.throttled.replicas" => "The replicas whose replication is throttled on the leader side.",
+        "follower.replication.throttled.replicas" => {
+            "The replicas whose replication is throttled on the follower side."
+        }
         "remote.storage.enable" => "Whether closed segments are copied to remote storage.",
-        "local.retention.ms" => "How long a segment that was copied away stays here; -2 takes retention.ms.",
-        "local.retention.bytes" => "How much of what was copied away stays here; -2 takes retention.bytes.",
-        "remote.log.copy.disable" => "Whether nothing more is copied to remote storage.",
-        "remote.log.delete.on.disable" => "Whether turning remote storage off deletes what it holds.",
+        "local.retention.ms" => {
+            "How long a segment is retained locally after it is copied to remote storage; -2 means retention.ms."
+        }
+        "local.retention.bytes" => {
+            "The maximum size of the local segments of a partition with remote storage; -2 means retention.bytes."
+        }
+        "remote.log.copy.disable" => "Whether copying segments to remote storage is disabled.",
+        "remote.log.delete.on.disable" => "Whether remote data is deleted when remote storage is disabled.",
         _ => return None,
     })
 }

@@ -69,7 +69,7 @@ pub(crate) fn check(person: &BTreeMap<String, String>) -> Result<(), String> {
 
 fn check_one(name: &str, value: &str) -> Result<(), String> {
     if OF_EACH.contains(&name) {
-        return Err(format!("`{name}` cannot be set: the cluster says it of each broker"));
+        return Err(format!("`{name}` cannot be set: the cluster assigns it to each broker"));
     }
     if OF_AUTHORIZER.contains(&name) {
         return Ok(());
@@ -81,7 +81,7 @@ fn check_one(name: &str, value: &str) -> Result<(), String> {
     }
     let of_topic = definitions(Scope::Topic).get(name).and_then(|definition| definition.synonyms.first());
     Err(match of_topic {
-        Some(broker) => format!("`{name}` is a topic's config; a broker's is `{}`", broker.name),
+        Some(broker) => format!("`{name}` is a topic config; the broker config is `{}`", broker.name),
         None => format!("`{name}` is not a broker config of Kafka 4.3"),
     })
 }

@@ -57,8 +57,8 @@ fn a_cluster_is_not_started_with_what_is_no_config_or_no_value_of_it() {
         ("num.partitions", "x", "Invalid value x for configuration num.partitions: Not a number of type INT"),
         ("num.partitions", "0", "Invalid value 0 for configuration num.partitions: Value must be at least 1"),
         ("num.partition", "1", "`num.partition` is not a broker config of Kafka 4.3"),
-        ("retention.ms", "1", "`retention.ms` is a topic's config; a broker's is `log.retention.ms`"),
-        ("node.id", "7", "`node.id` cannot be set: the cluster says it of each broker"),
+        ("retention.ms", "1", "`retention.ms` is a topic config; the broker config is `log.retention.ms`"),
+        ("node.id", "7", "`node.id` cannot be set: the cluster assigns it to each broker"),
         ("listener.name.a.nothing", "1", "`listener.name.a.nothing` is not a broker config of Kafka 4.3"),
     ] {
         assert_eq!(embedded::check(&started_with(&[(name, value)])), Err(words.to_owned()));

@@ -38,8 +38,8 @@ impl Contract<'_> {
         let (topic, name) = (self.topic, part.name());
         let Some(named) = in_headers(part, record).or_else(|| in_front(bytes)) else {
             return Some(format!(
-                "The {name} carries no schema id, but topic '{topic}' demands one: it must begin with byte 0 and the id \
-                 in 4 bytes, as the schema registry's serialisers write it. It begins with {}",
+                "The {name} has no schema id, but topic '{topic}' requires one: it must begin with the magic byte 0 \
+                 and a 4-byte schema id, as Schema Registry serializers write it. It begins with {}",
                 shown(bytes)
             ));
         };
@@ -54,10 +54,12 @@ impl Contract<'_> {
         let wanted = strategy.describe(topic, part);
         Some(match subjects {
             [] if !self.schemas.has_registry() => {
-                format!("The {name} has the schema {text}, but no registry keeps its schemas in this cluster")
+                format!("The {name} has the schema {text}, but no schema registry stores its schemas in this cluster")
             }
-            [] => format!("The {name} has the schema {text}, which is not registered; it must be of {wanted}"),
-            [first, ..] => format!("The {name} has the schema {text} of subject '{first}'; it must be of {wanted}"),
+            [] => format!("The {name} has the schema {text}, which is not registered; expected a schema of {wanted}"),
+            [first, ..] => {
+                format!("The {name} has the schema {text} of subject '{first}'; expected a schema of {wanted}")
+            }
         })
     }
 }

@@ -69,7 +69,7 @@ impl Schemas {
     }
 
     fn read(&mut self, log: &Log) {
-        let source = Source { topic: TOPIC, partition: 0, keeps: "schemas that contracts name" };
+        let source = Source { topic: TOPIC, partition: 0, keeps: "schemas used for validation" };
         let end = log.last_stable_offset();
         self.next_offset = self.next_offset.max(log.start_offset());
         while self.next_offset < end {

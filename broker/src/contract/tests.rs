@@ -88,10 +88,10 @@ fn the_refusal_says_which_record_and_why() {
         .map(|fault| format!("{}: {}", fault.batch_index, fault.batch_index_error_message.as_deref().unwrap_or("-")))
         .collect();
     let expected = [
-        "0: The value has the schema id 5 of subject 'payments-value'; it must be of subject 'orders-value'",
-        "1: The value has the schema id 6, which is not registered; it must be of subject 'orders-value'",
-        "2: The value carries no schema id, but topic 'orders' demands one: it must begin with byte 0 and the id in 4 \
-         bytes, as the schema registry's serialisers write it. It begins with 7b 22 69 64 22",
+        "0: The value has the schema id 5 of subject 'payments-value'; expected a schema of subject 'orders-value'",
+        "1: The value has the schema id 6, which is not registered; expected a schema of subject 'orders-value'",
+        "2: The value has no schema id, but topic 'orders' requires one: it must begin with the magic byte 0 and a \
+             4-byte schema id, as Schema Registry serializers write it. It begins with 7b 22 69 64 22",
     ];
     assert_eq!(texts, expected);
     assert!(answer.error_message.is_some_and(|message| message.contains("3 record errors in total")));
@@ -165,5 +165,5 @@ fn only_what_is_committed_counts_and_a_new_registry_starts_anew() {
     world.machine.commit(vec![deleted]).expect("it is in memory");
     let answer = send(&mut world, Some(&framed(4)), Vec::new());
     let text = answer.record_errors[0].batch_index_error_message.as_deref().unwrap_or_default();
-    assert!(text.ends_with("no registry keeps its schemas in this cluster"), "{text}");
+    assert!(text.ends_with("no schema registry stores its schemas in this cluster"), "{text}");
 }

@@ -40,7 +40,8 @@ pub(crate) fn partition_of(machine: &mut Machine, kind: CoordinatorKind, key: &s
     if machine.metadata.topic(kind.topic()).is_none() {
         internal::create(machine, kind)?;
     }
-    known_partition(machine, kind, key).ok_or_else(|| std::io::Error::other("no internal topic"))
+    known_partition(machine, kind, key)
+        .ok_or_else(|| std::io::Error::other("the coordinator's internal topic does not exist"))
 }
 
 /// The partition that keeps a key's state, if the internal topic is there.

@@ -230,7 +230,7 @@ pub(crate) fn step(
     if let Some(entry) = entry
         && let Err(error) = store::append(machine, key, &[entry])
     {
-        tracing::warn!(group = id, %error, "the group's record was not written");
+        tracing::warn!(group = id, %error, "cannot write the group's metadata record");
     }
     if let Some(at) = deadline {
         super::due(machine, at);

@@ -153,7 +153,7 @@ pub(crate) fn step<R>(
     }
     let (entries, deadline) = (record::changes(id, &before, group), group.deadline());
     if let Err(error) = store::append(machine, key, &entries) {
-        tracing::warn!(group = id, %error, "the group's records were not written");
+        tracing::warn!(group = id, %error, "cannot write the group's metadata records");
     }
     if let Some(at) = deadline {
         due(machine, at);

@@ -68,7 +68,7 @@ pub(crate) fn upgrade(machine: &mut Machine, key: TopicPartition, id: &str) -> R
     if let Kind::Classic(group) = std::mem::replace(&mut known.kind, Kind::Consumer(Box::new(group))) {
         classic::dismiss(machine, &group, ResponseError::RebalanceInProgress);
     }
-    tracing::info!(group = id, "a live classic group is a consumer group now");
+    tracing::info!(group = id, "upgraded a classic group to a consumer group");
     Ok(())
 }
 
@@ -136,13 +136,13 @@ pub(crate) fn downgrade(machine: &mut Machine, key: TopicPartition, id: &str, be
     let mut entries = consumer_record::tombstones(id, before);
     entries.push(Entry { key: classic_record::key(id), value: Some(classic_record::value(&group)) });
     if let Err(error) = store::append(machine, key, &entries) {
-        tracing::warn!(group = id, %error, "the group's records were not written");
+        tracing::warn!(group = id, %error, "cannot write the group's metadata records");
     }
     if let Some(known) = machine.groups.all.get_mut(id) {
         known.kind = Kind::Classic(Box::new(group));
     }
     classic::step(machine, key, id, None, Classic::resume);
-    tracing::info!(group = id, "a live consumer group is a classic group now");
+    tracing::info!(group = id, "downgraded a consumer group to a classic group");
 }
 
 /// The same members with all that they may still read, so that nobody else is given it. Where they have to join again,

@@ -37,7 +37,7 @@ impl Body {
                 if let Err(error) = file.write_all_at(bytes, at) {
                     // What is there beyond `at` is never read, and the next write goes over it; this is tidiness.
                     if let Err(error) = file.set_len(at) {
-                        tracing::debug!(%error, "a half-written batch stays behind the end");
+                        tracing::debug!(%error, "cannot truncate a partially written batch");
                     }
                     return Err(error);
                 }

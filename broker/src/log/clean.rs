@@ -59,7 +59,7 @@ fn retain(machine: &mut Machine) {
         let now = machine.now();
         let Some(log) = machine.logs.get_mut(key).filter(|_| settings.cleanup_delete) else { continue };
         if let Err(error) = log.retain(settings.retention_ms, settings.retention_bytes, now) {
-            tracing::warn!(%error, "old segments could not be removed");
+            tracing::warn!(%error, "cannot delete old segments");
         }
     }
 }
@@ -89,7 +89,7 @@ fn step(machine: &mut Machine, budget: u64) {
     match job.step(log, budget) {
         Ok(Progress::More) => machine.logs.cleaner.under_way = Some(job),
         Ok(Progress::Done) => {}
-        Err(error) => tracing::warn!(%error, "a log could not be compacted"),
+        Err(error) => tracing::warn!(%error, "cannot compact a log"),
     }
 }
 
@@ -116,7 +116,7 @@ pub(crate) fn now(machine: &mut Machine) {
     for (key, settings) in logs(machine) {
         let Some(log) = machine.logs.get_mut(key).filter(|_| settings.cleanup_compact) else { continue };
         if let Err(error) = log.roll_for_cleaning() {
-            tracing::warn!(%error, "a segment could not be rolled");
+            tracing::warn!(%error, "cannot roll a segment");
         }
         let Some(dirt) = log.dirt(&settings, now) else { continue };
         let job = Compaction::new(key, log, dirt.until, settings.delete_retention_ms, now);

@@ -139,7 +139,7 @@ impl Log {
             place(&mut bytes[at..], next, leader_epoch);
             let header = Header::parse(&bytes[at..]).map_err(io::Error::other)?;
             if at + header.size > bytes.len() {
-                return Err(io::Error::other("a batch to append is cut off"));
+                return Err(io::Error::other("the batch to append is truncated"));
             }
             next = header.next_offset();
             at += header.size;

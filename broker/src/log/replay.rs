@@ -27,7 +27,7 @@ impl Source {
             offset = first,
             last_offset = last,
             error,
-            "an internal log cannot be read here: what it says of {} is lost, all else is restored",
+            "skipped an unreadable part of an internal topic: its {} are lost, and the rest is restored",
             self.keeps,
         );
     }
@@ -35,12 +35,12 @@ impl Source {
 
 /// Why nothing is read where there should be batches.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
-#[error("there is no batch where one was written")]
+#[error("a written batch is missing from the log")]
 struct NoBatch;
 
 /// Why a record says nothing.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
-#[error("the record is malformed, or of a version that is not known")]
+#[error("the record is malformed or has an unknown version")]
 pub(crate) struct Unknown;
 
 impl Log {

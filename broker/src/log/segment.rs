@@ -209,7 +209,7 @@ fn after(at: u64, bytes: &[u8]) -> io::Result<u64> {
         position += header.size;
     }
     let moved = (position > 0).then(|| at + position as u64);
-    moved.ok_or_else(|| io::Error::other("a segment holds no batch where one was"))
+    moved.ok_or_else(|| io::Error::other("a written batch is missing from its segment"))
 }
 
 /// What a control batch says, if it ends a transaction.

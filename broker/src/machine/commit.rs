@@ -24,7 +24,7 @@ impl Machine {
         if self.journal.has_grown()
             && let Err(error) = self.journal.rewrite(&self.metadata.snapshot())
         {
-            tracing::warn!(%error, "the journal could not be rewritten");
+            tracing::warn!(%error, "cannot rewrite the metadata journal");
         }
         crate::fault::inject::fill_disks(self);
         crate::control::move_coordinators(self, &moved);

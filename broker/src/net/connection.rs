@@ -39,13 +39,13 @@ pub(crate) struct Limits {
 /// Why a connection ended.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Ended {
-    #[error("the socket failed")]
+    #[error("socket error")]
     Io(#[from] io::Error),
     #[error(transparent)]
     Frame(#[from] FrameError),
-    #[error("an answer could not be written")]
+    #[error("cannot encode a response")]
     Encode(#[from] anyhow::Error),
-    #[error("nothing came or went for connections.max.idle.ms")]
+    #[error("the connection was idle for longer than connections.max.idle.ms")]
     Idle,
     #[error("the codec panicked: {0}")]
     Panicked(String),

@@ -98,7 +98,7 @@ pub(crate) async fn keep(shared: Arc<Shared>, broker: i32, door: Arc<Door>, sock
         }
         match kept.and_then(|kept| kept.listen(BACKLOG)) {
             Ok(open) => socket = Some(open),
-            Err(error) => tracing::error!(%error, %address, "a broker could not listen again"),
+            Err(error) => tracing::error!(%error, %address, "cannot reopen a broker's listener"),
         }
         shared.doors.turned(broker, true);
     }
@@ -126,7 +126,7 @@ async fn admit(
             }
             Err(error) => {
                 // Out of file descriptors, most likely: existing connections go on, and some of them end.
-                tracing::warn!(%error, "a connection could not be accepted");
+                tracing::warn!(%error, "cannot accept a connection");
                 tokio::time::sleep(Duration::from_millis(50)).await;
             }
         }
@@ -150,8 +150,8 @@ async fn serve(shared: Arc<Shared>, broker: i32, door: Arc<Door>, stream: TcpStr
         Some(acceptor) => {
             let stream = match tokio::time::timeout(PATIENCE, acceptor.accept(stream)).await {
                 Ok(Ok(stream)) => stream,
-                Ok(Err(error)) => return tracing::debug!(%peer, %error, "no TLS came about"),
-                Err(_) => return tracing::debug!(%peer, "TLS took too long"),
+                Ok(Err(error)) => return tracing::debug!(%peer, %error, "TLS handshake failed"),
+                Err(_) => return tracing::debug!(%peer, "TLS handshake timed out"),
             };
             let certificate = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
             if let Some(principal) = certificate.and_then(tls::principal) {

@@ -101,7 +101,7 @@ impl Shared {
             Err(panic) => {
                 tracing::error!(
                     reason = panicked(&*panic),
-                    "a request made the broker panic; its connection is closed"
+                    "the broker panicked while handling a request; the connection is closed"
                 );
                 Answer::Close
             }
@@ -136,7 +136,7 @@ impl Shared {
         loop {
             let ticked = catch_unwind(AssertUnwindSafe(|| self.with(|machine| machine.tick(now()))));
             let deadline = ticked.unwrap_or_else(|panic| {
-                tracing::error!(reason = panicked(&*panic), "a tick made the broker panic");
+                tracing::error!(reason = panicked(&*panic), "the broker panicked in a periodic task");
                 Some(now() + AFTER_PANIC)
             });
             let wait = deadline.map_or(Duration::from_hours(1), |at| {
@@ -177,7 +177,7 @@ impl Shared {
 /// What a panic said.
 pub(super) fn panicked(panic: &(dyn Any + Send)) -> &str {
     let text = panic.downcast_ref::<&str>().copied();
-    text.or_else(|| panic.downcast_ref::<String>().map(String::as_str)).unwrap_or("no reason given")
+    text.or_else(|| panic.downcast_ref::<String>().map(String::as_str)).unwrap_or("no panic message")
 }
 
 /// The clock on the wall.

@@ -48,10 +48,10 @@ pub enum ClientCertificates {
 #[non_exhaustive]
 pub enum TlsError {
     /// A certificate could not be made.
-    #[error("a certificate cannot be made")]
+    #[error("cannot generate a certificate")]
     Make(#[source] rcgen::Error),
     /// The text holds no certificate, or no key.
-    #[error("the {what} cannot be read from PEM")]
+    #[error("cannot read the {what} from PEM")]
     Pem {
         /// What was looked for.
         what: &'static str,
@@ -60,13 +60,13 @@ pub enum TlsError {
         source: rustls::pki_types::pem::Error,
     },
     /// Certificate and key do not go together, or cannot be used.
-    #[error("the certificate and its key cannot be used")]
+    #[error("cannot use the certificate and its key")]
     Use(#[source] rustls::Error),
     /// The authorities for clients' certificates cannot be used.
-    #[error("the authorities of clients' certificates cannot be used")]
+    #[error("cannot use the CA certificates for client authentication")]
     Clients(#[source] rustls::server::VerifierBuilderError),
     /// Only an authority made for development issues certificates here.
-    #[error("there is no development authority to issue a certificate")]
+    #[error("there is no development CA to issue a certificate")]
     NoAuthority,
 }
 

@@ -20,9 +20,9 @@ const XERIAL_BLOCK: usize = 32 * 1024;
 /// Why bytes could not be unpacked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum UnpackError {
-    #[error("the compressed bytes are damaged")]
+    #[error("the compressed data is corrupt")]
     Damaged,
-    #[error("the records unpack to more than is allowed")]
+    #[error("the decompressed records exceed the size limit")]
     TooLarge,
 }
 

@@ -10,15 +10,15 @@ pub(crate) const LENGTH_OVERHEAD: usize = 12;
 /// Why bytes are not a batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum BatchError {
-    #[error("{0} bytes are fewer than a batch's header")]
+    #[error("{0} bytes are too few for a batch header")]
     TooShort(usize),
-    #[error("a batch says that it is {said} bytes long; {there} are there")]
+    #[error("the batch declares a length of {said} bytes, but has {there}")]
     CutOff { said: usize, there: usize },
-    #[error("a batch's length of {0} is below that of its header")]
+    #[error("the batch length {0} is less than the size of the batch header")]
     Length(i32),
-    #[error("magic {0} is not 2")]
+    #[error("unsupported magic byte {0}; expected 2")]
     Magic(i8),
-    #[error("the checksum says {said:#010x}, the bytes say {is:#010x}")]
+    #[error("the stored checksum is {said:#010x}, but the computed checksum is {is:#010x}")]
     Checksum { said: u32, is: u32 },
 }
 

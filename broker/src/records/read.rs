@@ -19,13 +19,13 @@ pub(crate) struct Record {
 /// Why the records of a batch cannot be read.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ReadError {
-    #[error("the batch's header cannot be read")]
+    #[error("cannot read the batch header")]
     Batch(#[source] BatchError),
-    #[error("record {0} is cut off or malformed")]
+    #[error("record {0} is truncated or malformed")]
     Malformed(i32),
-    #[error("the batch uses a codec that is not known: {0}")]
+    #[error("the batch has the unknown compression codec {0}")]
     Codec(i16),
-    #[error("the records cannot be decompressed")]
+    #[error("cannot decompress the records")]
     Compressed(#[source] compression::UnpackError),
 }
 

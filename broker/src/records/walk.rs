@@ -30,7 +30,7 @@ impl RecordView<'_> {
 
 /// The bytes where a record should be are none.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("a record is cut off or malformed")]
+#[error("a record is truncated or malformed")]
 pub(crate) struct Malformed;
 
 /// Takes the record at the front of `rest`.

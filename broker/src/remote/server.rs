@@ -86,7 +86,9 @@ async fn converse(shared: Arc<Shared>, stream: UnixStream) {
 async fn answer(shared: &Arc<Shared>, line: &str) -> (Reply, bool) {
     let not_understood = |reason: String| (Reply::NotUnderstood { reason, version: VERSION }, false);
     match serde_json::from_str::<Line>(line) {
-        Ok(Line { version, .. }) if version != VERSION => not_understood(format!("a request of version {version}")),
+        Ok(Line { version, .. }) if version != VERSION => {
+            not_understood(format!("unsupported request version {version}"))
+        }
         Ok(Line { request: Request::Stop, .. }) => (Reply::Done, true),
         Ok(Line { request, .. }) => {
             let shared = Arc::clone(shared);

@@ -255,7 +255,7 @@ fn take(
     let (Stage::Exchanging { mechanism, server, .. }, Some(settings)) =
         (&mut connection.sasl.stage, machine.security.sasl(&connection.listener))
     else {
-        return Err("No exchange was begun".to_owned());
+        return Err("No SASL exchange is in progress".to_owned());
     };
     let mechanism = *mechanism;
     let step = match server {

@@ -38,12 +38,12 @@ fn write(machine: &mut Machine, key: &PartKey, value: Option<&[u8]>) {
     batch.push(&NewRecord { timestamp, key: Some(&bytes), value, ..NewRecord::default() });
     let written = partition_of(machine, CoordinatorKind::Share, &name).and_then(|place| {
         let epoch = machine.metadata.partition(place).map_or(0, |partition| partition.leader_epoch);
-        let log = machine.logs.get_mut(place).ok_or_else(|| std::io::Error::other("no log"))?;
+        let log = machine.logs.get_mut(place).ok_or_else(|| std::io::Error::other("the partition has no log"))?;
         log.append(&batch.finish(), epoch).map(|_| place)
     });
     match written {
         Ok(place) => crate::data::appended(machine, place),
-        Err(error) => tracing::warn!(%error, group, "the state of a share group cannot be written"),
+        Err(error) => tracing::warn!(%error, group, "cannot write the state of a share group"),
     }
 }
 
@@ -106,7 +106,7 @@ pub(super) fn load(machine: &mut Machine) {
 fn read_partition(machine: &Machine, place: TopicPartition) -> Vec<(PartKey, Option<Part>)> {
     let (Some(log), mut found) = (machine.logs.get(place), Vec::new()) else { return Vec::new() };
     let topic = CoordinatorKind::Share.topic();
-    let source = Source { topic, partition: place.partition, keeps: "what share groups have acknowledged" };
+    let source = Source { topic, partition: place.partition, keeps: "share group acknowledgements" };
     let (mut at, end) = (log.start_offset(), log.end_offset());
     while at < end {
         for record in log.replay(&source, &mut at, end).into_iter().flat_map(|(_, records)| records) {

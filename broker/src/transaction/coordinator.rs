@@ -72,7 +72,7 @@ fn write(machine: &mut Machine, id: &str, value: Option<&[u8]>) -> Result<(), Re
     batch.push(&NewRecord { timestamp: machine.now(), key: Some(&key), value, ..NewRecord::default() });
     let log = machine.logs.get_mut(seat.key).ok_or(ResponseError::NotCoordinator)?;
     log.append(&batch.finish(), seat.epoch).map_err(|error| {
-        tracing::warn!(%error, transactional_id = id, "the transaction log cannot be written");
+        tracing::warn!(%error, transactional_id = id, "cannot write the transaction log");
         ResponseError::CoordinatorNotAvailable
     })?;
     data::appended(machine, seat.key);

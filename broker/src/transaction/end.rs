@@ -68,7 +68,7 @@ pub(super) fn abort_timed_out(machine: &mut Machine) {
         let late = open.filter(|(_, known)| known.started + i64::from(known.timeout_ms) < now);
         for id in late.map(|(id, _)| id.clone()).collect::<Vec<_>>() {
             if let Err(error) = fence(machine, &id) {
-                tracing::debug!(%error, transactional_id = id, "a transaction that timed out is still open");
+                tracing::debug!(%error, transactional_id = id, "cannot abort a transaction that timed out");
             }
         }
     }

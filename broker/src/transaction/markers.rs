@@ -42,7 +42,7 @@ fn append(machine: &mut Machine, key: TopicPartition, end: End) -> Result<(), Re
     let batch = batch(end, machine.now());
     let log = machine.logs.get_mut(key).ok_or(ResponseError::UnknownTopicOrPartition)?;
     log.append(&batch, leader_epoch).map_err(|error| {
-        tracing::warn!(%error, partition = key.partition, "a transaction's marker cannot be written");
+        tracing::warn!(%error, partition = key.partition, "cannot write a transaction marker");
         ResponseError::KafkaStorageError
     })?;
     if machine.metadata.topic(CoordinatorKind::Group.topic()).is_some_and(|topic| topic.id == key.topic) {

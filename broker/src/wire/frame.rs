@@ -11,13 +11,13 @@ use super::shape::{self, ShapeError};
 /// Why a frame is not a request; its connection is closed, as Kafka does.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum FrameError {
-    #[error("a frame of {said} bytes is over the limit of {limit} (socket.request.max.bytes)")]
+    #[error("a request of {said} bytes exceeds the limit of {limit} (socket.request.max.bytes)")]
     TooLong { said: i64, limit: usize },
-    #[error("API key {0} is not known")]
+    #[error("unknown API key {0}")]
     UnknownApi(i16),
-    #[error("version {version} of API {key} is not served")]
+    #[error("version {version} of API {key} is not supported")]
     UnsupportedVersion { key: i16, version: i16 },
-    #[error("the request does not have its shape")]
+    #[error("the request does not match its schema")]
     Shape(#[from] ShapeError),
     #[error("the request is malformed: {0}")]
     Malformed(String),
@@ -67,7 +67,7 @@ pub(crate) fn length(buffer: &[u8], limit: usize) -> Result<Option<usize>, Frame
 /// When the API or its version is not served, or the bytes are not such a request.
 pub(crate) fn read(mut frame: Bytes) -> Result<Request, FrameError> {
     let Some(&[k0, k1, v0, v1]) = frame.first_chunk::<4>() else {
-        return Err(FrameError::Malformed("it is shorter than a header".to_owned()));
+        return Err(FrameError::Malformed("it is shorter than a request header".to_owned()));
     };
     let (key, version) = (i16::from_be_bytes([k0, k1]), i16::from_be_bytes([v0, v1]));
     let api = ApiKey::try_from(key).map_err(|()| FrameError::UnknownApi(key))?;

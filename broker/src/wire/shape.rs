@@ -14,17 +14,17 @@ const MOST_ELEMENTS: usize = 400_000;
 /// Why a frame cannot be what its header says.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ShapeError {
-    #[error("a field reaches {beyond} bytes beyond the end of the frame")]
+    #[error("a field extends {beyond} bytes beyond the end of the request")]
     CutOff { beyond: usize },
-    #[error("a length of {0} cannot be")]
+    #[error("{0} is not a valid length")]
     Length(i64),
-    #[error("a field that cannot be null is null")]
+    #[error("a non-nullable field is null")]
     Null,
-    #[error("a variable-length number has more than five bytes")]
+    #[error("a varint is longer than five bytes")]
     Varint,
     #[error("there are more than {MOST_ELEMENTS} elements")]
     TooMany,
-    #[error("no shape is known for version {version} of API {key}")]
+    #[error("there is no schema for version {version} of API {key}")]
     Unknown { key: i16, version: i16 },
 }
 

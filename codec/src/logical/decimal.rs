@@ -127,7 +127,7 @@ impl<const SCALE: u32> FromStr for Decimal<SCALE> {
 
 impl fmt::Display for ParseDecimalError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "a decimal is digits with at most {} of them after a point, within 128 bits", self.scale)
+        write!(f, "expected a decimal that fits into 128 bits, with at most {} digits after the point", self.scale)
     }
 }
 

@@ -49,7 +49,7 @@ pub struct ParseDurationError;
 
 impl fmt::Display for ParseDurationError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a duration is ISO 8601, such as `P1M2DT3.500S`, to the millisecond")
+        f.write_str("expected an ISO 8601 duration such as `P1M2DT3.500S`, with at most millisecond precision")
     }
 }
 

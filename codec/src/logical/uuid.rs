@@ -104,7 +104,7 @@ impl Decode for Uuid {
 
 impl fmt::Display for ParseUuidError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a UUID is 32 hexadecimal digits in groups of 8-4-4-4-12")
+        f.write_str("expected a UUID: 32 hexadecimal digits in groups of 8-4-4-4-12")
     }
 }
 

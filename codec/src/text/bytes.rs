@@ -37,7 +37,7 @@ impl Bytes for Vec<u8> {
     }
 
     fn from_text(text: String) -> Result<Self, String> {
-        STANDARD.decode(text).map_err(|error| format!("the text is not Base64: {error}"))
+        STANDARD.decode(text).map_err(|error| format!("the string is not Base64: {error}"))
     }
 }
 

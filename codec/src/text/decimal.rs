@@ -25,7 +25,7 @@ impl<const SCALE: u32> Visitor<'_> for Number<SCALE> {
     type Value = Decimal<SCALE>;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a decimal as text, or a number")
+        f.write_str("a decimal as a string or a number")
     }
 
     fn visit_str<E: Error>(self, text: &str) -> Result<Self::Value, E> {

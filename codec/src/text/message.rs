@@ -93,7 +93,7 @@ pub fn message<'de, T: Message, D: Deserializer<'de>>(deserializer: D) -> Result
 /// Reads what is in a `oneof`, from an object with that member.
 pub fn one_of<'de, T: OneOf, D: Deserializer<'de>>(deserializer: D) -> Result<T, D::Error> {
     let member: Member<T> = deserializer.deserialize_map(Object(Member(None)))?;
-    member.0.ok_or_else(|| D::Error::custom("the object has none of the members of the oneof"))
+    member.0.ok_or_else(|| D::Error::custom("the object has none of the fields of the oneof"))
 }
 
 /// Reads a value of an enum by its name or its number.

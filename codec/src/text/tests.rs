@@ -22,7 +22,7 @@ fn logical_types_are_the_texts_that_people_write() {
     there_and_back(Uuid::from_u128(1), r#""00000000-0000-0000-0000-000000000001""#);
     there_and_back(Decimal::<2>::from_unscaled(-1_205), r#""-12.05""#);
     let error = serde_json::from_str::<Date>(r#""soon""#).unwrap_err();
-    assert!(error.to_string().starts_with("`soon`: it is not ISO 8601"), "{error}");
+    assert!(error.to_string().starts_with("`soon`: it is not in ISO 8601 format"), "{error}");
 }
 
 #[test]

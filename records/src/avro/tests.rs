@@ -95,7 +95,7 @@ fn bytes_that_are_cut_off_or_changed_are_told_or_read_but_never_a_panic() {
     }
     let mut longer = order.clone();
     longer.push(0);
-    assert_eq!(read(&longer), Err(format!("1 bytes follow the value, at byte {}", order.len() - 5)));
+    assert_eq!(read(&longer), Err(format!("1 trailing bytes follow the value, at byte {}", order.len() - 5)));
 }
 
 #[test]

@@ -52,6 +52,13 @@ fn an_old_key_is_never_suggested() {
 }
 
 #[test]
+fn state_disk_on_a_stage_points_to_store() {
+    let findings = |stage| section_findings(&manifest("", stage));
+    assert!(findings("state: disk, process: '*state = None'").contains("`store` on the processor"));
+    assert!(findings("state: disk, aggregate: count()").contains("write `store: disk` on the processor"));
+}
+
+#[test]
 fn an_old_code_is_explained_and_allowed() {
     for (old, current) in CODES {
         assert_eq!(explain(old).map(|rule| rule.code), Some(current));

@@ -70,7 +70,9 @@ impl Keyed<'_> {
             return None;
         }
         let (service, stage) = (&self.service.name, &self.stage.name);
-        let replay = format!("run `topology replay {service}` when you deploy this change");
+        let replay = format!(
+            "run `topology replay {service}` when you deploy this change (add `--restart` under `topology up`)"
+        );
         let has_new_id = self.registration(self.stage.key) != earlier.registration(earlier.stage.key);
         let (message, note, help) = match (self.declared.first(), earlier.declared.first()) {
             (Some(topic), Some(_)) if has_new_id => return Some(self.of_declared(topic)),
@@ -104,7 +106,7 @@ impl Keyed<'_> {
         } else {
             format!(
                 "revert the change of the key schema, or read the topic with `source` and `key_by: key` (then \
-                 `to_table` for a table) and run `topology replay {service}`"
+                 `to_table` for a table) and run `topology replay {service}` (add `--restart` under `topology up`)"
             )
         };
         let message =

@@ -93,11 +93,14 @@ impl Keeper<'_> {
         let (what, follows) = self.difference(earlier)?;
         let service = &self.service.name;
         let help = if self.service.is_aggregate() {
-            format!("run `topology aggregates rebuild {service}` when you deploy this change")
+            format!(
+                "run `topology aggregates rebuild {service}` when you deploy this change (add `--restart` under \
+                 `topology up`)"
+            )
         } else {
             format!(
-                "run `topology replay {service}` when you deploy this change, or rename the stage to start with empty \
-                 state"
+                "run `topology replay {service}` when you deploy this change (add `--restart` under `topology up`), \
+                 or rename the stage to start with empty state"
             )
         };
         let message = format!("stage `{}` of `{service}` has {what} than its existing state", self.stage.name);

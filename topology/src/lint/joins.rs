@@ -118,7 +118,7 @@ const KEYS: Rule = Rule {
     code: "flow::join-keys",
     severity: Severity::Error,
     summary: "A join of stages with different key types.",
-    why: "A cogroup groups records by equal keys.",
+    why: "A join matches records with equal keys.",
     example: pages!("6", "long", "table", ""),
     fix: SOUND,
 };

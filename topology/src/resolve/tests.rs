@@ -274,6 +274,9 @@ fn durations_and_sizes_have_units() {
     assert_eq!(unit::duration(""), Err(UnitError::NoNumber));
     assert_eq!(unit::duration("-1d"), Err(UnitError::NoNumber));
     assert_eq!(unit::duration("7"), Err(UnitError::NoUnit));
+    assert_eq!(unit::duration("1.5h"), Err(UnitError::Fraction("1h30m")));
+    assert_eq!(unit::bytes("1.5MB"), Err(UnitError::Fraction("1500kB")));
+    assert_eq!(unit::rate("1.5/s"), Err(UnitError::Fraction("90/m")));
     assert_eq!(unit::duration("7 days"), Err(UnitError::UnknownUnit("days".to_owned())));
     assert_eq!(unit::duration("99999999999999999999d"), Err(UnitError::TooLarge));
     assert_eq!(unit::duration("9999999999999999d"), Err(UnitError::TooLarge));

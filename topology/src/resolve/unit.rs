@@ -16,6 +16,9 @@ pub(super) enum UnitError {
     /// A number stands alone.
     #[error("has no unit")]
     NoUnit,
+    /// A number has a decimal point. The field is an example that uses whole numbers.
+    #[error("has a fraction; only whole numbers are allowed, as in `{0}`")]
+    Fraction(&'static str),
     /// The unit is not one of those that exist.
     #[error("has the unknown unit `{0}`")]
     UnknownUnit(String),
@@ -29,6 +32,7 @@ impl From<ParseDurationError> for UnitError {
         match error {
             ParseDurationError::NoNumber => Self::NoNumber,
             ParseDurationError::NoUnit => Self::NoUnit,
+            ParseDurationError::Fraction => Self::Fraction("1h30m"),
             ParseDurationError::UnknownUnit(unit) => Self::UnknownUnit(unit),
             ParseDurationError::TooLarge => Self::TooLarge,
         }
@@ -65,6 +69,7 @@ pub(super) fn bytes(text: &str) -> Result<u64, UnitError> {
         let factor = match BYTES.iter().find(|(name, _)| *name == unit.trim_end()) {
             Some((_, factor)) => *factor,
             None if unit.is_empty() => return Err(UnitError::NoUnit),
+            None if unit == "." && !after.is_empty() => return Err(UnitError::Fraction("1500kB")),
             None => return Err(UnitError::UnknownUnit(unit.trim_end().to_owned())),
         };
         let number: u64 = number.parse().map_err(|_| UnitError::TooLarge)?;
@@ -99,6 +104,7 @@ pub(super) fn rate(text: &str) -> Result<f64, UnitError> {
         "/m" => 60.0,
         "/h" => 3600.0,
         "/d" => 86400.0,
+        other if other.starts_with('.') => return Err(UnitError::Fraction("90/m")),
         other => return Err(UnitError::UnknownUnit(other.to_owned())),
     };
     let number: u32 = number.parse().map_err(|_| UnitError::TooLarge)?;

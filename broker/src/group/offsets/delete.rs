@@ -96,7 +96,7 @@ pub(crate) fn topic_deleted(machine: &mut Machine, name: &str) {
             .collect();
         let Some(key) = known_partition(machine, CoordinatorKind::Group, &group) else { continue };
         if let Err(error) = forget(machine, key, &group, places) {
-            tracing::warn!(group, topic = name, %error, "offsets of a deleted topic remain");
+            tracing::warn!(group, topic = name, %error, "cannot delete the committed offsets of a deleted topic");
         }
     }
     for pending in machine.groups.pending.values_mut() {

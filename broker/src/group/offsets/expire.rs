@@ -17,7 +17,7 @@ pub(crate) fn expire(machine: &mut Machine) {
         let nothing_is_left = old.len() == group.offsets.len() && group.kind.is_empty() && !machine.groups.awaits(&id);
         let done = if nothing_is_left { admin::remove(machine, key, &id) } else { forget(machine, key, &id, old) };
         if let Err(error) = done {
-            tracing::warn!(group = id, %error, "expired offsets remain");
+            tracing::warn!(group = id, %error, "cannot delete expired offsets");
         }
     }
 }

@@ -1,5 +1,6 @@
 //! `cluster up`: runs a cluster in the foreground or in the background.
 
+use std::io::IsTerminal as _;
 use std::path::Path;
 use std::process::Child;
 use std::time::{Duration, Instant};
@@ -70,7 +71,10 @@ fn announce(record: &Record, folder: &Path, took: Duration, terminal: Terminal) 
     for note in &record.notes {
         terminal.report(&format!("{:>12} {note}", "at start"));
     }
-    terminal.say(&format!("{:>12} bootstrap servers:", "for clients"));
+    // The label introduces the next line of stdout, so it would dangle if stdout were redirected.
+    if std::io::stdout().is_terminal() {
+        terminal.say(&format!("{:>12} bootstrap servers:", "for clients"));
+    }
     terminal.result(&format!("{}\n", record.addresses.join(",")));
 }
 

@@ -17,7 +17,7 @@ pub struct ParseTimeError;
 
 impl fmt::Display for ParseTimeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("it is not ISO 8601, or more exact than the type")
+        f.write_str("it is not in ISO 8601 format, or is more precise than the type")
     }
 }
 

@@ -85,7 +85,7 @@ impl<T: FromStr> Visitor<'_> for Number<T> {
     type Value = T;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "a number of the type {}", std::any::type_name::<T>())
+        write!(f, "a number of type {}", std::any::type_name::<T>())
     }
 
     fn visit_i64<E: Error>(self, number: i64) -> Result<T, E> {
@@ -200,7 +200,7 @@ impl<T: Enumeration> Visitor<'_> for Value<T> {
     type Value = i32;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("the name or the number of a value of the enum")
+        f.write_str("the name or number of an enum value")
     }
 
     fn visit_i64<E: Error>(self, number: i64) -> Result<i32, E> {
@@ -299,7 +299,8 @@ impl<'de, K: FromStr + Ord, F: Form<T>, T> Visitor<'de> for Entries<K, F, T> {
     fn visit_map<A: MapAccess<'de>>(self, mut members: A) -> Result<BTreeMap<K, T>, A::Error> {
         let mut values = BTreeMap::new();
         while let Some(name) = members.next_key::<String>()? {
-            let key = name.parse().map_err(|_| A::Error::custom(format_args!("`{name}` is no key of the map")))?;
+            let key =
+                name.parse().map_err(|_| A::Error::custom(format_args!("`{name}` is not a valid key for the map")))?;
             values.insert(key, members.next_value_seed(Read::<F, T>(PhantomData))?);
         }
         Ok(values)

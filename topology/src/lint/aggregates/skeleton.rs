@@ -17,7 +17,9 @@ pub(super) fn skeleton(topology: &Topology, processor: &Processor, name: &str) -
     let upcasts = processor.upcasts().iter().map(|upcast| {
         let method = format!("upcast_{}", ident::snake_case(topology[upcast.old.value].name.as_str()));
         let [old, new] = [&upcast.old, &upcast.new].map(|schema| types.owned(Payload::Schema(schema.value)));
-        format!("\n    fn {method}(event: {old}) -> {new} {{\n        // What it is today.\n    }}\n")
+        format!(
+            "\n    fn {method}(event: {old}) -> {new} {{\n        // Convert the old event to the new type.\n    }}\n"
+        )
     });
     let rules = format!(
         "\
@@ -27,11 +29,11 @@ impl Aggregate for {name} {{
         state: Option<&{state}>,
         command: &{command},
     ) -> Result<Vec<{event}>, Rejection> {{
-        // The event that follows from the command, or the reason why none does.
+        // Return the events that result from the command, or a rejection.
     }}
 
     fn evolve(state: Option<{state}>, event: &{event_lent}) -> {state} {{
-        // What it is after the event.
+        // Return the state after the event.
     }}
 {}}}",
         upcasts.collect::<String>()

@@ -266,6 +266,9 @@ fn misplaced(field: &Field<'_>, operation: &Field<'_>) -> Diagnostic {
             .note("`cogroup` lists the inputs of an `aggregate`.")
             .help("use `from`, or `merge` the stages upstream"),
         "window" => finding.note("Only an `aggregate` can have a window.").help("remove `window`"),
+        "state" if matches!(field.value.text(), "disk" | "memory") => finding
+            .note("`state` declares the state type of a `process`. `store` selects where a processor stores its state.")
+            .help(format!("remove `{key}`, and write `store: {}` on the processor", field.value.text())),
         "state" => finding.note("`state` declares the state type of a `process`.").help(format!("remove `{key}`")),
         "kind" | "on" | "within" => finding.note("This key configures a `join`.").help(format!("remove `{key}`")),
         _ => finding
