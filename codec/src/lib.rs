@@ -17,8 +17,9 @@
 //!   name.
 //! * [`duration`]: the parser of durations such as `1h30m`.
 //! * `text`: values as Serde has them, behind the feature `serde`.
+//! * `dynamic`: schemas as data, and conversion between Avro and JSON, behind the feature `dynamic`.
 //!
-//! It does not know schemas as data, and it does not resolve a writer's schema against a reader's.
+//! It does not resolve a writer's schema against a reader's.
 //!
 //! The encoding is that of the
 //! [Avro 1.12 specification](https://avro.apache.org/docs/1.12.0/specification/#binary-encoding).
@@ -38,6 +39,8 @@ pub mod convert;
 pub mod duration;
 #[cfg(feature = "serde")]
 pub mod text;
+#[cfg(feature = "dynamic")]
+pub mod dynamic;
 
 #[cfg(feature = "serde")]
 #[doc(hidden)]

@@ -1,50 +1,110 @@
-//! Avro's binary encoding as JSON, by schemas that are only known when records come.
+//! Converts Avro to and from JSON with the lenient dialect of [`codec::dynamic`], and words its errors.
 //!
-//! The JSON is plain: an optional value is `null` or the value; a value of any other union is an object whose one member
-//! is named after its type, as in Avro's own JSON. Bytes are base64, numbers that JSON does not have are the texts `NaN`,
-//! `Infinity` and `-Infinity`, and decimals, dates and times are texts.
-//!
-//! * `read`: bytes to JSON; `write`: JSON to bytes.
-//! * `logical`: what numbers and bytes mean.
-//! * `sample`: made-up values.
+//! * `arena`: a parsed schema in the codec's form.
+//! * `sample`: random values.
 
-mod logical;
-mod read;
+mod arena;
 mod sample;
 #[cfg(test)]
 mod tests;
-mod write;
 
-use schema::avro::{Schemas, Type};
+use codec::dynamic::{Cause, Dialect, JsonCodec, Logical, Node, Primitive, Problem, Segment, Time};
+use schema::avro::Document;
+use schema::near::nearest;
+use serde_json::Value;
 
-pub(crate) use read::read;
+use crate::misfit::{Misfit, described};
+use crate::moment;
+
 pub(crate) use sample::sample;
-pub(crate) use write::write;
 
-/// The name by which Avro's JSON tells a branch of a union.
-fn branch_name(schemas: &Schemas, schema: &Type) -> String {
-    let name = match schema {
-        Type::Null => "null",
-        Type::Boolean => "boolean",
-        Type::Int => "int",
-        Type::Long => "long",
-        Type::Float => "float",
-        Type::Double => "double",
-        Type::Bytes => "bytes",
-        Type::String => "string",
-        Type::Logical(logical) => logical::base(*logical),
-        Type::Array(_) => "array",
-        Type::Map(_) => "map",
-        Type::Union(_) => "union",
-        Type::Named(id) => return schemas.get(*id).name.to_string(),
-    };
-    name.to_owned()
+/// Creates the codec of a schema.
+pub(crate) fn codec(document: &Document) -> JsonCodec {
+    let (arena, root) = arena::arena(document);
+    JsonCodec { arena, root, dialect: Dialect::Lenient { parse_time } }
 }
 
-/// The one type of a union with `null` and nothing else.
-fn optional(branches: &[Type]) -> Option<&Type> {
-    match branches {
-        [Type::Null, other] | [other, Type::Null] => Some(other),
-        _ => None,
+/// Decodes one value. Bytes after it are an error.
+pub(crate) fn read(codec: &JsonCodec, bytes: &[u8]) -> Result<Value, Misfit> {
+    codec.decode(bytes).map_err(|error| Misfit::at(error.path, error.reason))
+}
+
+/// Encodes one value. Missing fields get their defaults.
+pub(crate) fn write(codec: &JsonCodec, value: &Value) -> Result<Vec<u8>, Misfit> {
+    codec.encode(value).map_err(|mismatch| {
+        mismatch.path.iter().fold(describe(&mismatch.problem), |error, segment| match segment {
+            Segment::Field(name) | Segment::Branch(name) => error.in_field(name),
+            Segment::Item(index) => error.in_item(*index),
+        })
+    })
+}
+
+/// Parses RFC 3339, and truncates digits beyond the precision of the type.
+fn parse_time(time: Time, text: &str) -> Option<i64> {
+    let (timestamp, nanos_per_unit) = match time {
+        Time::Date => (format!("{text}T00:00:00Z"), 86_400_000_000_000),
+        Time::TimeMillis => (format!("1970-01-01T{text}Z"), 1_000_000),
+        Time::TimeMicros => (format!("1970-01-01T{text}Z"), 1_000),
+        Time::TimestampMillis => (text.to_owned(), 1_000_000),
+        Time::TimestampMicros => (text.to_owned(), 1_000),
+        Time::TimestampNanos => (text.to_owned(), 1),
+        Time::LocalTimestampMillis => (format!("{text}Z"), 1_000_000),
+        Time::LocalTimestampMicros => (format!("{text}Z"), 1_000),
+        Time::LocalTimestampNanos => (format!("{text}Z"), 1),
+    };
+    i64::try_from(moment::nanos(&timestamp)?.div_euclid(nanos_per_unit)).ok()
+}
+
+fn describe(problem: &Problem<'_>) -> Misfit {
+    let wrong = |expected: &str, found: &Value| Misfit::new(format!("expected {expected}, found {}", described(found)));
+    match problem {
+        Problem::Value { expected, found, cause } => match (cause, expected) {
+            (Cause::Int(number), Node::Primitive { logical: Some(_), .. }) => {
+                wrong("a 32-bit integer", &(*number).into())
+            }
+            (Cause::Type | Cause::Int(_), _) => wrong(&expectation(expected), found),
+            (Cause::Bytes, _) => wrong("bytes in base64", found),
+            (Cause::Decimal, _) => wrong("a smaller decimal", found),
+            (Cause::Length { size, length }, _) => Misfit::new(format!("expected {size} bytes, found {length}")),
+        },
+        Problem::Branch { names, found } => wrong(&format!("a value of one of {}", names.join(", ")), found),
+        Problem::UnknownField { name, fields } => {
+            let near = nearest(name, fields.iter().map(|field| &field.name));
+            let help = near.map(|near| format!("; did you mean `{near}`?")).unwrap_or_default();
+            Misfit::at(*name, format!("the schema has no such field{help}"))
+        }
+        Problem::MissingField(name) => {
+            Misfit::absence("the field is missing, and the schema has no default for it").in_field(name)
+        }
     }
+}
+
+/// The values of a type, as a phrase that follows "expected".
+fn expectation(node: &Node) -> String {
+    let phrase = match node {
+        Node::Primitive { logical: Some(logical), .. } | Node::Fixed { logical: Some(logical), .. } => match logical {
+            Logical::Decimal { scale, .. } => return format!("a decimal with at most {scale} digits after the point"),
+            Logical::Time(Time::Date) => "a date such as `2026-03-01`",
+            Logical::Time(Time::TimeMillis | Time::TimeMicros) => "a time such as `09:30:00`",
+            Logical::Time(Time::TimestampMillis | Time::TimestampMicros | Time::TimestampNanos) => {
+                "a time such as `2026-03-01T09:30:00Z`"
+            }
+            Logical::Time(_) => "a time such as `2026-03-01T09:30:00`",
+            Logical::Uuid => "a UUID",
+            Logical::Duration | Logical::Other(_) => "bytes in base64",
+        },
+        Node::Primitive { primitive, .. } => match primitive {
+            Primitive::Null => "null",
+            Primitive::Boolean => "true or false",
+            Primitive::Int => "a 32-bit integer",
+            Primitive::Long => "a 64-bit integer",
+            Primitive::Float | Primitive::Double => "a number",
+            Primitive::Bytes => "bytes in base64",
+            Primitive::String => "a string",
+        },
+        Node::Enum { symbols, .. } => return format!("one of {}", symbols.join(", ")),
+        Node::Array(_) => "a list",
+        _ => "an object",
+    };
+    phrase.to_owned()
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use codec::dynamic::JsonCodec;
 use schema::Document;
 use serde_json::Value;
 
@@ -59,12 +60,13 @@ impl Part {
 pub struct Decoder<S> {
     schemas: S,
     known: BTreeMap<u32, Result<Document, String>>,
+    avro: BTreeMap<u32, JsonCodec>,
 }
 
 impl<S: Schemas> Decoder<S> {
     /// A decoder that has met no schema yet.
     pub fn new(schemas: S) -> Self {
-        Self { schemas, known: BTreeMap::new() }
+        Self { schemas, known: BTreeMap::new(), avro: BTreeMap::new() }
     }
 
     /// Reads a key or a value.
@@ -105,18 +107,14 @@ impl<S: Schemas> Decoder<S> {
             self.known.insert(frame.schema, found);
         }
         Ok(match &self.known[&frame.schema] {
-            Ok(document) => value(document, frame.payload),
+            Ok(Document::Avro(document)) => {
+                avro::read(self.avro.entry(frame.schema).or_insert_with(|| avro::codec(document)), frame.payload)
+            }
+            Ok(Document::Protobuf(document)) => protobuf::read(document, frame.payload),
+            Ok(Document::Json(_)) => {
+                serde_json::from_slice(frame.payload).map_err(|error| Misfit::new(format!("not valid JSON: {error}")))
+            }
             Err(reason) => Err(Misfit::new(reason.as_str())),
         })
-    }
-}
-
-fn value(document: &Document, payload: &[u8]) -> Result<Value, Misfit> {
-    match document {
-        Document::Avro(document) => avro::read(document, payload),
-        Document::Protobuf(document) => protobuf::read(document, payload),
-        Document::Json(_) => {
-            serde_json::from_slice(payload).map_err(|error| Misfit::new(format!("not valid JSON: {error}")))
-        }
     }
 }

@@ -1,6 +1,7 @@
 //! Values to the bytes of records: by a schema that a registry has, or without one.
 
-use schema::{Document, avro as avro_schema, json_schema as json, protobuf as protobuf_schema};
+use codec::dynamic::JsonCodec;
+use schema::{Document, json_schema as json, protobuf as protobuf_schema};
 use serde_json::Value;
 
 use crate::frame::Frame;
@@ -19,7 +20,7 @@ pub struct Encoder {
 #[derive(Clone, Debug)]
 enum Form {
     Plain(Payload),
-    Avro { id: u32, document: avro_schema::Document },
+    Avro { id: u32, codec: JsonCodec },
     Protobuf { id: u32, document: protobuf_schema::Document, message: String },
     Json { id: u32, document: json::Document, checker: Checker },
 }
@@ -38,7 +39,7 @@ impl Encoder {
     /// When no value can be held against the schema.
     pub fn of(document: Document, id: u32, message: Option<String>) -> Result<Self, Misfit> {
         let form = match document {
-            Document::Avro(document) => Form::Avro { id, document },
+            Document::Avro(document) => Form::Avro { id, codec: avro::codec(&document) },
             Document::Protobuf(document) => {
                 let message = message.or_else(|| document.record_name()).unwrap_or_default();
                 Form::Protobuf { id, document, message }
@@ -64,7 +65,7 @@ impl Encoder {
     pub fn write(&self, value: &Value) -> Result<Vec<u8>, Misfit> {
         let (schema, payload) = match &self.form {
             Form::Plain(payload) => return plain::write(*payload, value),
-            Form::Avro { id, document } => (*id, avro::write(document, value)?),
+            Form::Avro { id, codec } => (*id, avro::write(codec, value)?),
             Form::Protobuf { id, document, message } => (*id, protobuf::write(document, message, value)?),
             Form::Json { id, checker, .. } => {
                 checker.check(value)?;
@@ -85,7 +86,7 @@ impl Encoder {
             Form::Plain(Payload::Bytes) => dice.bytes(8).into(),
             Form::Plain(Payload::Int | Payload::Long) => dice.whole(name).into(),
             Form::Plain(_) => dice.text(name).into(),
-            Form::Avro { document, .. } => avro::sample(document, dice),
+            Form::Avro { codec, .. } => avro::sample(codec, dice),
             Form::Protobuf { document, message, .. } => protobuf::sample(document, message, dice)?,
             Form::Json { document, .. } => json_schema::sample(document, dice),
         })

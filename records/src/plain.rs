@@ -2,16 +2,10 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
+use codec::dynamic::whole_number;
 use serde_json::Value;
 
 use crate::misfit::{Misfit, described};
-
-/// A whole number, also one that is written as `2.0` or `2e3`, as long as a floating-point number has it exactly.
-#[expect(clippy::cast_possible_truncation, reason = "the number is whole and in range")]
-pub(crate) fn whole(value: &Value) -> Option<i64> {
-    let is_exact = |number: &f64| number.fract() == 0.0 && number.abs() < 9_007_199_254_740_992.0;
-    value.as_i64().or_else(|| value.as_f64().filter(is_exact).map(|number| number as i64))
-}
 
 /// What the bytes of a key or value are, by the manifest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -61,10 +55,10 @@ pub(crate) fn write(payload: Payload, value: &Value) -> Result<Vec<u8>, Misfit> 
             bytes.ok_or_else(|| needed("bytes in base64"))
         }
         Payload::Int => {
-            let int = whole(value).and_then(|number| i32::try_from(number).ok());
+            let int = whole_number(value).and_then(|number| i32::try_from(number).ok());
             Ok(int.ok_or_else(|| needed("a 32-bit integer"))?.to_be_bytes().to_vec())
         }
-        Payload::Long => Ok(whole(value).ok_or_else(|| needed("a 64-bit integer"))?.to_be_bytes().to_vec()),
+        Payload::Long => Ok(whole_number(value).ok_or_else(|| needed("a 64-bit integer"))?.to_be_bytes().to_vec()),
         Payload::String => Ok(value.as_str().ok_or_else(|| needed("a string"))?.as_bytes().to_vec()),
         Payload::Nothing => Err(needed("null")),
         Payload::Schema | Payload::Unknown => Ok(match value {

@@ -1,42 +1,64 @@
-//! Made-up values of an Avro schema.
+//! Generates random values of an Avro schema.
 
-use schema::avro::{Document, FixedLogical, Logical, NamedKind, Schemas, Type, TypeId};
-use serde_json::{Map, Value};
+use codec::dynamic::{Arena, JsonCodec, Logical, Node, NodeId, Primitive, Time};
+use serde_json::Value;
 
-use super::{branch_name, logical, optional};
 use crate::sample::Dice;
 
-/// How deep records that contain themselves are made up; below that, optional values are null and lists are empty.
+/// The depth of records below which optional values are null and collections are empty, so that recursion ends.
 const DEPTH: usize = 4;
 
-/// A value that [`write`](super::write()) takes.
-pub(crate) fn sample(document: &Document, dice: &mut Dice) -> Value {
-    Maker { schemas: document.schemas(), dice, depth: 0 }.value(document.root(), "")
+/// A value that [`write`](super::write()) accepts.
+pub(crate) fn sample(codec: &JsonCodec, dice: &mut Dice) -> Value {
+    Sampler { arena: &codec.arena, dice, depth: 0 }.value(codec.root, "")
 }
 
-struct Maker<'a> {
-    schemas: &'a Schemas,
+struct Sampler<'a> {
+    arena: &'a Arena,
     dice: &'a mut Dice,
     depth: usize,
 }
 
-impl Maker<'_> {
-    /// `name` is that of the field, which says more than the type.
-    fn value(&mut self, schema: &Type, name: &str) -> Value {
-        match schema {
-            Type::Null => Value::Null,
-            Type::Boolean => self.dice.flag().into(),
-            Type::Int | Type::Long => self.dice.whole(name).into(),
-            Type::Float | Type::Double => self.dice.amount(name).into(),
-            Type::Bytes => self.dice.bytes(8).into(),
-            Type::String => self.dice.text(name).into(),
-            Type::Logical(kind) => self.logical(*kind),
-            Type::Array(items) => (0..self.count()).map(|_| self.value(items, name)).collect(),
-            Type::Map(values) => {
-                (0..self.count()).map(|index| (format!("key-{index}"), self.value(values, name))).collect()
+impl Sampler<'_> {
+    /// `name` is the name of the enclosing field, which suggests plausible values.
+    fn value(&mut self, id: NodeId, name: &str) -> Value {
+        let arena = self.arena;
+        let node = arena.node(id);
+        if let Node::Primitive { logical: Some(logical), .. } | Node::Fixed { logical: Some(logical), .. } = node {
+            match logical {
+                Logical::Uuid => return self.dice.uuid().into(),
+                Logical::Decimal { precision, scale } => return self.dice.decimal(*precision, *scale).into(),
+                Logical::Time(time) => return self.time(*time).into(),
+                Logical::Duration | Logical::Other(_) => {}
             }
-            Type::Union(branches) => self.union(branches, name),
-            Type::Named(id) => self.named(*id),
+        }
+        match node {
+            Node::Primitive { primitive, .. } => match primitive {
+                Primitive::Null => Value::Null,
+                Primitive::Boolean => self.dice.flag().into(),
+                Primitive::Int | Primitive::Long => self.dice.whole(name).into(),
+                Primitive::Float | Primitive::Double => self.dice.amount(name).into(),
+                Primitive::Bytes => self.dice.bytes(8).into(),
+                Primitive::String => self.dice.text(name).into(),
+            },
+            Node::Fixed { size, .. } => self.dice.bytes(*size).into(),
+            Node::Enum { symbols, .. } => self.dice.one_of(symbols).clone().into(),
+            Node::Array(items) => (0..self.count()).map(|_| self.value(*items, name)).collect(),
+            Node::Map(values) => {
+                (0..self.count()).map(|index| (format!("key-{index}"), self.value(*values, name))).collect()
+            }
+            Node::Union(branches) if self.depth > DEPTH && branches.iter().any(|id| arena.is_null(*id)) => Value::Null,
+            Node::Union(branches) => {
+                let branch = *self.dice.one_of(branches);
+                arena.union_value(branches, branch, self.value(branch, name))
+            }
+            Node::Record { fields, .. } => {
+                self.depth += 1;
+                let record = fields.iter().map(|field| (&field.name, self.value(field.node, &field.name))).collect();
+                self.depth -= 1;
+                record
+            }
+            Node::Pending => Value::Null,
         }
     }
 
@@ -44,51 +66,15 @@ impl Maker<'_> {
         if self.depth > DEPTH { 0 } else { self.dice.count() }
     }
 
-    fn union(&mut self, branches: &[Type], name: &str) -> Value {
-        if self.depth > DEPTH && branches.contains(&Type::Null) {
-            return Value::Null;
-        }
-        let branch = self.dice.one_of(branches);
-        let value = self.value(branch, name);
-        if *branch == Type::Null || optional(branches).is_some() {
-            return value;
-        }
-        Value::Object(Map::from_iter([(branch_name(self.schemas, branch), value)]))
-    }
-
-    fn named(&mut self, id: TypeId) -> Value {
-        match &self.schemas.get(id).kind {
-            NamedKind::Record(fields) => {
-                self.depth += 1;
-                let members =
-                    fields.iter().map(|field| (field.name.to_string(), self.value(&field.schema, &field.name)));
-                let record = members.collect();
-                self.depth -= 1;
-                record
-            }
-            NamedKind::Enum { symbols, .. } => self.dice.one_of(symbols).name.to_string().into(),
-            NamedKind::Fixed { size, logical } => match logical {
-                Some(FixedLogical::Uuid) => self.dice.uuid().into(),
-                Some(FixedLogical::Decimal { precision, scale }) => self.dice.decimal(*precision, *scale).into(),
-                _ => self.dice.bytes(*size as usize).into(),
-            },
-        }
-    }
-
-    fn logical(&mut self, kind: Logical) -> Value {
-        match kind {
-            Logical::Uuid => self.dice.uuid().into(),
-            Logical::Decimal { precision, scale } => self.dice.decimal(precision, scale).into(),
-            Logical::Date => logical::time_text(kind, self.dice.moment() / 86_400_000).into(),
-            Logical::TimeMillis => logical::time_text(kind, self.dice.moment() % 86_400_000).into(),
-            Logical::TimeMicros => logical::time_text(kind, self.dice.moment() % 86_400_000 * 1_000).into(),
-            Logical::TimestampMicros | Logical::LocalTimestampMicros => {
-                logical::time_text(kind, self.dice.moment() * 1_000).into()
-            }
-            Logical::TimestampNanos | Logical::LocalTimestampNanos => {
-                logical::time_text(kind, self.dice.moment() * 1_000_000).into()
-            }
-            _ => logical::time_text(kind, self.dice.moment()).into(),
-        }
+    fn time(&mut self, time: Time) -> String {
+        let millis = self.dice.moment();
+        time.format(match time {
+            Time::Date => millis / 86_400_000,
+            Time::TimeMillis => millis % 86_400_000,
+            Time::TimeMicros => millis % 86_400_000 * 1_000,
+            Time::TimestampMillis | Time::LocalTimestampMillis => millis,
+            Time::TimestampMicros | Time::LocalTimestampMicros => millis * 1_000,
+            Time::TimestampNanos | Time::LocalTimestampNanos => millis * 1_000_000,
+        })
     }
 }

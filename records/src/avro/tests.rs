@@ -32,7 +32,8 @@ fn encoder() -> Encoder {
 
 fn read(bytes: &[u8]) -> Result<Value, String> {
     let Document::Avro(document) = document() else { panic!("it is Avro") };
-    super::read(&document, Frame::of(bytes).expect("it is framed").payload).map_err(|misfit| misfit.to_string())
+    super::read(&super::codec(&document), Frame::of(bytes).expect("it is framed").payload)
+        .map_err(|misfit| misfit.to_string())
 }
 
 #[test]

@@ -4,30 +4,22 @@
 //! each record for that decoder, following the
 //! [Avro 1.12 specification](https://avro.apache.org/docs/1.12.0/specification/#schema-resolution). In reading order:
 //!
-//! * [`schema`]: both schemas as one arena of nodes.
 //! * [`same`]: detects identical encodings, the usual case.
-//! * [`compile`], with [`default`]: compiles the steps of a plan.
+//! * [`compile`]: compiles the steps of a plan.
 //! * [`run`]: executes the steps on a record.
-//! * `to_json`, `from_json`: convert between Avro records and JSON.
 //!
 //! One rule is stricter than the specification's: two different logical types of one base type (`timestamp-millis` and
 //! `timestamp-micros`, decimals of different scale) do not resolve, because the numbers would mean something else.
 
 mod compile;
-mod default;
 mod run;
 mod same;
-mod schema;
-mod to_json;
-mod from_json;
 
 use topology_codec::DecodeError;
+use topology_codec::dynamic::Arena;
 
 use compile::Compiler;
 use run::{Resolver, Step, StepId};
-use schema::Arena;
-
-pub(crate) use to_json::JsonCodec;
 
 /// The maximum nesting depth of schemas and records.
 const MAX_DEPTH: usize = 128;
@@ -78,8 +70,8 @@ pub(crate) struct Plan {
 /// Compares a writer schema with the reader schema. `references` are the writer schema's references, in order.
 pub(crate) fn resolve(writer: &str, references: &[String], reader: &str) -> Result<Resolution, ResolutionError> {
     let mut arena = Arena::default();
-    let writer = arena.parse("writer's", references, writer)?;
-    let reader = arena.parse("reader's", &[], reader)?;
+    let writer = arena.parse(references, writer).map_err(|what| ResolutionError::Schema { whose: "writer's", what })?;
+    let reader = arena.parse(&[], reader).map_err(|what| ResolutionError::Schema { whose: "reader's", what })?;
     if same::are_same(&arena, writer, reader) {
         return Ok(Resolution::Same);
     }

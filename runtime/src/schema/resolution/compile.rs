@@ -2,10 +2,11 @@
 
 use std::collections::HashMap;
 
+use topology_codec::dynamic::{Arena, Field, Logical, Name, Node, NodeId, Primitive, simple};
+
 use super::run::{Record, Slot, Step, StepId};
 use super::same::fit;
-use super::schema::{Arena, Field, Name, Node, NodeId, Primitive, simple};
-use super::{MAX_DEPTH, ResolutionError, default};
+use super::{MAX_DEPTH, ResolutionError};
 
 /// The maximum number of type pairs, which bounds the memory that an untrusted schema can use.
 const MAX_STEPS: usize = 100_000;
@@ -154,22 +155,21 @@ impl<'a> Compiler<'a> {
     }
 
     fn default(&self, field: &Field) -> Result<Vec<u8>, ResolutionError> {
-        let Some(value) = &field.default else {
+        if field.default.is_none() {
             return Err(
                 self.mismatch(format!("the writer has no field `{}`, and the reader has no default", field.name))
             );
-        };
-        let mut bytes = Vec::new();
-        default::encode(self.arena, field.node, value, &mut bytes)
-            .map_err(|what| self.mismatch(format!("the default of `{}` {what}", field.name)))?;
-        Ok(bytes)
+        }
+        self.arena
+            .encode_default(field)
+            .map_err(|what| self.mismatch(format!("the default of `{}` {what}", field.name)))
     }
 
-    fn check_logical(&self, written: Option<&String>, read: Option<&String>) -> Result<(), ResolutionError> {
+    fn check_logical(&self, written: Option<&Logical>, read: Option<&Logical>) -> Result<(), ResolutionError> {
         if fit(written, read) {
             return Ok(());
         }
-        let name = |logical: Option<&String>| logical.cloned().unwrap_or_default();
+        let name = |logical: Option<&Logical>| logical.map(Logical::to_string).unwrap_or_default();
         Err(self.mismatch(format!("the writer has {}, the reader has {}", name(written), name(read))))
     }
 

@@ -5,8 +5,9 @@
 
 use std::collections::HashSet;
 
+use topology_codec::dynamic::{Arena, Logical, Node, NodeId, Primitive};
+
 use super::MAX_DEPTH;
-use super::schema::{Arena, Node, NodeId, Primitive};
 
 /// Whether every record of `writer` is, byte by byte, the same record of `reader`.
 pub(super) fn are_same(arena: &Arena, writer: NodeId, reader: NodeId) -> bool {
@@ -51,8 +52,11 @@ impl Comparison<'_> {
 }
 
 /// Whether the logical types are compatible. A missing logical type matches any other.
-pub(super) fn fit(writer: Option<&String>, reader: Option<&String>) -> bool {
+pub(super) fn fit(writer: Option<&Logical>, reader: Option<&Logical>) -> bool {
     match (writer, reader) {
+        (Some(Logical::Decimal { scale: writer, .. }), Some(Logical::Decimal { scale: reader, .. })) => {
+            writer == reader
+        }
         (Some(writer), Some(reader)) => writer == reader,
         _ => true,
     }

@@ -4,9 +4,9 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use serde_json::Value;
+use topology_codec::dynamic::JsonCodec;
 use topology_codec::{Contract, SchemaFormat};
 
-use crate::schema::resolution::JsonCodec;
 use crate::streams::state::key::Key;
 
 /// How the bytes from [`Key::write`] are displayed.
@@ -81,7 +81,7 @@ impl Shape {
     /// Creates a reusable JSON converter for this type.
     pub(crate) fn printer(self, described: &[Described]) -> JsonPrinter {
         let reader = |contract: &Contract| match contract.format {
-            SchemaFormat::Avro => JsonCodec::of(contract.definition).map_or(JsonReader::None, JsonReader::Avro),
+            SchemaFormat::Avro => JsonCodec::parse(contract.definition).map_or(JsonReader::None, JsonReader::Avro),
             SchemaFormat::Json => JsonReader::Json,
             SchemaFormat::Protobuf => JsonReader::message(contract.name, described),
         };
@@ -151,7 +151,7 @@ impl JsonReader {
 
     fn json(&self, body: &[u8]) -> Option<String> {
         match self {
-            Self::Avro(schema) => schema.json(body).ok(),
+            Self::Avro(schema) => schema.decode(body).ok(),
             Self::Json => String::from_utf8(body.to_vec()).ok(),
             #[cfg(feature = "protobuf")]
             Self::Protobuf(message) => {
@@ -170,7 +170,7 @@ impl JsonReader {
 
     fn bytes(&self, written: &Value) -> Result<Vec<u8>, String> {
         match self {
-            Self::Avro(schema) => schema.bytes(written),
+            Self::Avro(schema) => schema.encode(written).map_err(|mismatch| mismatch.to_string()),
             Self::Json => Ok(written.to_string().into_bytes()),
             #[cfg(feature = "protobuf")]
             Self::Protobuf(message) => {

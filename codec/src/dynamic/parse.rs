@@ -1,155 +1,30 @@
-//! Avro schemas as an arena of nodes: names resolved, recursion as ids.
+//! Parses the text of a schema into an arena.
 //!
 //! Schemas come from a registry or the generator and are already validated, so errors carry no source location.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::{MAX_DEPTH, ResolutionError};
+use super::{Arena, Field, Logical, Name, Node, NodeId, Primitive, Time};
 
-/// A node of an [`Arena`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(super) struct NodeId(usize);
-
-/// The primitive Avro types.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Primitive {
-    Null,
-    Boolean,
-    Int,
-    Long,
-    Float,
-    Double,
-    Bytes,
-    String,
-}
-
-impl Primitive {
-    pub(super) fn named(name: &str) -> Option<Self> {
-        Some(match name {
-            "null" => Self::Null,
-            "boolean" => Self::Boolean,
-            "int" => Self::Int,
-            "long" => Self::Long,
-            "float" => Self::Float,
-            "double" => Self::Double,
-            "bytes" => Self::Bytes,
-            "string" => Self::String,
-            _ => return None,
-        })
-    }
-
-    pub(super) fn name(self) -> &'static str {
-        match self {
-            Self::Null => "null",
-            Self::Boolean => "boolean",
-            Self::Int => "int",
-            Self::Long => "long",
-            Self::Float => "float",
-            Self::Double => "double",
-            Self::Bytes => "bytes",
-            Self::String => "string",
-        }
-    }
-}
-
-/// One type of a schema.
-#[derive(Debug)]
-pub(super) enum Node {
-    Primitive {
-        primitive: Primitive,
-        logical: Option<String>,
-    },
-    Fixed {
-        name: Name,
-        size: usize,
-        logical: Option<String>,
-    },
-    Enum {
-        name: Name,
-        symbols: Vec<String>,
-        default: Option<String>,
-    },
-    Array(NodeId),
-    Map(NodeId),
-    Union(Vec<NodeId>),
-    Record {
-        name: Name,
-        fields: Vec<Field>,
-    },
-    /// A named type whose definition is being read.
-    Pending,
-}
-
-/// A full name and its full aliases.
-#[derive(Clone, Debug)]
-pub(super) struct Name {
-    pub(super) full: String,
-    pub(super) aliases: Vec<String>,
-}
-
-impl Name {
-    /// The name without its namespace, which is all that the specification compares.
-    pub(super) fn simple(&self) -> &str {
-        simple(&self.full)
-    }
-}
-
-/// The part of a name after the last dot.
-pub(super) fn simple(full: &str) -> &str {
-    full.rsplit('.').next().unwrap_or(full)
-}
-
-/// One field of a record.
-#[derive(Debug)]
-pub(super) struct Field {
-    pub(super) name: String,
-    pub(super) aliases: Vec<String>,
-    pub(super) default: Option<Value>,
-    pub(super) node: NodeId,
-}
-
-/// The nodes of both schemas of a resolution.
-#[derive(Debug, Default)]
-pub(super) struct Arena(Vec<Node>);
+/// The maximum nesting depth of a schema.
+const MAX_DEPTH: usize = 128;
 
 impl Arena {
-    /// Adds a schema whose references are given before it.
-    pub(super) fn parse(
-        &mut self,
-        whose: &'static str,
-        references: &[String],
-        text: &str,
-    ) -> Result<NodeId, ResolutionError> {
-        let wrong = |what| ResolutionError::Schema { whose, what };
-        let mut parser = Parser { arena: self, names: HashMap::new() };
+    /// Adds a schema after the schemas that it references, and returns its root.
+    pub fn parse(&mut self, references: &[String], text: &str) -> Result<NodeId, String> {
+        let mut parser = Parser { arena: self, names: BTreeMap::new() };
         for reference in references {
-            parser.text(reference).map_err(wrong)?;
+            parser.text(reference)?;
         }
-        parser.text(text).map_err(wrong)
-    }
-
-    pub(super) fn node(&self, id: NodeId) -> &Node {
-        // Ids come from `add` of the one arena that a resolution has.
-        self.0.get(id.0).unwrap_or(&Node::Pending)
-    }
-
-    fn add(&mut self, node: Node) -> NodeId {
-        self.0.push(node);
-        NodeId(self.0.len() - 1)
-    }
-
-    fn set(&mut self, id: NodeId, node: Node) {
-        if let Some(place) = self.0.get_mut(id.0) {
-            *place = node;
-        }
+        parser.text(text)
     }
 }
 
 struct Parser<'a> {
     arena: &'a mut Arena,
-    names: HashMap<String, NodeId>,
+    names: BTreeMap<String, NodeId>,
 }
 
 /// The parser's position in a schema. Names without a namespace inherit the enclosing one.
@@ -278,10 +153,12 @@ fn strings(json: &Value) -> Vec<String> {
     listed.iter().filter_map(Value::as_str).map(str::to_owned).collect()
 }
 
-/// The logical type, with the one attribute that changes what its bytes mean.
-fn logical(json: &Value) -> Option<String> {
-    match json["logicalType"].as_str()? {
-        "decimal" => Some(format!("decimal of scale {}", json["scale"].as_u64().unwrap_or(0))),
-        other => Some(other.to_owned()),
-    }
+fn logical(json: &Value) -> Option<Logical> {
+    let digits = |key: &str| json[key].as_u64().map_or(0, |digits| digits.try_into().unwrap_or(u32::MAX));
+    Some(match json["logicalType"].as_str()? {
+        "decimal" => Logical::Decimal { precision: digits("precision"), scale: digits("scale") },
+        "uuid" => Logical::Uuid,
+        "duration" => Logical::Duration,
+        name => Time::named(name).map_or_else(|| Logical::Other(name.to_owned()), Logical::Time),
+    })
 }

@@ -1,0 +1,145 @@
+//! Encodes JSON as primitives, enums and fixed types.
+
+use std::str::FromStr;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD as BASE64;
+use serde_json::Value;
+
+use super::{Cause, Dialect, Logical, Node, Primitive};
+use crate::{Decimal, Duration, Encode as _, Uuid, encode};
+
+/// An integer, also one that is written as `2.0` or `2e3`, provided that a double represents it exactly.
+pub fn whole_number(value: &Value) -> Option<i64> {
+    let is_exact = |number: &f64| number.fract() == 0.0 && number.abs() < 9_007_199_254_740_992.0;
+    value.as_i64().or_else(|| value.as_f64().filter(is_exact).map(|number| number as i64))
+}
+
+/// How scalars are written in JSON.
+#[derive(Clone, Copy)]
+pub(super) struct Notation {
+    pub(super) dialect: Dialect,
+    /// The value is part of a field's default, where bytes are strings of the code points 0 to 255.
+    pub(super) is_default: bool,
+}
+
+impl Notation {
+    /// Whether the specification's rules for defaults apply unchanged: logical types and unknown fields are ignored.
+    pub(super) fn is_strict_default(self) -> bool {
+        self.is_default && !self.dialect.is_lenient()
+    }
+
+    pub(super) fn encode(self, node: &Node, value: &Value, out: &mut Vec<u8>) -> Result<(), Cause> {
+        match node {
+            Node::Primitive { primitive, logical } => self.primitive(*primitive, logical.as_ref(), value, out)?,
+            Node::Fixed { size, logical, .. } => encode::fixed(&self.fixed(*size, logical.as_ref(), value)?, out),
+            Node::Enum { symbols, .. } => {
+                encode::index(symbols.iter().position(|symbol| value == symbol).ok_or(Cause::Type)?, out);
+            }
+            _ => return Err(Cause::Type),
+        }
+        Ok(())
+    }
+
+    fn primitive(
+        self,
+        base: Primitive,
+        logical: Option<&Logical>,
+        value: &Value,
+        out: &mut Vec<u8>,
+    ) -> Result<(), Cause> {
+        match (base, logical) {
+            (Primitive::Null, _) => value.as_null().ok_or(Cause::Type)?,
+            (Primitive::Boolean, _) => encode::boolean(value.as_bool().ok_or(Cause::Type)?, out),
+            (Primitive::Int | Primitive::Long, _) => match self.integer(base, logical, value).ok_or(Cause::Type)? {
+                number if base == Primitive::Int && i32::try_from(number).is_err() => return Err(Cause::Int(number)),
+                number => encode::long(number, out),
+            },
+            (Primitive::Float, _) => encode::float(self.number(value)? as f32, out),
+            (Primitive::Double, _) => encode::double(self.number(value)?, out),
+            (Primitive::Bytes, Some(Logical::Decimal { scale, .. })) if !self.is_default => {
+                Decimal::<0>::from_unscaled(self.unscaled(*scale, value).ok_or(Cause::Type)?).encode(out);
+            }
+            (Primitive::Bytes, _) => encode::bytes(&self.bytes(value).ok_or(Cause::Bytes)?, out),
+            (Primitive::String, Some(Logical::Uuid)) if self.dialect.is_lenient() => parsed::<Uuid>(value)?.encode(out),
+            (Primitive::String, _) => encode::string(value.as_str().ok_or(Cause::Type)?, out),
+        }
+        Ok(())
+    }
+
+    fn integer(self, base: Primitive, logical: Option<&Logical>, value: &Value) -> Option<i64> {
+        let time = match logical {
+            Some(Logical::Time(time)) if time.primitive() == base && !self.is_strict_default() => Some(*time),
+            _ => None,
+        };
+        match (self.dialect, time, value) {
+            (Dialect::Strict, Some(time), _) => time.parse(value.as_str()?),
+            (Dialect::Strict, None, _) => value.as_i64(),
+            (Dialect::Lenient { parse_time }, Some(time), Value::String(text)) => parse_time(time, text),
+            (Dialect::Lenient { .. }, ..) => whole_number(value),
+        }
+    }
+
+    fn number(self, value: &Value) -> Result<f64, Cause> {
+        match value.as_str() {
+            Some("NaN") => Ok(f64::NAN),
+            Some("Infinity") => Ok(f64::INFINITY),
+            Some("-Infinity") => Ok(f64::NEG_INFINITY),
+            Some("INF") if self.is_strict_default() => Ok(f64::INFINITY),
+            Some("-INF") if self.is_strict_default() => Ok(f64::NEG_INFINITY),
+            _ => value.as_f64().ok_or(Cause::Type),
+        }
+    }
+
+    fn fixed(self, size: usize, logical: Option<&Logical>, value: &Value) -> Result<Vec<u8>, Cause> {
+        let mut bytes = Vec::new();
+        match logical.filter(|_| !self.is_default) {
+            Some(Logical::Uuid) => bytes.extend(parsed::<Uuid>(value)?.to_bytes()),
+            Some(Logical::Duration) if !self.dialect.is_lenient() => parsed::<Duration>(value)?.encode(&mut bytes),
+            Some(Logical::Decimal { scale, .. }) => {
+                bytes = sign_extended(self.unscaled(*scale, value).ok_or(Cause::Type)?, size).ok_or(Cause::Decimal)?;
+            }
+            _ => bytes = self.bytes(value).ok_or(Cause::Bytes)?,
+        }
+        if bytes.len() == size { Ok(bytes) } else { Err(Cause::Length { size, length: bytes.len() }) }
+    }
+
+    fn bytes(self, value: &Value) -> Option<Vec<u8>> {
+        let text = value.as_str()?;
+        let code_points = text.chars().map(|character| u8::try_from(character).ok());
+        match (self.is_default, self.dialect) {
+            (false, _) => BASE64.decode(text).ok(),
+            (true, Dialect::Strict) => code_points.collect(),
+            (true, Dialect::Lenient { .. }) => Some(code_points.flatten().collect()),
+        }
+    }
+
+    /// A decimal without its point, if it has at most `scale` digits after the point.
+    fn unscaled(self, scale: u32, value: &Value) -> Option<i128> {
+        let is_lenient = self.dialect.is_lenient();
+        let text = match value {
+            Value::String(text) => text.clone(),
+            _ if is_lenient => value.as_number().map(ToString::to_string).unwrap_or_default(),
+            _ => return None,
+        };
+        let (whole, fraction) = text.split_once('.').unwrap_or((&text, ""));
+        if is_lenient && !fraction.bytes().all(|digit| digit.is_ascii_digit()) {
+            return None;
+        }
+        // With 39 zeros, every number but 0 is out of range already.
+        let zeros = (scale as usize).checked_sub(fraction.len())?.min(39);
+        format!("{whole}{fraction}{}", "0".repeat(zeros)).parse().ok()
+    }
+}
+
+fn parsed<T: FromStr>(value: &Value) -> Result<T, Cause> {
+    value.as_str().and_then(|text| text.parse().ok()).ok_or(Cause::Type)
+}
+
+/// A number as `size` bytes in two's complement; `None` if it does not fit.
+fn sign_extended(number: i128, size: usize) -> Option<Vec<u8>> {
+    let mut bytes: Vec<u8> = number.to_le_bytes().into();
+    bytes.resize(size, if number < 0 { 0xff } else { 0 });
+    bytes.reverse();
+    (size > 0 && Decimal::<0>::from_be_bytes(&bytes)?.unscaled() == number).then_some(bytes)
+}
