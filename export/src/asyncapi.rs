@@ -11,9 +11,9 @@ use topology::ir::{
     Service, Side, SubjectNameStrategy, Topic, TopicId,
 };
 use topology::source::FileId;
+use topology::yaml::Document;
 
 use crate::File;
-use crate::yaml::Document;
 
 /// The version of the Kafka bindings.
 const BINDING: &str = "0.5.0";

@@ -4,13 +4,13 @@ use codegen::crates::{ServiceCrates, service_crates};
 use serde_json::{Map, Value as Json, json};
 use topology::Topology;
 use topology::ir::{Cluster, Environment, Registry, Service};
+use topology::yaml::Document;
 
 use crate::dockerfile::BuildContext;
 use crate::image::{ImagePattern, image};
 use crate::resources::{Resources, TopicSpec};
 use crate::service::{self, SecretScope, Value, Variable};
 use crate::shell::quoted;
-use crate::yaml::Document;
 use crate::{Deployment, File, registration};
 
 const KAFKA: &str = "apache/kafka:4.3.1";

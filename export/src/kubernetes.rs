@@ -15,12 +15,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value as Json, json};
 use topology::Topology;
 use topology::ir::{Cluster, Environment, Registry, Service};
+use topology::yaml::{Document, comment};
 
 use self::strimzi::Kafka;
 use crate::image::ImagePattern;
 use crate::resources::Resources;
 use crate::service::{self, SecretScope, Value, Variable};
-use crate::yaml::{Document, comment};
 use crate::{Deployment, Error, File, name};
 
 /// The inputs shared by all resources.

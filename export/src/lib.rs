@@ -8,7 +8,7 @@
 //! * [`dockerfile`], [`ImagePattern`]: the container images.
 //! * `registration`: the script that registers schemas where `topology apply` is not run.
 //! * [`kubernetes`], [`compose`], [`systemd`], [`asyncapi`], [`grafana`]: one module for each format.
-//! * `name`, `yaml`, [`shell`]: Kubernetes names, the YAML writer and shell quoting.
+//! * `name`, [`shell`]: Kubernetes names and shell quoting.
 
 pub mod resources;
 mod service;
@@ -21,7 +21,6 @@ pub mod systemd;
 pub mod asyncapi;
 pub mod grafana;
 mod name;
-mod yaml;
 pub mod shell;
 
 use topology::Topology;

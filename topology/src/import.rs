@@ -8,7 +8,6 @@
 //! * `services`: who reads and writes them, as far as that is known.
 //! * `clients`: users and quotas; `acls`: grants and ACLs.
 //! * `unresolved`: values that could not be read.
-//! * `yaml`: how that is written.
 
 mod clients;
 mod acls;
@@ -16,7 +15,6 @@ mod unresolved;
 mod schemas;
 mod settings;
 mod services;
-mod yaml;
 #[cfg(test)]
 mod tests;
 
@@ -29,9 +27,9 @@ pub use self::clients::FoundAccess;
 pub(crate) use self::unresolved::{Gaps, OTHER_SETTINGS, UNRESOLVED_TAG, unresolved};
 
 use self::schemas::Schemas;
-use self::yaml::Yaml;
 use crate::access::Acl;
 use crate::name::TopologyName;
+use crate::yaml::{Style, Yaml};
 
 /// What a cluster and its registry have, or what files of another tool say that they should have.
 #[derive(Clone, Debug, Default)]
@@ -205,7 +203,7 @@ pub(crate) fn import_with_gaps(
     }
     if !gaps.others.is_empty() {
         text += "\n# Declare each of these above, or delete its line if it is not needed.\n";
-        text.extend(gaps.others.iter().map(|why| format!("{}:\n", Yaml::unresolved(why).flow())));
+        text.extend(gaps.others.iter().map(|why| format!("{}:\n", Yaml::unresolved(why).flow(Style::Manifest))));
     }
     let mut files = schemas.files;
     files.insert("topology.yaml".to_owned(), text);
@@ -216,13 +214,16 @@ pub(crate) fn import_with_gaps(
 /// address would be dropped, and lint would then check the topics against the embedded cluster.
 fn unknown_cluster(why: &str) -> String {
     let cluster = "provider: external\n      bootstrap_servers: [\"broker.invalid:9092\"]";
-    format!("environments:\n  live:\n    cluster:\n      {cluster}\n      {}:\n", Yaml::unresolved(why).flow())
+    format!(
+        "environments:\n  live:\n    cluster:\n      {cluster}\n      {}:\n",
+        Yaml::unresolved(why).flow(Style::Manifest)
+    )
 }
 
 /// What a topic is for, where that is known.
 fn about(topic: &FoundTopic) -> Vec<(String, Yaml)> {
     let text = |key: &str, text: &Option<String>| text.as_ref().map(|text| (key.to_owned(), Yaml::text(&**text)));
-    let protected = topic.protected.then(|| ("protected".to_owned(), Yaml::Word("true")));
+    let protected = topic.protected.then(|| ("protected".to_owned(), Yaml::Literal(true.into())));
     [text("doc", &topic.doc), text("owner", &topic.owner), protected].into_iter().flatten().collect()
 }
 

@@ -23,6 +23,7 @@
 //! * [`compatibility`]: what is found between two versions of a schema.
 //! * [`mod@graph`]: a picture of the whole system.
 //! * [`cost`]: what it costs a month, by provider.
+//! * [`yaml`]: the YAML writer, for imports and exports.
 //! * [`mod@import`]: a manifest for a system that is there already.
 //! * [`mod@convert`]: the same for files of other tools.
 //! * [`access`]: who needs which rights on the cluster, and why.
@@ -53,6 +54,7 @@ pub mod explain;
 pub mod compatibility;
 pub mod graph;
 pub mod cost;
+pub mod yaml;
 pub mod import;
 pub mod convert;
 pub mod access;

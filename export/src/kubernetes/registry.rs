@@ -1,10 +1,10 @@
 //! Renders a schema registry, for environments without an external one.
 
 use serde_json::{Map, Value, json};
+use topology::yaml::Document;
 
 use super::System;
 use crate::service::{self, REGISTRY_IMAGE};
-use crate::yaml::Document;
 use crate::{name, registration};
 
 /// The header of `registry.yaml`.

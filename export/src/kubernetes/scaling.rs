@@ -2,11 +2,11 @@
 
 use serde_json::{Value as Json, json};
 use topology::ir::{Cluster, SecurityProtocol, Service, Start};
+use topology::yaml::Document;
 
 use super::{Kafka, System};
 use crate::Error;
 use crate::service::{self, SecretScope, Value};
-use crate::yaml::Document;
 
 pub(super) const HEADER: &str = "\
 Scales each consuming service on its consumer lag, with KEDA (https://keda.sh).

@@ -10,10 +10,10 @@ use topology::Topology;
 use topology::access::DeclaredAcl;
 use topology::ir::{Clients, Cluster, Environment, Limit, SaslMechanism, Security, SecurityProtocol, Trait, Usage};
 use topology::name::PrincipalName;
+use topology::yaml::Document;
 
 use self::acls::principals;
 use crate::resources::TopicSpec;
-use crate::yaml::Document;
 use crate::{Error, name, service};
 
 const API: &str = "kafka.strimzi.io/v1";

@@ -4,12 +4,12 @@
 
 use serde_json::{Value as Json, json};
 use topology::ir::{Medium, Service};
+use topology::yaml::Document;
 
 use super::{Kafka, System};
 use crate::Error;
 use crate::image::image;
 use crate::service::{self, HTTP_PORT, STATE, Variable};
-use crate::yaml::Document;
 
 /// The mount path of the CA certificates.
 const CA_PATH: &str = "/etc/topology/kafka";

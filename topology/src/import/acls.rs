@@ -5,9 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::yaml::Yaml;
 use crate::access::{Acl, Operation, Pattern, Resource, Right};
 use crate::name::{GroupId, PrincipalName, TopicName};
+use crate::yaml::Yaml;
 
 /// The entries of `grants` and of `acls`.
 pub(super) fn entries(acls: &BTreeSet<Acl>, topics: &BTreeSet<&str>) -> [Vec<Yaml>; 2] {
@@ -87,9 +87,9 @@ fn grouped(acls: &[&Acl]) -> Vec<Yaml> {
 impl Entry<'_> {
     fn written(&self, operations: &[Operation], names: &[String]) -> Yaml {
         let one_or_list = |items: Vec<Yaml>| if let [one] = &items[..] { one.clone() } else { Yaml::List(items) };
-        let operations = operations.iter().map(|operation| Yaml::Word(operation.key())).collect();
+        let operations = operations.iter().map(|operation| Yaml::text(operation.key())).collect();
         let names = match self.resource {
-            Resource::Cluster => Yaml::Word("true"),
+            Resource::Cluster => Yaml::Literal(true.into()),
             _ => one_or_list(names.iter().map(Yaml::text).collect()),
         };
         let mut fields = vec![
@@ -98,7 +98,7 @@ impl Entry<'_> {
             (self.resource.key(), names),
         ];
         let word = |pattern| if pattern == Pattern::Literal { "literal" } else { "prefixed" };
-        fields.extend(self.pattern.map(|pattern| ("pattern", Yaml::Word(word(pattern)))));
+        fields.extend(self.pattern.map(|pattern| ("pattern", Yaml::text(word(pattern)))));
         fields.extend((self.host != Acl::ANY_HOST).then(|| ("host", Yaml::text(self.host))));
         Yaml::Map(fields.into_iter().map(|(key, value)| (key.to_owned(), value)).collect())
     }

@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::acls;
 use super::settings::size;
-use super::yaml::Yaml;
 use crate::access::{Acl, Right};
 use crate::ir::{Credentials, Quota, ScramMechanism, Trait, Usage};
 use crate::name::UserName;
+use crate::yaml::Yaml;
 
 /// What a cluster says of its clients.
 #[derive(Clone, Debug, Default)]

@@ -8,7 +8,7 @@ use schema::json::{self, JsonKind};
 use schema::{Document, Format, Referenced, Source, Strictness, layout};
 
 use super::FoundSubject;
-use super::yaml::Yaml;
+use crate::yaml::Yaml;
 
 /// Words that stand for formats of their own.
 const TAKEN: [&str; 5] = ["none", "bytes", "string", "int", "long"];

@@ -1,7 +1,7 @@
 //! Services that are described elsewhere, as producers and consumers, and what is to be allowed until all of them are here.
 
-use super::yaml::Yaml;
 use super::{Found, FoundService};
+use crate::yaml::Yaml;
 
 impl FoundService {
     /// Adds what is said of the same service in another place.
@@ -18,9 +18,9 @@ impl FoundService {
         let doc = self.doc.iter().map(|doc| ("doc".to_owned(), Yaml::text(&**doc)));
         let mut fields: Vec<(String, Yaml)> = doc.collect();
         let topics = if self.reads.is_empty() { &self.writes } else { &self.reads };
-        fields.push(("topics".to_owned(), Yaml::texts(topics)));
+        fields.push(("topics".to_owned(), Yaml::List(topics.iter().map(Yaml::text).collect())));
         if !self.reads.is_empty() && !self.writes.is_empty() {
-            fields.push(("produces".to_owned(), Yaml::texts(&self.writes)));
+            fields.push(("produces".to_owned(), Yaml::List(self.writes.iter().map(Yaml::text).collect())));
         }
         fields.extend(self.group.as_ref().map(|group| ("group".to_owned(), Yaml::text(&**group))));
         (self.name.clone(), Yaml::Map(fields))

@@ -1,6 +1,6 @@
 //! Settings of topics, in the words of a manifest.
 
-use super::yaml::Yaml;
+use crate::yaml::Yaml;
 
 const UNITS: [(i64, &str); 5] = [(86_400_000, "d"), (3_600_000, "h"), (60_000, "m"), (1000, "s"), (1, "ms")];
 const SIZES: [(i64, &str); 3] = [(1 << 30, "GiB"), (1 << 20, "MiB"), (1 << 10, "KiB")];

@@ -5,9 +5,9 @@
 
 use std::collections::BTreeMap;
 
-use super::yaml::Yaml;
 use crate::diagnostic::Diagnostic;
 use crate::source::Location;
+use crate::yaml::Yaml;
 
 /// The tag of a value that must be filled in. Its text says where the value came from and why it is missing.
 pub(crate) const UNRESOLVED_TAG: &str = "!unresolved";
