@@ -240,7 +240,7 @@ async fn open(
     ending: Shutdown,
 ) -> Result<Service, ServiceError> {
     let readiness = Arc::new(Readiness::new());
-    let metrics = Arc::new(Metrics::new());
+    let metrics = Metrics::new();
     let (access, ready) = (settings.http_state().clone(), Arc::clone(&readiness));
     let routes = move |bound| routes(HttpPort { bound, access, readiness: ready });
     let serving = http::serve(settings.http_listen().to_owned(), Arc::clone(&readiness), Arc::clone(&metrics), routes);

@@ -93,7 +93,7 @@ impl Api {
             Endpoint::Ready | Endpoint::StatusReady => Ok(health::ready(&self.service, &self.status)),
             Endpoint::KarapaceHealth => Ok(health::karapace(&self.service, &self.status, self.begun)),
             Endpoint::MasterAvailable => Ok(health::master_available(&self.service, &self.status)),
-            Endpoint::Metrics => Ok(Reply::other(health::METRICS, self.metrics())),
+            Endpoint::Metrics => Ok(super::metrics::reply(&health::metrics(&self.service))),
         }
     }
 
@@ -110,11 +110,6 @@ impl Api {
     /// A schema as clients of that release know it.
     pub(super) fn shaped(&self, answer: SchemaAnswer) -> SchemaAnswer {
         self.level.shaped(answer)
-    }
-
-    /// What there is to count beside requests.
-    pub(crate) fn metrics(&self) -> String {
-        health::metrics(&self.service)
     }
 
     /// Asks a question that is answered in no time.

@@ -5,6 +5,7 @@
 use std::net::IpAddr;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::pin::pin;
+use std::sync::Arc;
 use std::task::Poll;
 use std::time::Instant;
 
@@ -17,10 +18,10 @@ use super::api::Api;
 use super::asked::Asked;
 use super::body;
 use super::fault::Fault;
-use super::health::METRICS;
+use super::health;
 use super::leader;
 use super::media::{self, MediaType};
-use super::metrics::Requests;
+use super::metrics::{self, Requests};
 use super::query::Query;
 use super::rate::RateLimit;
 use super::reply::{Answer, Reply};
@@ -44,7 +45,7 @@ pub(crate) struct Gate {
     settings: HttpSettings,
     users: Option<Users>,
     rate_limit: Option<RateLimit>,
-    requests: Requests,
+    requests: Arc<Requests>,
     api: Api,
 }
 
@@ -59,7 +60,7 @@ impl Gate {
     /// A way in for these users.
     pub(crate) fn new(settings: HttpSettings, users: Option<Users>, api: Api) -> Self {
         let rate_limit = settings.rate_limit.map(RateLimit::new);
-        Self { settings, users, rate_limit, requests: Requests::default(), api }
+        Self { settings, users, rate_limit, requests: Arc::default(), api }
     }
 
     pub(crate) fn settings(&self) -> &HttpSettings {
@@ -185,9 +186,9 @@ impl Gate {
     }
 
     fn metrics(&self) -> Reply {
-        let mut text = self.api.metrics();
-        self.requests.write(&mut text);
-        Reply::other(METRICS, text)
+        let mut metrics = health::metrics(self.api.service());
+        metrics.register_collector(Box::new(Arc::clone(&self.requests)));
+        metrics::reply(&metrics)
     }
 }
 

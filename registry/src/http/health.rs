@@ -5,15 +5,13 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
 use hyper::StatusCode;
+use prometheus_client::metrics::{counter::ConstCounter, gauge::ConstGauge};
+use prometheus_client::registry::Registry;
 use serde_json::json;
 
-use super::metrics::Sample;
 use super::reply::Reply;
 use crate::core::state::State;
 use crate::service::{Role, Service};
-
-/// The media type of metrics.
-pub(super) const METRICS: &str = "text/plain; version=0.0.4; charset=utf-8";
 
 /// What the registry is doing before it is ready.
 #[derive(Clone, Debug, Default)]
@@ -77,37 +75,23 @@ pub(super) fn not_ready(service: &Service, status: &Status) -> Option<String> {
     Some(format!("{}, {} records read so far", status.get(), progress.next_offset))
 }
 
-/// What there is to count beside requests.
-pub(super) fn metrics(service: &Service) -> String {
+/// The metrics of the schemas topic and its contents. The encoder adds a period to each help text, and `_total` to counters.
+pub(super) fn metrics(service: &Service) -> Registry {
     let (size, progress) = (service.read(State::size), service.replica.progress());
-    let read = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
-    let number = |count: usize| u64::try_from(count).unwrap_or(u64::MAX);
-    let offset = u64::try_from(progress.next_offset).unwrap_or(0);
-    let (gauge, counter) = ("gauge", "counter");
-    let samples = [
-        (gauge, "ready", "Whether the schemas topic has been read to its end.", u64::from(progress.caught_up)),
-        (
-            gauge,
-            "leader",
-            "Whether this registry is the leader, which writes to the schemas topic.",
-            u64::from(service.role() == Role::Leader),
-        ),
-        (gauge, "log_offset", "The offset after the last record applied.", offset),
-        (
-            counter,
-            "log_poison_total",
-            "Records of the schemas topic that were skipped as unusable.",
-            service.replica.poison_count(),
-        ),
-        (gauge, "subjects", "Subjects with a live version.", number(size.subjects)),
-        (gauge, "versions", "Live versions of all subjects.", number(size.versions)),
-        (gauge, "schemas", "Schemas with an id.", number(size.schemas)),
-        (counter, "writes_total", "Writes acknowledged by Kafka.", read(&service.counters.writes)),
-        (counter, "failed_writes_total", "Writes not acknowledged by Kafka.", read(&service.counters.failed_writes)),
-    ];
-    let mut text = String::new();
-    for (kind, name, help, value) in samples {
-        Sample { name, kind, help, value }.write(&mut text);
-    }
-    text
+    let read = |counter: &AtomicU64| ConstCounter::new(counter.load(Ordering::Relaxed));
+    let flag = |is_set: bool| ConstGauge::new(i64::from(is_set));
+    let mut metrics = Registry::with_prefix("topology_registry");
+    metrics.register("ready", "Whether the schemas topic has been read to its end", flag(progress.caught_up));
+    let help = "Whether this registry is the leader, which writes to the schemas topic";
+    metrics.register("leader", help, flag(service.role() == Role::Leader));
+    let help = "The offset after the last record applied";
+    metrics.register("log_offset", help, ConstGauge::new(progress.next_offset.max(0)));
+    let help = "Records of the schemas topic that were skipped as unusable";
+    metrics.register("log_poison", help, ConstCounter::new(service.replica.poison_count()));
+    metrics.register("subjects", "Subjects with a live version", ConstGauge::new(size.subjects));
+    metrics.register("versions", "Live versions of all subjects", ConstGauge::new(size.versions));
+    metrics.register("schemas", "Schemas with an id", ConstGauge::new(size.schemas));
+    metrics.register("writes", "Writes acknowledged by Kafka", read(&service.counters.writes));
+    metrics.register("failed_writes", "Writes not acknowledged by Kafka", read(&service.counters.failed_writes));
+    metrics
 }

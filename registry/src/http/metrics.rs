@@ -1,10 +1,18 @@
-//! Counts of requests and how long they took, in Prometheus' text format.
+//! Counts requests and their latency, and encodes the response of `/metrics`.
 
 use std::collections::BTreeMap;
-use std::fmt::Write as _;
+use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
+
+use prometheus_client::collector::Collector;
+use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric, NoLabelSet, prometheus_text};
+use prometheus_client::metrics::MetricType;
+use prometheus_client::metrics::histogram::Histogram;
+use prometheus_client::registry::Registry;
+
+use super::reply::Reply;
 
 /// The upper bounds of the latency buckets, in seconds.
 const BOUNDS: [f64; 13] = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 10.0];
@@ -29,21 +37,10 @@ impl Drop for UnderWay<'_> {
     }
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct Series {
     statuses: BTreeMap<u16, u64>,
-    buckets: [u64; BOUNDS.len()],
-    seconds: f64,
-    count: u64,
-}
-
-/// One number with its name and what it means.
-#[derive(Debug)]
-pub(crate) struct Sample {
-    pub(crate) name: &'static str,
-    pub(crate) kind: &'static str,
-    pub(crate) help: &'static str,
-    pub(crate) value: u64,
+    latency: Histogram,
 }
 
 impl Requests {
@@ -56,64 +53,44 @@ impl Requests {
     /// Notes a request that was answered.
     pub(crate) fn note(&self, route: &'static str, method: &'static str, status: u16, took: Duration) {
         let mut requests = self.answered.lock().unwrap_or_else(PoisonError::into_inner);
-        let series = requests.entry((route, method)).or_default();
-        let seconds = took.as_secs_f64();
+        let empty = || Series { statuses: BTreeMap::new(), latency: Histogram::new(BOUNDS) };
+        let series = requests.entry((route, method)).or_insert_with(empty);
         *series.statuses.entry(status).or_default() += 1;
-        if let Some(bucket) = BOUNDS.iter().position(|bound| seconds <= *bound) {
-            series.buckets[bucket] += 1;
-        }
-        series.seconds += seconds;
-        series.count += 1;
+        series.latency.observe(took.as_secs_f64());
     }
+}
 
-    /// All of them as text.
-    pub(crate) fn write(&self, text: &mut String) {
+impl Collector for Requests {
+    fn encode(&self, mut encoder: DescriptorEncoder<'_>) -> fmt::Result {
         let requests = self.answered.lock().unwrap_or_else(PoisonError::into_inner);
-        let name = "topology_registry_requests_total";
-        line(text, format_args!("# HELP {name} Completed requests, by route, method and status."));
-        line(text, format_args!("# TYPE {name} counter"));
-        for ((route, method), series) in &*requests {
-            for (status, count) in &series.statuses {
-                let labels = format!("route=\"{route}\",method=\"{method}\",status=\"{status}\"");
-                line(text, format_args!("{name}{{{labels}}} {count}"));
+        let help = "Completed requests, by route, method and status.";
+        let mut family = encoder.encode_descriptor("requests", help, None, MetricType::Counter)?;
+        for (&(route, method), series) in &*requests {
+            for (&status, count) in &series.statuses {
+                let labels = ([("route", route), ("method", method)], [("status", status)]);
+                family.encode_family(&labels)?.encode_counter::<NoLabelSet, _, u64>(count, None)?;
             }
         }
-        let name = "topology_registry_request_seconds";
-        line(text, format_args!("# HELP {name} Request latency, from the request headers to the response."));
-        line(text, format_args!("# TYPE {name} histogram"));
-        for ((route, method), series) in &*requests {
-            series.write_latencies(text, name, &format!("route=\"{route}\",method=\"{method}\""));
+        let help = "Request latency, from the request headers to the response.";
+        let mut family = encoder.encode_descriptor("request_seconds", help, None, MetricType::Histogram)?;
+        for (&(route, method), series) in &*requests {
+            series.latency.encode(family.encode_family(&[("route", route), ("method", method)])?)?;
         }
-        let (name, help) = ("requests_under_way", "Requests in flight.");
-        Sample { name, kind: "gauge", help, value: self.under_way.load(Ordering::Relaxed) }.write(text);
+        let mut family =
+            encoder.encode_descriptor("requests_under_way", "Requests in flight.", None, MetricType::Gauge)?;
+        family.encode_gauge(&self.under_way.load(Ordering::Relaxed))
     }
 }
 
-impl Series {
-    fn write_latencies(&self, text: &mut String, name: &str, labels: &str) {
-        let mut below = 0;
-        for (bound, count) in BOUNDS.iter().zip(self.buckets) {
-            below += count;
-            line(text, format_args!("{name}_bucket{{{labels},le=\"{bound}\"}} {below}"));
-        }
-        line(text, format_args!("{name}_bucket{{{labels},le=\"+Inf\"}} {}", self.count));
-        line(text, format_args!("{name}_sum{{{labels}}} {}", self.seconds));
-        line(text, format_args!("{name}_count{{{labels}}} {}", self.count));
-    }
+/// The response of `/metrics`, in the Prometheus text format.
+pub(super) fn reply(metrics: &Registry) -> Reply {
+    Reply::other(prometheus_text::CONTENT_TYPE, text(metrics))
 }
 
-impl Sample {
-    /// The sample as text.
-    pub(crate) fn write(&self, text: &mut String) {
-        let Self { name, kind, help, value } = self;
-        line(text, format_args!("# HELP topology_registry_{name} {help}"));
-        line(text, format_args!("# TYPE topology_registry_{name} {kind}"));
-        line(text, format_args!("topology_registry_{name} {value}"));
-    }
-}
-
-fn line(text: &mut String, arguments: std::fmt::Arguments<'_>) {
-    writeln!(text, "{arguments}").expect("writing to a String cannot fail");
+fn text(metrics: &Registry) -> String {
+    let mut text = String::new();
+    prometheus_text::encode(&mut text, metrics).expect("writing to a String cannot fail");
+    text
 }
 
 #[cfg(test)]
@@ -126,8 +103,9 @@ mod tests {
         for (status, millis) in [(200, 1), (200, 3), (404, 20_000)] {
             requests.note("/subjects", "GET", status, Duration::from_millis(millis));
         }
-        let mut text = String::new();
-        requests.write(&mut text);
+        let mut metrics = Registry::default();
+        metrics.register_collector(Box::new(requests));
+        let text = text(&metrics);
         let labels = "route=\"/subjects\",method=\"GET\"";
         for expected in [
             format!("requests_total{{{labels},status=\"200\"}} 2"),

@@ -205,7 +205,7 @@ fn count(key: &str, value: &i64, kept: &mut Kept, output: &mut Output) -> Result
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_task_answers_between_records_and_while_none_comes() {
-    let (queries, metrics) = (Arc::new(Queries::default()), Arc::new(Metrics::new()));
+    let (queries, metrics) = (Arc::new(Queries::default()), Metrics::new());
     let resources = StreamResources {
         engine: TaskResources { metrics: Arc::clone(&metrics), stages: &["totals"], ..TaskResources::default() },
         changelogs: Changelogs::Memory(MemoryChangelogs::default()),

@@ -79,7 +79,7 @@ struct Fixture {
     partition_state: Arc<PartitionState>,
     queue: UnboundedSender<OwnedRecord>,
     ending: Shutdown,
-    metrics: Metrics,
+    metrics: Arc<Metrics>,
     task: JoinHandle<()>,
 }
 

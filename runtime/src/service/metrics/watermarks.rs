@@ -1,7 +1,5 @@
 //! The watermark of each stage, and the input that holds it back, for `/metrics` and `/ready`.
 
-use std::fmt;
-use std::fmt::Write as _;
 use std::sync::{Mutex, PoisonError, Weak};
 
 use serde_json::{Value, json};
@@ -40,7 +38,7 @@ impl Watermarks {
         all.push(report);
     }
 
-    fn rows(&self) -> Vec<StageWatermark> {
+    pub(super) fn rows(&self) -> Vec<StageWatermark> {
         let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let mut rows: Vec<StageWatermark> =
             all.iter().filter_map(Weak::upgrade).flat_map(|report| report.rows()).collect();
@@ -55,25 +53,5 @@ impl Watermarks {
             json!({ "stage": stage, "partition": partition, "watermark": watermark, "held_by": holder })
         };
         self.rows().into_iter().map(document).collect()
-    }
-
-    /// The gauges of `/metrics`.
-    pub(crate) fn write(&self, out: &mut String) -> fmt::Result {
-        const SECONDS: &str = "topology_watermark_seconds";
-        const HELD_BY: &str = "topology_watermark_held_by";
-        let rows = self.rows();
-        super::header(out, SECONDS, "gauge", "The watermark of a stage in a partition, as Unix time.")?;
-        for StageWatermark { stage, partition, watermark, .. } in &rows {
-            let Some(watermark) = watermark else { continue };
-            writeln!(out, "{SECONDS}{{stage=\"{stage}\",partition=\"{partition}\"}} {}", *watermark as f64 / 1000.0)?;
-        }
-        super::header(out, HELD_BY, "gauge", "1 for the input partition that holds back the watermark of a stage.")?;
-        for StageWatermark { stage, partition, holder, .. } in &rows {
-            let Some(Holder { topic, partition: number, .. }) = holder else { continue };
-            let labels =
-                format!("stage=\"{stage}\",partition=\"{partition}\",topic=\"{topic}\",topic_partition=\"{number}\"");
-            writeln!(out, "{HELD_BY}{{{labels}}} 1")?;
-        }
-        Ok(())
     }
 }
