@@ -29,7 +29,6 @@ use clap_complete::Shell;
 pub(crate) use self::access::{AccessArgs, AccessCommand, Deed, WhoCanArgs, WhyArgs};
 pub(crate) use self::aggregates::{
     AggregatesArgs, AggregatesCommand, AggregatesRebuildArgs, AggregatesSendArgs, AggregatesVerifyArgs, HistoryArgs,
-    Moment,
 };
 pub(crate) use self::cluster::{
     ClusterArgs, ClusterCommand, ClusterDownArgs, ClusterFaultArgs, ClusterFolder, ClusterServeArgs, ClusterShape,

@@ -12,7 +12,7 @@
 //!   [`errand`]: the author of a run; [`passwords`]: the passwords of users; [`local`]: the local environment.
 //! * [`planning`] and [`execution`]: computing and applying plans.
 //! * [`session`]: the connection of a command that calls `operate`; [`executables`]: the built services;
-//!   [`events`] and [`reports`]: printing what `operate` returns.
+//!   [`events`], [`progress`] and [`reports`]: printing what `operate` returns.
 //! * [`command`]: the commands. No command imports another; `cargo xtask guard` checks this.
 
 mod args;
@@ -38,6 +38,7 @@ mod session;
 mod executables;
 mod reports;
 mod humanize;
+mod progress;
 mod baseline;
 mod scaffold;
 mod generation;

@@ -18,6 +18,7 @@
 //! * [`duration`]: the parser of durations such as `1h30m`.
 //! * `text`: values as Serde has them, behind the feature `serde`.
 //! * `dynamic`: schemas as data, and conversion between Avro and JSON, behind the feature `dynamic`.
+//! * `admin`: the messages between the CLI and a service binary, behind the feature `admin`.
 //!
 //! It does not resolve a writer's schema against a reader's.
 //!
@@ -41,6 +42,8 @@ pub mod duration;
 pub mod text;
 #[cfg(feature = "dynamic")]
 pub mod dynamic;
+#[cfg(feature = "admin")]
+pub mod admin;
 
 #[cfg(feature = "serde")]
 #[doc(hidden)]

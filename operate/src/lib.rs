@@ -8,6 +8,7 @@
 //! * [`pause`]: stopping a consumer group for the duration of a change.
 //! * [`offsets`]: showing and changing committed offsets; [`dlq`]: dead-letter queues.
 //! * [`replay`]: reprocessing records; [`rebuild`]: rebuilding the state of a processor.
+//! * [`aggregates`]: the history of event-sourced aggregates, and verifying or rebuilding their state.
 //! * [`replicas`]: leader elections and partition reassignments.
 //! * [`testing`]: the tests that a manifest declares.
 //! * [`monitor`]: the data that the console shows; [`schema_diff`]: the differences between two schemas.
@@ -25,6 +26,7 @@ pub mod offsets;
 pub mod dlq;
 pub mod replay;
 pub mod rebuild;
+pub mod aggregates;
 pub mod replicas;
 pub mod testing;
 pub mod monitor;

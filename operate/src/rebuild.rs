@@ -10,8 +10,9 @@ use std::panic::resume_unwind;
 use std::sync::mpsc;
 use std::thread;
 
-use serde::{Deserialize, Serialize};
-use serde_json::json;
+use codec::admin::{ReplayOutput, ReplayRequest, Reply, TopicDiff};
+use launch::folder::Project as StateFolder;
+use serde::Serialize;
 use tokio::sync::mpsc::unbounded_channel;
 use topology::Topology;
 use topology::ir::{Operation, Service, Stage, Start, TopicId};
@@ -20,7 +21,7 @@ use self::handshake::Handshake;
 use crate::context::{ClusterContext, Group};
 use crate::failure::Failure;
 use crate::pause::{self, ChangeOptions};
-use crate::program::{AdminMode, ServiceProgram};
+use crate::program::{Progress, ServiceProgram};
 use crate::{FORMAT_VERSION, interrupt};
 
 /// A rebuild that has not started yet.
@@ -34,26 +35,6 @@ pub struct Rebuild<'a> {
     pub warnings: Vec<String>,
 }
 
-/// The progress of a rebuild, reported every second.
-#[derive(Clone, Copy, Debug, Deserialize)]
-#[serde(untagged)]
-pub enum RebuildProgress {
-    /// The source topics are being reprocessed.
-    Replaying {
-        /// The number of records so far.
-        read: u64,
-        /// The total number of records.
-        of: u64,
-    },
-    /// The result is being compared with the current state.
-    Comparing {
-        /// The number of records so far.
-        compared: u64,
-        /// The total number of records.
-        of: u64,
-    },
-}
-
 /// The report of a rebuild.
 #[derive(Debug, Default, Serialize)]
 pub struct RebuildReport {
@@ -64,7 +45,7 @@ pub struct RebuildReport {
     pub dry_run: bool,
     cautions: Vec<String>,
     /// The differences in each changelog and output table.
-    pub topics: Vec<TopicDiff>,
+    pub topics: Vec<TopicReport>,
     /// An alias of `skipped`.
     left_out: Option<u64>,
     /// The number of replaced rows, if the state was replaced.
@@ -74,35 +55,15 @@ pub struct RebuildReport {
 }
 
 /// How the rebuilt rows of a topic differ from the current ones.
-#[derive(Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub struct TopicDiff {
-    /// The topic.
-    pub topic: String,
-    /// The number of rows.
-    pub rows: u64,
-    /// The rows with a different value.
-    pub changed: u64,
-    /// The rows that only the rebuilt state has.
-    pub added: u64,
-    /// The rows that only the current state has.
-    pub removed: u64,
-    /// The rows that were updated too often to be compared.
-    pub moving: u64,
+#[derive(Debug, Serialize)]
+pub struct TopicReport {
+    /// The topic and its row counts.
+    #[serde(flatten)]
+    pub diff: TopicDiff,
     /// The stage that writes the topic.
     pub stage: String,
     /// `changelog` or `table`.
-    pub role: String,
-}
-
-/// A line on the stdout of the rebuild process.
-#[derive(Deserialize)]
-#[serde(untagged)]
-enum Message {
-    Progress(RebuildProgress),
-    Ready { ready: bool },
-    Replaced { replaced: u64 },
-    Compared { topics: Vec<TopicDiff>, left_out: Option<u64> },
+    pub role: &'static str,
 }
 
 impl<'a> Rebuild<'a> {
@@ -122,14 +83,16 @@ impl<'a> Rebuild<'a> {
         self,
         program: &ServiceProgram<'_>,
         options: ChangeOptions<'_>,
-        mut progress: impl FnMut(Option<RebuildProgress>) + Send,
+        mut progress: impl FnMut(Option<Progress>) + Send,
     ) -> Result<RebuildReport, Failure> {
         let (context, topology, name) = (self.context, program.topology, self.service.name.as_str());
-        let tables: Vec<&str> = tables(topology, self.service).map(|topic| topology[topic].name.as_str()).collect();
-        let request = json!({ "tables": tables, "swap": !options.dry_run });
+        let tables = tables(topology, self.service).map(|topic| topology[topic].name.to_string()).collect();
+        let process = program.admin_process(&context.connection, ReplayRequest { tables, swap: !options.dry_run });
+        // The rebuilt state may not fit in memory.
+        let state = StateFolder::new(program.root).environment(program.environment.name.as_str()).state();
         let (stdin, input) = unbounded_channel();
-        let process = program.admin_process(&context.connection, AdminMode::Replay, &request).words(input);
-        let (handshake, (sender, messages), runtime) = (Handshake::new(stdin), mpsc::channel(), interrupt::runtime()?);
+        let process = process.env("TOPOLOGY_STATE_DIR", &state).env("TOPOLOGY_STATE_FOLDER", &state).words(input);
+        let (handshake, (sender, replies), runtime) = (Handshake::new(stdin), mpsc::channel(), interrupt::runtime()?);
         let mut report = RebuildReport {
             format_version: FORMAT_VERSION,
             processor: name.to_owned(),
@@ -138,11 +101,17 @@ impl<'a> Rebuild<'a> {
             ..RebuildReport::default()
         };
         thread::scope(|threads| {
-            let run = program.wait(process, move |line| drop(Message::deserialize(line).map(|it| sender.send(it))));
+            let run = program.wait::<ReplayRequest>(process, move |reply| drop(sender.send(reply)));
             let running = threads.spawn(|| runtime.block_on(handshake.supervise(run)));
             let report = &mut report;
             let mut receive = move || {
-                let is_ready = messages.iter().any(|message| report.update(message, &mut progress));
+                let is_ready = replies.iter().any(|reply| match reply {
+                    Reply::Progress(current) => {
+                        progress(Some(current));
+                        false
+                    }
+                    Reply::Output(output) => report.update(output, program),
+                });
                 progress(None);
                 is_ready
             };
@@ -158,23 +127,23 @@ impl<'a> Rebuild<'a> {
             handshake.close();
             swapped.and(running.join().unwrap_or_else(|panic| resume_unwind(panic)))
         })?;
-        for diff in &mut report.topics {
-            let (stage, role) = writer(topology, self.service, &diff.topic).unwrap_or(("", "table"));
-            (diff.stage, diff.role) = (stage.to_owned(), role.to_owned());
-        }
         Ok(report)
     }
 }
 
 impl RebuildReport {
-    /// Applies a message, and returns whether the process now waits for the instances to stop.
-    fn update(&mut self, message: Message, progress: &mut impl FnMut(Option<RebuildProgress>)) -> bool {
-        match message {
-            Message::Ready { ready } => return ready,
-            Message::Progress(current) => progress(Some(current)),
-            Message::Replaced { replaced } => self.replaced = Some(replaced),
-            Message::Compared { topics, left_out } => {
-                (self.topics, self.left_out, self.skipped) = (topics, left_out, left_out);
+    /// Applies a result, and returns whether the process now waits for the instances to stop.
+    fn update(&mut self, output: ReplayOutput, program: &ServiceProgram<'_>) -> bool {
+        match output {
+            ReplayOutput::Ready { ready } => return ready,
+            ReplayOutput::Replaced { replaced } => self.replaced = Some(replaced),
+            ReplayOutput::Compared { topics, skipped } => {
+                let describe = |diff: TopicDiff| {
+                    let (stage, role) = writer(program.topology, program.service, &diff.topic).unwrap_or(("", "table"));
+                    TopicReport { diff, stage: stage.to_owned(), role }
+                };
+                self.topics = topics.into_iter().map(describe).collect();
+                (self.skipped, self.left_out) = (Some(skipped), Some(skipped));
             }
         }
         false

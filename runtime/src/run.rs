@@ -15,8 +15,8 @@ impl Processor {
             return script::run(self);
         }
         std::cfg_select! {
-            feature = "streams" => match crate::admin::Operation::requested() {
-                Some(operation) => operation.run(self),
+            feature = "streams" => match crate::admin::AdminMode::requested() {
+                Some(mode) => mode.run(self),
                 None => self.run_on_cluster(),
             },
             _ => self.application.run(),

@@ -173,7 +173,18 @@ pub(crate) type Routes = Box<dyn FnOnce(HttpPort) -> Router + Send>;
 
 /// Runs `body` as a service, with the startup and shutdown that all kinds of service share.
 pub(crate) fn run(info: ServiceInfo, body: impl AsyncFnOnce(Service) -> Result<(), ServiceError>) -> ExitCode {
-    run_with_routes(info, Box::new(|_| Router::new()), body)
+    run_reporting(info, failed, body)
+}
+
+/// Reports a fatal error, and returns the exit code.
+pub(crate) type ErrorReporter = fn(&ServiceError) -> ExitCode;
+
+/// Like [`run`], but a fatal error goes to `report` instead of stderr.
+pub(crate) fn run_reporting<F>(info: ServiceInfo, report: ErrorReporter, body: F) -> ExitCode
+where
+    F: AsyncFnOnce(Service) -> Result<(), ServiceError>,
+{
+    run_process(info, Box::new(|_| Router::new()), report, body)
 }
 
 /// Like [`run`], with additional HTTP routes.
@@ -181,27 +192,34 @@ pub(crate) fn run_with_routes<F>(info: ServiceInfo, routes: Routes, body: F) -> 
 where
     F: AsyncFnOnce(Service) -> Result<(), ServiceError>,
 {
+    run_process(info, routes, failed, body)
+}
+
+fn run_process<F>(info: ServiceInfo, routes: Routes, report: ErrorReporter, body: F) -> ExitCode
+where
+    F: AsyncFnOnce(Service) -> Result<(), ServiceError>,
+{
     librdkafka::share_arenas();
     let settings = match Settings::from_env() {
         Ok(settings) => settings,
-        Err(error) => return failed(&error.into()),
+        Err(error) => return report(&error.into()),
     };
     logging::begin(settings.log_filter(), settings.log_format());
     let threads = thread::available_parallelism().map_or(MIN_THREADS, |cores| cores.get().max(MIN_THREADS));
     let runtime = match tokio::runtime::Builder::new_multi_thread().worker_threads(threads).enable_all().build() {
         Ok(runtime) => runtime,
-        Err(error) => return failed(&ServiceError::Threads(error)),
+        Err(error) => return report(&ServiceError::Threads(error)),
     };
     let watch = match watch::begin() {
         Ok(watch) => watch,
-        Err(error) => return failed(&ServiceError::Threads(error)),
+        Err(error) => return report(&ServiceError::Threads(error)),
     };
     let ending = Shutdown::new();
     let watchdog = watch.spawn(shutdown::watchdog(ending.clone()));
     let code = runtime.block_on(async {
         match open(info, settings, routes, watch, ending).await {
-            Ok(service) => run_until_ended(service, body).await,
-            Err(error) => failed(&error),
+            Ok(service) => run_until_ended(service, report, body).await,
+            Err(error) => report(&error),
         }
     });
     // A handler that blocks its thread must not prevent the process from exiting.
@@ -211,7 +229,7 @@ where
     code
 }
 
-async fn run_until_ended<F>(service: Service, body: F) -> ExitCode
+async fn run_until_ended<F>(service: Service, report: ErrorReporter, body: F) -> ExitCode
 where
     F: AsyncFnOnce(Service) -> Result<(), ServiceError>,
 {
@@ -223,8 +241,8 @@ where
         _ = second_signal => return aborted(),
     };
     match (ending.error(), outcome) {
-        (Some(error), _) => failed(error),
-        (None, Err(error)) => failed(&error),
+        (Some(error), _) => report(error),
+        (None, Err(error)) => report(&error),
         (None, Ok(())) => {
             tracing::info!("ended");
             ExitCode::SUCCESS

@@ -186,6 +186,10 @@ const CLAIMS: &[Claim] = &[
         "a_replay_that_nobody_waits_for_changes_nothing_and_another_one_does",
         replays::a_replay_that_nobody_waits_for_changes_nothing_and_another_one_does,
     ),
+    (
+        "an_admin_error_is_a_reply_only_if_the_cli_accepts_one",
+        replays::an_admin_error_is_a_reply_only_if_the_cli_accepts_one,
+    ),
     ("counts_come_through_faults_of_the_cluster", counts::counts_come_through_faults_of_the_cluster),
     (
         "what_is_committed_in_postgres_comes_once_and_in_order",

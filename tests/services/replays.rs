@@ -75,3 +75,24 @@ pub(crate) fn a_replay_that_nobody_waits_for_changes_nothing_and_another_one_doe
     assert_eq!(replay.answer()["replaced"], 2 * customers);
     assert_eq!(rows(), [customers; 2]);
 }
+
+pub(crate) fn an_admin_error_is_a_reply_only_if_the_cli_accepts_one() {
+    let cluster = admin::cluster();
+    let run = |request: Value| {
+        let mut command = Command::new(std::env::current_exe().expect("this binary has a path"));
+        command.env(ROLE, "counter").env("TOPOLOGY_BOOTSTRAP_SERVERS", cluster.servers());
+        let output = command.env("TOPOLOGY_HISTORY", request.to_string()).output().expect("this binary starts");
+        assert_eq!(output.status.code(), Some(1));
+        [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned())
+    };
+    let [stdout, stderr] = run(json!({ "verify": true, "status_replies": true }));
+    let reply: Value = serde_json::from_str(&stdout).expect("it is JSON");
+    assert!(reply["error"].as_str().is_some_and(|error| error.ends_with("is not an aggregate")), "{reply}");
+    assert!(reply["help"].is_string() && !stderr.contains("is not an aggregate"), "{reply}\n{stderr}");
+
+    let [stdout, stderr] = run(json!({ "verify": true }));
+    assert!(stdout.is_empty() && stderr.contains("is not an aggregate\n  help: "), "{stdout}\n{stderr}");
+
+    let [_, stderr] = run(json!({ "unknown": true }));
+    assert!(stderr.contains("does not support the request in TOPOLOGY_HISTORY"), "{stderr}");
+}

@@ -1,6 +1,7 @@
 //! Arguments of `history` and `aggregates`.
 
 use clap::{Args, Subcommand};
+use operate::aggregates::Moment;
 use records::Point;
 
 use super::{Endpoints, Format};
@@ -27,15 +28,6 @@ pub(crate) struct HistoryArgs {
     /// Output format.
     #[arg(long, value_enum, default_value_t = Format::Human)]
     pub(crate) format: Format,
-}
-
-/// A point in the history of an aggregate.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Moment {
-    /// After this many events.
-    Version(u64),
-    /// In milliseconds since 1970.
-    Time(i64),
 }
 
 fn moment(text: &str) -> Result<Moment, &'static str> {

@@ -1,18 +1,16 @@
 //! `replay`: reprocesses records from a point, or without one rebuilds the state of a processor.
 
-mod progress;
-
 use operate::offsets::Selection;
-use operate::rebuild::{Rebuild, RebuildReport};
+use operate::rebuild::{Rebuild, RebuildReport, TopicReport};
 use operate::replay::{self, RangeReplay};
 
-use self::progress::Progress;
 use crate::args::ReplayArgs;
 use crate::command::Scope;
 use crate::executables::Executables;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::plural::counted;
+use crate::progress::ProgressLine;
 use crate::reports::{offset_change, options, print};
 use crate::session::Session;
 use crate::table::Table;
@@ -54,7 +52,7 @@ fn rebuild(session: &Session, args: &ReplayArgs, scope: &Scope) -> Result<(), Fa
         }
     }
     let executables = Executables::build(project, scope)?;
-    let (program, mut progress) = (executables.program(rebuild.service)?, Progress::new(terminal));
+    let (program, mut progress) = (executables.program(rebuild.service)?, ProgressLine::new(terminal));
     let report = rebuild.run(&program, options, |current| progress.update(current))?;
     print(&report, rebuild_text, args.moving.format, terminal);
     Ok(())
@@ -75,11 +73,11 @@ fn range_text(report: &RangeReplay) -> String {
 fn rebuild_text(report: &RebuildReport) -> String {
     let mut table = Table::new(&["STAGE", "ROLE", "TOPIC", "ROWS", "CHANGED", "ADDED", "REMOVED"]);
     let (name, mut differing, mut moving) = (&report.processor, 0, 0);
-    for diff in &report.topics {
+    for TopicReport { diff, stage, role } in &report.topics {
         differing += diff.changed + diff.added + diff.removed;
         moving += diff.moving;
         let counts = [diff.rows, diff.changed, diff.added, diff.removed].map(|count| count.to_string());
-        table.row([&diff.stage, &diff.role, &diff.topic].into_iter().cloned().chain(counts).collect());
+        table.row([stage.as_str(), *role, diff.topic.as_str()].map(str::to_owned).into_iter().chain(counts).collect());
     }
     let mut text = match (report.replaced, differing) {
         (Some(count), _) => format!("replaced {} of {name}\n{table}", counted(count, "row")),

@@ -6,7 +6,7 @@
 //! * [`time_indexed`]: several values for each key, built on [`interner`] and [`ordered`].
 //! * [`small_key`], [`tag`]: how their indexes hold keys.
 //! * [`changelog`]: the topics that hold the changes. [`restore`] reads them through [`changelog_reader`], starting from a
-//!   [`snapshot`] or a [`standby`] replica where there is one. [`scanner`] reads any topic once.
+//!   [`snapshot`] or a [`standby`] replica where there is one.
 
 pub(crate) mod changelog;
 pub(crate) mod changelog_reader;
@@ -18,7 +18,6 @@ pub mod key;
 pub(crate) mod key_value;
 pub(crate) mod ordered;
 pub(crate) mod restore;
-pub(crate) mod scanner;
 pub(crate) mod small_key;
 pub(crate) mod snapshot;
 pub(crate) mod standby;

@@ -1,7 +1,7 @@
 //! `aggregates rebuild`: rebuilds the state of every aggregate from its events.
 
-use operate::pause::{ChangeOptions, while_inactive};
-use serde_json::{Value, json};
+use operate::aggregates;
+use operate::pause::ChangeOptions;
 
 use crate::args::AggregatesRebuildArgs;
 use crate::command::Scope;
@@ -9,24 +9,24 @@ use crate::executables::Executables;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::plural::counted;
+use crate::progress::ProgressLine;
 use crate::session::{self, Session};
 
 pub(crate) fn run(args: &AggregatesRebuildArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let session = Session::open_for_aggregate(scope, &args.endpoints, &args.aggregate)?;
     session.permit_deletion(scope.terminal)?;
-    let (context, (project, topology)) = (&session.context, session.checked(scope.terminal)?);
+    let (project, topology) = session.checked(scope.terminal)?;
     let service = session::aggregate(topology, &args.aggregate)?;
-    // The service would wait for a missing changelog.
-    for topic in topology.flow_topics(service) {
-        context.partitions(topic.name.as_str()).map_err(|failure| failure.help("run `topology apply` first"))?;
-    }
     let options = ChangeOptions { dry_run: false, restart: args.restart, observer: &scope.terminal };
-    let mut totals = Value::Null;
-    while_inactive(context, &context.group(&args.aggregate)?, options, || {
-        let executables = Executables::build(project, scope)?;
-        executables.program(service)?.history(&context.connection, &json!({ "rebuild": true }), |line| totals = line)
-    })?;
-    let (aggregates, events) = (counted(&totals["aggregates"], "aggregate"), counted(&totals["events"], "event"));
+    let (mut executables, mut progress) = (None, ProgressLine::new(scope.terminal));
+    let totals = aggregates::rebuild(
+        &session.context,
+        service,
+        options,
+        || executables.insert(Executables::build(project, scope)?).program(service),
+        |current| progress.update(current),
+    )?;
+    let (aggregates, events) = (counted(totals.aggregates, "aggregate"), counted(totals.events, "event"));
     scope.terminal.say(&format!("rebuilt {aggregates} from {events}"));
     Ok(ExitStatus::Clean)
 }

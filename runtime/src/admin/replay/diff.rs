@@ -8,10 +8,11 @@ use std::io;
 use std::iter::Sum;
 use std::path::PathBuf;
 
-use serde_json::{Value, json};
+use topology_codec::admin::TopicDiff;
 use topology_codec::{Cursor, Decode, DecodeError, Encode, encode};
 
 use super::sorter::{Entry, ExternalSorter};
+use crate::admin::writer::StateRecord;
 use crate::engine::RawRecord;
 use crate::record::owned::OwnedRecord;
 use crate::streams::checkpoint::is_reserved;
@@ -29,7 +30,7 @@ pub(super) struct StateDiff {
     checkpoints: BTreeMap<(&'static str, i32), Checkpoints>,
     round: i64,
     /// The first I/O error of the spill files.
-    fault: Option<io::Error>,
+    error: Option<io::Error>,
     /// A reusable buffer for the sort key.
     key: Vec<u8>,
 }
@@ -43,22 +44,22 @@ struct Topic {
 /// The event-time progress of a store.
 #[derive(Debug, Default)]
 struct Checkpoints {
-    made: Option<Checkpoint>,
-    kept: Option<Checkpoint>,
+    rebuilt: Option<Checkpoint>,
+    stored: Option<Checkpoint>,
     /// The latest timestamp in the changelog, which is the stream time of a store without a checkpoint.
     latest: Option<i64>,
 }
 
-/// The rebuilt (`made`) and stored (`kept`) versions of a row. `None` if that side has no record for the key.
+/// The rebuilt and stored versions of a row. `None` if that side has no record for the key.
 #[derive(Debug, Default)]
 struct Row {
-    made: Option<ReportedRow>,
-    kept: Option<ReportedRow>,
+    rebuilt: Option<RowVersion>,
+    stored: Option<RowVersion>,
 }
 
 /// The latest record for a key on one side.
 #[derive(Debug)]
-struct ReportedRow {
+struct RowVersion {
     /// `None` for a tombstone.
     value: Option<Vec<u8>>,
     time: Option<i64>,
@@ -92,7 +93,7 @@ impl StateDiff {
             rows: ExternalSorter::new(path, MAX_BUFFER_BYTES),
             checkpoints: BTreeMap::new(),
             round: 0,
-            fault: None,
+            error: None,
             key: Vec::new(),
         }
     }
@@ -110,64 +111,64 @@ impl StateDiff {
     }
 
     /// Adds a record that the flow produced. Records of streams are ignored: the service has already emitted them.
-    pub(super) fn make(&mut self, topic: &'static str, record: OwnedRecord) {
+    pub(super) fn add_rebuilt(&mut self, topic: &'static str, record: OwnedRecord) {
         if self.is_changelog(topic) && record.key.as_deref() == Some(checkpoint::KEY) {
-            let made = record.value.and_then(|value| Checkpoint::read(&value).ok());
-            self.checkpoints.entry((topic, record.partition)).or_default().made = made;
+            let rebuilt = record.value.and_then(|value| Checkpoint::read(&value).ok());
+            self.checkpoints.entry((topic, record.partition)).or_default().rebuilt = rebuilt;
             return;
         }
-        let made = ReportedRow { value: record.value, time: record.timestamp, round: self.round };
+        let rebuilt = RowVersion { value: record.value, time: record.timestamp, round: self.round };
         let key = record.key.as_deref().unwrap_or_default();
-        self.add(topic, record.partition, key, Row { made: Some(made), kept: None });
+        self.add(topic, record.partition, key, Row { rebuilt: Some(rebuilt), stored: None });
     }
 
     /// Adds a record that is stored on the cluster.
-    pub(super) fn keep(&mut self, topic: &'static str, raw: &RawRecord<'_>) {
+    pub(super) fn add_stored(&mut self, topic: &'static str, raw: &RawRecord<'_>) {
         if self.is_changelog(topic) {
             if raw.key.is_some_and(is_reserved) {
                 return;
             }
             let checkpoints = self.checkpoints.entry((topic, raw.partition)).or_default();
             if raw.key == Some(checkpoint::KEY) {
-                checkpoints.kept = raw.value.and_then(|value| Checkpoint::read(value).ok());
+                checkpoints.stored = raw.value.and_then(|value| Checkpoint::read(value).ok());
                 return;
             }
             checkpoints.latest = checkpoints.latest.max(raw.timestamp);
         }
-        let kept = ReportedRow { value: raw.value.map(<[u8]>::to_vec), time: None, round: self.round };
-        self.add(topic, raw.partition, raw.key.unwrap_or_default(), Row { made: None, kept: Some(kept) });
+        let stored = RowVersion { value: raw.value.map(<[u8]>::to_vec), time: None, round: self.round };
+        self.add(topic, raw.partition, raw.key.unwrap_or_default(), Row { rebuilt: None, stored: Some(stored) });
     }
 
     /// The watermark that a store has reached in the service.
     pub(super) fn watermark(&self, changelog: &'static str, partition: i32) -> Option<i64> {
         let checkpoints = self.checkpoints.get(&(changelog, partition))?;
-        checkpoints.kept.as_ref().map_or(checkpoints.latest, |kept| kept.watermark)
+        checkpoints.stored.as_ref().map_or(checkpoints.latest, |stored| stored.watermark)
     }
 
     /// The changelog, partition and value of each checkpoint that must be written with the rows.
     pub(super) fn checkpoints(&self) -> impl Iterator<Item = (&'static str, i32, Option<Vec<u8>>)> {
-        let all = self.checkpoints.iter().filter(|(_, both)| both.made.is_some() || both.kept.is_some());
+        let all = self.checkpoints.iter().filter(|(_, both)| both.rebuilt.is_some() || both.stored.is_some());
         all.map(|((topic, partition), both)| {
-            (*topic, *partition, both.made.clone().map(|made| made.without_offsets().to_bytes()))
+            (*topic, *partition, both.rebuilt.clone().map(|rebuilt| rebuilt.without_offsets().to_bytes()))
         })
     }
 
     fn add(&mut self, topic: &'static str, partition: i32, key: &[u8], row: Row) {
-        let number = self.topics().position(|name| name == topic).map(u16::try_from);
-        let Some(Ok(number)) = number else { return };
+        let index = self.topics().position(|name| name == topic).map(u16::try_from);
+        let Some(Ok(index)) = index else { return };
         self.key.clear();
-        self.key.extend_from_slice(&number.to_be_bytes());
+        self.key.extend_from_slice(&index.to_be_bytes());
         self.key.extend_from_slice(&partition.to_be_bytes());
         self.key.extend_from_slice(key);
         if let Err(error) = self.rows.add(&self.key, row) {
-            self.fault.get_or_insert(error);
+            self.error.get_or_insert(error);
         }
     }
 
     /// Takes the first I/O error since the last call. After an error, rows accumulate in memory, so the caller must
     /// stop.
-    pub(super) fn take_fault(&mut self) -> Option<io::Error> {
-        self.fault.take()
+    pub(super) fn take_error(&mut self) -> Option<io::Error> {
+        self.error.take()
     }
 
     /// Starts the next round: earlier changes no longer count as transient.
@@ -180,55 +181,42 @@ impl StateDiff {
         let mut differences: Vec<_> = self.topics().map(|topic| (topic, Difference::default())).collect();
         let round = self.round;
         self.rows.each(|key, row| {
-            if let Some((_, difference)) = place(key).and_then(|(topic, ..)| differences.get_mut(topic)) {
+            if let Some((_, difference)) = split_key(key).and_then(|(topic, ..)| differences.get_mut(topic)) {
                 difference.count(row, round, key.len());
             }
             Ok(())
         })?;
         Ok(differences)
     }
+
+    /// Visits the record that replaces each differing row, including those that changed in this round.
+    pub(super) fn replacements(&mut self, mut visit: impl FnMut(StateRecord<'_>) -> io::Result<()>) -> io::Result<()> {
+        let topics = &self.topics;
+        self.rows.each(|key, row| {
+            let (Some((topic, partition, key)), true) = (split_key(key), row.differs()) else { return Ok(()) };
+            let (topic, value) = (topics[topic].name, row.rebuilt());
+            let timestamp = value.and(row.rebuilt.as_ref().and_then(|rebuilt| rebuilt.time));
+            visit(StateRecord { topic, partition: Some(partition), key, value, timestamp })
+        })
+    }
 }
 
 /// Splits a sort key into topic index, partition and record key.
-fn place(key: &[u8]) -> Option<(usize, i32, &[u8])> {
+fn split_key(key: &[u8]) -> Option<(usize, i32, &[u8])> {
     let (topic, rest) = key.split_first_chunk()?;
     let (partition, key) = rest.split_first_chunk()?;
     Some((u16::from_be_bytes(*topic).into(), i32::from_be_bytes(*partition), key))
 }
 
-/// The record that replaces a differing row.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Other<'r> {
-    pub(super) topic: &'static str,
-    pub(super) partition: i32,
-    pub(super) key: &'r [u8],
-    /// `None` if the row must be deleted.
-    pub(super) value: Option<&'r [u8]>,
-    pub(super) time: Option<i64>,
-}
-
-impl StateDiff {
-    /// Visits every differing row, including those that changed in this round.
-    pub(super) fn others(&mut self, mut see: impl FnMut(Other<'_>) -> io::Result<()>) -> io::Result<()> {
-        let topics = &self.topics;
-        self.rows.each(|key, row| {
-            let (Some((topic, partition, key)), true) = (place(key), row.differs()) else { return Ok(()) };
-            let (topic, value) = (topics[topic].name, row.made());
-            let time = row.made.as_ref().and_then(|made| made.time);
-            see(Other { topic, partition, key, value, time: value.and(time) })
-        })
-    }
-}
-
 impl Difference {
     fn count(&mut self, row: &Row, round: i64, key: usize) {
-        self.rows += u64::from(row.made().is_some());
+        self.rows += u64::from(row.rebuilt().is_some());
         if !row.differs() {
             return;
         }
-        self.bytes += (key + row.made().map_or(0, <[u8]>::len)) as u64;
-        let is_moving = [&row.made, &row.kept].into_iter().flatten().any(|told| told.round == round);
-        let count = match (row.made(), row.kept()) {
+        self.bytes += (key + row.rebuilt().map_or(0, <[u8]>::len)) as u64;
+        let is_moving = [&row.rebuilt, &row.stored].into_iter().flatten().any(|side| side.round == round);
+        let count = match (row.rebuilt(), row.stored()) {
             _ if is_moving => &mut self.moving,
             (Some(_), Some(_)) => &mut self.changed,
             (Some(_), None) => &mut self.added,
@@ -238,13 +226,13 @@ impl Difference {
     }
 
     /// The number of differing rows.
-    pub(super) fn others(self) -> u64 {
+    pub(super) fn differing_rows(self) -> u64 {
         self.changed + self.added + self.removed + self.moving
     }
 
-    pub(super) fn document(self, topic: &str) -> Value {
+    pub(super) fn to_message(self, topic: &str) -> TopicDiff {
         let Self { rows, changed, added, removed, moving, .. } = self;
-        json!({ "topic": topic, "rows": rows, "changed": changed, "added": added, "removed": removed, "moving": moving })
+        TopicDiff { topic: topic.to_owned(), rows, changed, added, removed, moving }
     }
 }
 
@@ -262,51 +250,51 @@ impl Sum for Difference {
 }
 
 impl Row {
-    fn made(&self) -> Option<&[u8]> {
-        self.made.as_ref()?.value.as_deref()
+    fn rebuilt(&self) -> Option<&[u8]> {
+        self.rebuilt.as_ref()?.value.as_deref()
     }
 
-    fn kept(&self) -> Option<&[u8]> {
-        self.kept.as_ref()?.value.as_deref()
+    fn stored(&self) -> Option<&[u8]> {
+        self.stored.as_ref()?.value.as_deref()
     }
 
     fn differs(&self) -> bool {
-        self.made() != self.kept()
+        self.rebuilt() != self.stored()
     }
 }
 
 impl Entry for Row {
     fn size(&self) -> usize {
-        let values = [self.made(), self.kept()].into_iter().flatten();
+        let values = [self.rebuilt(), self.stored()].into_iter().flatten();
         size_of::<Self>() + values.map(<[u8]>::len).sum::<usize>()
     }
 
     fn add(&mut self, later: Self) {
-        for (told, later) in [(&mut self.made, later.made), (&mut self.kept, later.kept)] {
+        for (side, later) in [(&mut self.rebuilt, later.rebuilt), (&mut self.stored, later.stored)] {
             let Some(mut later) = later else { continue };
             // A repeated value is not a change.
-            if let Some(told) = told.as_ref().filter(|told| told.value == later.value) {
-                later.round = told.round;
+            if let Some(side) = side.as_ref().filter(|side| side.value == later.value) {
+                later.round = side.round;
             }
-            *told = Some(later);
+            *side = Some(later);
         }
     }
 }
 
 impl Encode for Row {
     fn encode(&self, out: &mut Vec<u8>) {
-        self.made.encode(out);
-        self.kept.encode(out);
+        self.rebuilt.encode(out);
+        self.stored.encode(out);
     }
 }
 
 impl Decode for Row {
     fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
-        Ok(Self { made: Decode::decode(cursor)?, kept: Decode::decode(cursor)? })
+        Ok(Self { rebuilt: Decode::decode(cursor)?, stored: Decode::decode(cursor)? })
     }
 }
 
-impl Encode for ReportedRow {
+impl Encode for RowVersion {
     fn encode(&self, out: &mut Vec<u8>) {
         encode::option(self.value.as_ref(), out, |value, out| encode::bytes(value, out));
         self.time.encode(out);
@@ -314,7 +302,7 @@ impl Encode for ReportedRow {
     }
 }
 
-impl Decode for ReportedRow {
+impl Decode for RowVersion {
     fn decode(cursor: &mut Cursor<'_>) -> Result<Self, DecodeError> {
         let value = cursor.option("option", Cursor::bytes)?;
         Ok(Self { value, time: Decode::decode(cursor)?, round: Decode::decode(cursor)? })

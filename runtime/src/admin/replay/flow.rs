@@ -30,7 +30,7 @@ pub(super) struct Flow {
     /// The tasks that may have records to process.
     runnable: BTreeSet<TaskKey>,
     /// Where the tasks spill their state.
-    room: SpillConfig,
+    spill: SpillConfig,
     /// The partition count of each topic.
     partitions: HashMap<String, i32>,
     ends: Arc<Ends>,
@@ -41,15 +41,15 @@ pub(super) struct Flow {
     context: Context,
     then: Then,
     /// The number of failed records that the service would skip or dead-letter.
-    pub(super) given_up: u64,
+    pub(super) skipped: u64,
 }
 
 /// The route of an input topic.
 struct Input {
     route: Arc<dyn Route>,
     /// The co-partitioned topics, and the index of this topic among them.
-    together: Vec<&'static str>,
-    number: usize,
+    co_partitioned: Vec<&'static str>,
+    index: usize,
     is_internal: bool,
 }
 
@@ -73,37 +73,37 @@ pub(super) struct ReplayFailure {
 
 impl Flow {
     pub(super) fn of(
-        parts: &OfflineProcessor,
+        offline: &OfflineProcessor,
         context: Context,
         partitions: HashMap<String, i32>,
-        room: SpillConfig,
+        spill: SpillConfig,
     ) -> Self {
         let input = |route: &Arc<dyn Route>| {
-            let (topic, together) = (route.schemas().topic, route.co_partitioned_topics());
-            let number = together.iter().position(|other| *other == topic).unwrap_or_default();
+            let (topic, co_partitioned) = (route.schemas().topic, route.co_partitioned_topics());
+            let index = co_partitioned.iter().position(|other| *other == topic).unwrap_or_default();
             (
                 topic,
                 Input {
                     route: Arc::clone(route),
-                    together,
-                    number,
-                    is_internal: parts.application.own_topics.contains(&topic),
+                    co_partitioned,
+                    index,
+                    is_internal: offline.application.own_topics.contains(&topic),
                 },
             )
         };
         Self {
-            inputs: parts.application.routes.iter().map(input).collect(),
+            inputs: offline.application.routes.iter().map(input).collect(),
             tasks: BTreeMap::new(),
             runnable: BTreeSet::new(),
-            room,
+            spill,
             partitions,
-            ends: Arc::clone(&parts.state.ends),
+            ends: Arc::clone(&offline.state.ends),
             offset: 0,
-            producer: parts.application.producer.clone(),
+            producer: offline.application.producer.clone(),
             acks: AckTracker::new(&Arc::default()),
             context,
-            then: parts.application.on_error.then,
-            given_up: 0,
+            then: offline.application.on_error.then,
+            skipped: 0,
         }
     }
 
@@ -135,18 +135,18 @@ impl Flow {
 
     fn log(&mut self, topic: &'static str, partition: i32) -> Option<&MemoryPartition> {
         let input = self.inputs.get(topic)?;
-        let key = (input.together[0], partition);
+        let key = (input.co_partitioned[0], partition);
         self.runnable.insert(key);
         let task = self.tasks.entry(key).or_insert_with(|| {
-            let logs: Vec<MemoryPartition> = input.together.iter().map(|_| MemoryPartition::default()).collect();
-            let internal = input.together.iter().zip(&logs).filter(|(topic, _)| self.inputs[*topic].is_internal);
+            let logs: Vec<MemoryPartition> = input.co_partitioned.iter().map(|_| MemoryPartition::default()).collect();
+            let internal = input.co_partitioned.iter().zip(&logs).filter(|(topic, _)| self.inputs[*topic].is_internal);
             internal.for_each(|(_, log)| log.set_end(Some(i64::MAX)));
             let mut offline_task = Arc::clone(&input.route).offline_task();
-            offline_task.move_out(partition, &self.room);
+            offline_task.move_out(partition, &self.spill);
             let record_queue = offline_task.open(partition, logs.iter().cloned().map(RecordQueue::Stored).collect());
             ReplayTask { offline_task, logs, record_queue, batch: Records::none(), next: 0 }
         });
-        task.logs.get(input.number)
+        task.logs.get(input.index)
     }
 
     /// Processes all queued records that are ready.
@@ -167,7 +167,7 @@ impl Flow {
             (task.batch, task.next) = (task.record_queue.take(BATCH_SIZE), 0);
         }
         while let Some(Ok(raw)) = task.batch.get(task.next) {
-            let topic = self.inputs[key.0].together[raw.input];
+            let topic = self.inputs[key.0].co_partitioned[raw.input];
             let is_skipped = |failure: &Failure| {
                 self.then != Then::Stop
                     && failure.is_the_records_fault()
@@ -177,7 +177,7 @@ impl Flow {
                 Ok(()) => {}
                 Err(failure) if is_skipped(&failure) => {
                     tracing::debug!(topic, raw.partition, raw.offset, "skipped: {failure}");
-                    self.given_up += 1;
+                    self.skipped += 1;
                 }
                 Err(failure) => {
                     return Err(ReplayFailure { topic, partition: raw.partition, offset: raw.offset, failure });
@@ -239,7 +239,7 @@ impl Flow {
                     self.producer.partition_of(topic, key, self.partitions.get(topic).copied().unwrap_or(1));
             }
             if !self.inputs.get(topic).is_some_and(|input| input.is_internal) {
-                rows.make(topic, record);
+                rows.add_rebuilt(topic, record);
                 continue;
             }
             let (offset, partition) = (self.offset, record.partition);

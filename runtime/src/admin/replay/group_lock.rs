@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use rdkafka::config::{ClientConfig, FromClientConfigAndContext as _};
 use rdkafka::consumer::Consumer as _;
 
-use super::ended;
+use crate::admin::driver::{error, interrupted};
 use crate::librdkafka::GroupMetadata;
 use crate::service::{ServiceError, Shutdown};
 use crate::streams::state::restore::{QuietContext, StandaloneConsumer};
@@ -15,9 +15,9 @@ const JOIN_TIMEOUT: Duration = Duration::from_secs(60);
 /// The timeout of one poll.
 const POLL_TIMEOUT: Duration = Duration::from_millis(100);
 
-/// The only member of a group. Brokers reject commits made with `place` once its partitions are reassigned.
+/// The only member of a group. Brokers reject commits made with `metadata` once its partitions are reassigned.
 pub(super) struct GroupLock {
-    pub(super) place: GroupMetadata,
+    pub(super) metadata: GroupMetadata,
     /// Leaves the group when dropped.
     _client: StandaloneConsumer,
 }
@@ -37,20 +37,18 @@ impl GroupLock {
         let client =
             StandaloneConsumer::from_config_and_context(&config, QuietContext).map_err(ServiceError::client)?;
         client.subscribe(topics).map_err(ServiceError::client)?;
-        let began = Instant::now();
-        while began.elapsed() < JOIN_TIMEOUT && !ending.is_set() {
+        let started = Instant::now();
+        while started.elapsed() < JOIN_TIMEOUT && !ending.is_set() {
             client.poll(POLL_TIMEOUT);
             let has_all = client.assignment().is_ok_and(|owned| owned.count() == partitions);
-            if let Some(place) = GroupMetadata::of(&client).filter(|_| has_all) {
-                return Ok(Self { place, _client: client });
+            if let Some(metadata) = GroupMetadata::of(&client).filter(|_| has_all) {
+                return Ok(Self { metadata, _client: client });
             }
         }
         if ending.is_set() {
-            return Err(ended());
+            return Err(interrupted());
         }
-        Err(ServiceError::Record {
-            record: "the consumer group still has other members".to_owned(),
-            help: "stop all instances, and run the command again; nothing was changed".to_owned(),
-        })
+        let help = "stop all instances, and run the command again; nothing was changed";
+        Err(error("the consumer group still has other members", help))
     }
 }

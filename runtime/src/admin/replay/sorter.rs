@@ -35,53 +35,53 @@ pub(super) trait Entry: Encode + Decode {
 /// A map of entries that spills to disk.
 pub(super) struct ExternalSorter<E> {
     path: PathBuf,
-    gathered: HashMap<Vec<u8>, E>,
+    buffer: HashMap<Vec<u8>, E>,
     /// The current and the maximum size of the buffer, in bytes.
     size: usize,
-    most: usize,
+    max_bytes: usize,
     /// Sorted runs, oldest first.
     files: Vec<File>,
 }
 
 impl<E: Entry> ExternalSorter<E> {
-    /// Creates an empty sorter that buffers `most` bytes. The names of its files start with `path`.
-    pub(super) fn new(path: PathBuf, most: usize) -> Self {
-        Self { path, gathered: HashMap::new(), size: 0, most, files: Vec::new() }
+    /// Creates an empty sorter that buffers `max_bytes`. The names of its files start with `path`.
+    pub(super) fn new(path: PathBuf, max_bytes: usize) -> Self {
+        Self { path, buffer: HashMap::new(), size: 0, max_bytes, files: Vec::new() }
     }
 
     /// Merges `entry` into the entry of `key`. The entry is retained even if spilling fails.
     pub(super) fn add(&mut self, key: &[u8], entry: E) -> io::Result<()> {
-        if let Some(known) = self.gathered.get_mut(key) {
+        if let Some(known) = self.buffer.get_mut(key) {
             self.size -= known.size();
             known.add(entry);
             self.size += known.size();
         } else {
             self.size += KEY_OVERHEAD + key.len() + entry.size();
-            self.gathered.insert(key.to_vec(), entry);
+            self.buffer.insert(key.to_vec(), entry);
         }
-        if self.size > self.most { self.write() } else { Ok(()) }
+        if self.size > self.max_bytes { self.spill() } else { Ok(()) }
     }
 
     /// Visits each key once, with its merged entry.
-    pub(super) fn each(&mut self, mut see: impl FnMut(&[u8], &E) -> io::Result<()>) -> io::Result<()> {
+    pub(super) fn each(&mut self, mut visit: impl FnMut(&[u8], &E) -> io::Result<()>) -> io::Result<()> {
         if self.files.is_empty() {
-            return self.gathered.iter().try_for_each(|(key, entry)| see(key, entry));
+            return self.buffer.iter().try_for_each(|(key, entry)| visit(key, entry));
         }
-        self.write()?;
-        merge(&self.files, see)
+        self.spill()?;
+        merge(&self.files, visit)
     }
 
     /// Spills the buffer to a new file.
-    fn write(&mut self) -> io::Result<()> {
-        if self.gathered.is_empty() {
+    fn spill(&mut self) -> io::Result<()> {
+        if self.buffer.is_empty() {
             return Ok(());
         }
-        let mut entries: Vec<(&Vec<u8>, &E)> = self.gathered.iter().collect();
+        let mut entries: Vec<(&Vec<u8>, &E)> = self.buffer.iter().collect();
         entries.sort_unstable_by_key(|(key, _)| *key);
         let mut new = RunWriter::begin(&self.path)?;
         entries.into_iter().try_for_each(|(key, entry)| new.write(key, entry))?;
         self.files.push(new.end()?);
-        self.gathered.clear();
+        self.buffer.clear();
         self.size = 0;
         if self.files.len() < MAX_FILES {
             return Ok(());
@@ -117,23 +117,23 @@ impl RunWriter {
 }
 
 /// Merges sorted runs, and visits each key once with its merged entry.
-fn merge<E: Entry>(files: &[File], mut see: impl FnMut(&[u8], &E) -> io::Result<()>) -> io::Result<()> {
-    let mut readings = files.iter().map(RunReader::begin).collect::<io::Result<Vec<_>>>()?;
+fn merge<E: Entry>(files: &[File], mut visit: impl FnMut(&[u8], &E) -> io::Result<()>) -> io::Result<()> {
+    let mut readers = files.iter().map(RunReader::begin).collect::<io::Result<Vec<_>>>()?;
     // The next key of each run. Among equal keys, the oldest run comes first.
-    let mut firsts = BinaryHeap::new();
-    for (number, reading) in readings.iter_mut().enumerate() {
-        firsts.extend(reading.key()?.map(|key| Reverse((key, number))));
+    let mut heads = BinaryHeap::new();
+    for (number, reader) in readers.iter_mut().enumerate() {
+        heads.extend(reader.key()?.map(|key| Reverse((key, number))));
     }
-    while let Some(Reverse((key, number))) = firsts.pop() {
-        let mut entry: E = readings[number].entry()?;
-        firsts.extend(readings[number].key()?.map(|key| Reverse((key, number))));
-        while let Some(Reverse((_, later))) = firsts.peek().filter(|Reverse((other, _))| *other == key) {
+    while let Some(Reverse((key, number))) = heads.pop() {
+        let mut entry: E = readers[number].entry()?;
+        heads.extend(readers[number].key()?.map(|key| Reverse((key, number))));
+        while let Some(Reverse((_, later))) = heads.peek().filter(|Reverse((other, _))| *other == key) {
             let later = *later;
-            firsts.pop();
-            entry.add(readings[later].entry()?);
-            firsts.extend(readings[later].key()?.map(|key| Reverse((key, later))));
+            heads.pop();
+            entry.add(readers[later].entry()?);
+            heads.extend(readers[later].key()?.map(|key| Reverse((key, later))));
         }
-        see(&key, &entry)?;
+        visit(&key, &entry)?;
     }
     Ok(())
 }
@@ -175,10 +175,10 @@ mod tests {
 
     use super::*;
 
-    /// What was said, in order.
-    type Said = Vec<i64>;
+    /// The added numbers, in order.
+    type Numbers = Vec<i64>;
 
-    impl Entry for Said {
+    impl Entry for Numbers {
         fn size(&self) -> usize {
             8 * self.len()
         }
@@ -188,38 +188,38 @@ mod tests {
         }
     }
 
-    fn all(sorter: &mut ExternalSorter<Said>) -> BTreeMap<Vec<u8>, Said> {
+    fn all(sorter: &mut ExternalSorter<Numbers>) -> BTreeMap<Vec<u8>, Numbers> {
         let mut all = BTreeMap::new();
-        let shown = sorter.each(|key, said| {
-            assert!(all.insert(key.to_vec(), said.clone()).is_none(), "a key is shown once");
+        let visited = sorter.each(|key, numbers| {
+            assert!(all.insert(key.to_vec(), numbers.clone()).is_none(), "a key is visited once");
             Ok(())
         });
-        shown.expect("it can be read");
+        visited.expect("it can be read");
         all
     }
 
     #[test]
-    fn has_all_that_was_said_of_each_key_however_little_fits_in_memory() {
-        for most in [100, 3000, usize::MAX] {
-            let path = std::env::temp_dir().join(format!("pile-{most}"));
-            let (mut sorter, mut map) = (ExternalSorter::new(path, most), BTreeMap::<Vec<u8>, Said>::new());
+    fn merges_the_entries_of_each_key_with_any_buffer_size() {
+        for max_bytes in [100, 3000, usize::MAX] {
+            let path = std::env::temp_dir().join(format!("sorter-{max_bytes}"));
+            let (mut sorter, mut map) = (ExternalSorter::new(path, max_bytes), BTreeMap::<Vec<u8>, Numbers>::new());
             for number in 0..5000_i64 {
                 let key = (number * number % 331).to_string().into_bytes();
-                sorter.add(&key, vec![number]).expect("there is room");
+                sorter.add(&key, vec![number]).expect("the directory is writable");
                 map.entry(key).or_default().push(number);
                 if number % 1000 == 0 {
                     assert_eq!(all(&mut sorter), map);
                 }
             }
             assert_eq!(all(&mut sorter), map);
-            assert!(sorter.size <= most && sorter.files.len() < MAX_FILES);
-            assert_eq!(sorter.files.is_empty(), most == usize::MAX);
+            assert!(sorter.size <= max_bytes && sorter.files.len() < MAX_FILES);
+            assert_eq!(sorter.files.is_empty(), max_bytes == usize::MAX);
         }
     }
 
     #[test]
-    fn tells_of_a_folder_that_cannot_be_written_and_keeps_what_it_has() {
-        let mut sorter = ExternalSorter::new("/proc/none/pile".into(), 10);
+    fn a_failed_spill_is_an_error_and_loses_no_entry() {
+        let mut sorter = ExternalSorter::new("/proc/none/sorter".into(), 10);
         assert!(sorter.add(b"a", vec![1]).is_err());
         assert_eq!(all(&mut sorter), BTreeMap::from([(b"a".to_vec(), vec![1])]));
     }

@@ -3,23 +3,25 @@
 //! Everything that the cluster might reject is tried before any instance has to stop. The CLI then stops the instances
 //! and confirms on stdin. After that, only the records that arrived in the meantime have to be processed.
 
+use std::fmt::Display;
 use std::io;
 use std::thread;
 use std::time::Duration;
 
-use serde_json::json;
 use tokio::sync::oneshot;
 use tokio::task::block_in_place;
+use topology_codec::admin::ReplayOutput;
 
+use super::Replay;
 use super::diff::Difference;
 use super::group_lock::GroupLock;
-use super::merging_reader::MergingReader;
-use super::{Replay, ended, print, unread};
+use crate::admin::driver::{Phase, ProcessError, blocking, error, interrupted};
+use crate::admin::reader::MergingReader;
+use crate::admin::writer::{StateRecord, StateWriter};
 use crate::client::config;
-use crate::client::producer::{Producer, TransactionWriter};
+use crate::client::producer::TransactionWriter;
 use crate::engine::RawRecord;
 use crate::engine::watermark::Framing;
-use crate::librdkafka::Outgoing;
 use crate::service::{ServiceError, Shutdown};
 use crate::streams::checkpoint::{CheckpointRecord, Rewrite};
 use crate::streams::watermark::checkpoint;
@@ -35,157 +37,129 @@ const ROWS_PER_SECOND: u64 = 10_000;
 impl Replay<'_> {
     /// Waits until no instance is processing records, then writes the rebuilt state.
     pub(super) async fn swap(&mut self, difference: Difference) -> Result<(), ServiceError> {
-        let atomic = self.atomic(difference)?;
-        let word = listen(self.service.ending().clone());
-        print(&json!({ "ready": true }))?;
-        if word.await.is_err() {
+        let (driver, writer) = (self.driver, self.connect_writer(difference)?);
+        let transaction = block_in_place(|| TransactionWriter::begin(writer.producer.clone())).map_err(not_replaced)?;
+        let confirmation = await_confirmation(driver.service.ending().clone());
+        driver.send(&ReplayOutput::Ready { ready: true })?;
+        if confirmation.await.is_err() {
             return Ok(());
         }
         let mut topics: Vec<&str> = self.sources.ends().map(|(topic, ..)| topic).collect();
-        topics.extend(self.own.iter().map(|(topic, _)| *topic));
+        topics.extend(self.repartitions.iter().map(|(topic, _)| *topic));
         let partitions = topics.len();
         topics.sort_unstable();
         topics.dedup();
-        let group_lock = block_in_place(|| GroupLock::join(&self.config, &topics, partitions, self.service.ending()))?;
+        let lock = block_in_place(|| GroupLock::join(&driver.config, &topics, partitions, driver.service.ending()))?;
         self.catch_up().await?;
-        self.check_unsaid().await?;
+        self.check_in_flight().await?;
         self.flow.force();
         self.drain().await?;
-        let count = block_in_place(|| self.write(&atomic, &group_lock))?;
-        print(&json!({ "replaced": count }))
+        let replaced = block_in_place(|| self.commit(&writer, &transaction, &lock))?;
+        driver.send(&ReplayOutput::Replaced { replaced })
     }
 
-    /// Creates the transaction writer. Fails if the difference is too large for one transaction.
-    fn atomic(&self, difference: Difference) -> Result<TransactionWriter, ServiceError> {
-        let (rows, bytes) = (difference.others(), difference.bytes);
-        let lasts = MIN_TRANSACTION_TIMEOUT + Duration::from_secs(bytes / BYTES_PER_SECOND + rows / ROWS_PER_SECOND);
-        if lasts > MAX_TRANSACTION_TIMEOUT {
-            return Err(ServiceError::Record {
-                record: format!("{rows} rows ({} MB) differ, which is too much for one transaction", bytes >> 20),
-                help: "use `topology processors reset` to reset the processor instead; nothing was changed".to_owned(),
-            });
+    /// Creates a transactional writer. Fails if the difference is too large for one transaction.
+    fn connect_writer(&self, difference: Difference) -> Result<StateWriter, ServiceError> {
+        let (rows, bytes) = (difference.differing_rows(), difference.bytes);
+        let timeout = MIN_TRANSACTION_TIMEOUT + Duration::from_secs(bytes / BYTES_PER_SECOND + rows / ROWS_PER_SECOND);
+        if timeout > MAX_TRANSACTION_TIMEOUT {
+            return Err(error(
+                format!("{rows} rows ({} MB) differ, which is too much for one transaction", bytes >> 20),
+                "use `topology processors reset` to reset the processor instead; nothing was changed",
+            ));
         }
-        let mut config = config::transactional_config(self.service, &self.written, self.group);
-        let lasts = lasts.as_millis().to_string();
-        config.set("transaction.timeout.ms", &lasts).set("message.timeout.ms", &lasts);
-        let producer = Producer::connect(&config, &self.written, self.service)?;
-        block_in_place(|| TransactionWriter::begin(producer)).map_err(|error| unchanged(&error))
+        let mut config = config::transactional_config(&self.driver.service, &self.outputs, self.driver.group);
+        let timeout = timeout.as_millis().to_string();
+        config.set("transaction.timeout.ms", &timeout).set("message.timeout.ms", &timeout);
+        StateWriter::connect(&config, &self.outputs, &self.driver.service)
     }
 
     /// Fails if the instances stopped with unprocessed records in repartition topics and the flow writes a stream. The
     /// rebuilt rows include those records, but their results in the stream would never be emitted.
-    async fn check_unsaid(&self) -> Result<(), ServiceError> {
-        let is_own = |topic: &str| self.own.iter().any(|(own, _)| *own == topic);
-        let mut streams = self.written.iter().map(|schemas| schemas.topic).filter(|topic| !self.rows.has(topic));
-        let Some(stream) = streams.find(|topic| !is_own(topic)).filter(|_| !self.own.is_empty()) else { return Ok(()) };
-        let mut own = block_in_place(|| {
-            let mut own = MergingReader::open(&self.config, &self.own)?;
-            own.go_to_positions(&self.recovered)?;
-            Ok(own)
-        })
-        .map_err(|error| unread(&error))?;
-        while let Some(number) = own.next(self.service.ending()).await {
-            own.pass(number);
-        }
-        block_in_place(|| own.go_to_ends()).map_err(|error| unread(&error))?;
-        let is_repeat = |raw: RawRecord<'_>| matches!(Framing::of(&raw), Framing::Marker(marker) if marker.is_repeat);
-        loop {
-            let Some(number) = own.next(self.service.ending()).await else { return Ok(()) };
-            if !own.record(number).is_some_and(|(_, raw)| is_repeat(raw)) {
-                break;
-            }
-            own.pass(number);
-        }
-        Err(ServiceError::Record {
-            record: format!("the instances stopped with in-flight records whose results belong in `{stream}`"),
-            help: "run the command again when traffic is lower; nothing was changed".to_owned(),
-        })
+    async fn check_in_flight(&self) -> Result<(), ServiceError> {
+        let is_stream = |topic: &&str| !self.rows.has(topic) && self.repartitions.iter().all(|(it, _)| it != topic);
+        let stream = self.outputs.iter().map(|schemas| schemas.topic).find(is_stream);
+        let Some(stream) = stream.filter(|_| !self.repartitions.is_empty()) else { return Ok(()) };
+        let mut reader = blocking(|| MergingReader::open(&self.driver.config, &self.repartitions))?;
+        blocking(|| reader.extend_to_committed(&self.recovered))?;
+        self.driver.read(&mut reader, Phase::Comparing, |_, _| Ok(())).await?;
+        blocking(|| reader.extend_to_ends())?;
+        let check = |_, raw: &RawRecord<'_>| match Framing::of(raw) {
+            Framing::Marker(marker) if marker.is_repeat => Ok(()),
+            _ => Err(ProcessError::Fatal(error(
+                format!("the instances stopped with in-flight records whose results belong in `{stream}`"),
+                "run the command again when traffic is lower; nothing was changed",
+            ))),
+        };
+        self.driver.read(&mut reader, Phase::Comparing, check).await
     }
 
-    /// Writes the differing rows, and returns their number.
-    fn write(&mut self, atomic: &TransactionWriter, group_lock: &GroupLock) -> Result<usize, ServiceError> {
-        let mut positions: Vec<(&str, i32, i64)> = self.sources.ends().collect();
-        for (topic, partition) in &self.own {
+    /// Commits the differing rows with the group's offsets, and returns the number of rows.
+    fn commit(
+        &mut self,
+        writer: &StateWriter,
+        transaction: &TransactionWriter,
+        lock: &GroupLock,
+    ) -> Result<u64, ServiceError> {
+        let mut offsets: Vec<(&str, i32, i64)> = self.sources.ends().collect();
+        for &(topic, partition) in &self.repartitions {
             // The rows already include the effect of the records remaining in this topic.
-            let end = self.sources.end_of(topic, *partition).map_err(|error| unread(&error))?;
-            positions.push((topic, *partition, end));
+            offsets.push((topic, partition, blocking(|| self.sources.end_of(topic, partition))?));
         }
-        let rewrite = Rewrite::new(&self.recovery).map_err(|error| unread(&error))?;
-        let (checkpoints, metadata) = (rewrite.at(&positions).map_err(|error| unread(&error))?, rewrite.metadata());
-        atomic.open().map_err(|error| unchanged(&error))?;
-        let written = self.write_rows(atomic, &checkpoints).map_err(|error| unchanged(&error));
-        let count = match written {
-            Ok(count) if !self.service.ending().is_set() => count,
+        let rewrite = blocking(|| Rewrite::new(&self.recovery))?;
+        let (checkpoints, metadata) = (blocking(|| rewrite.at(&offsets))?, rewrite.metadata());
+        transaction.open().map_err(not_replaced)?;
+        let written = self.write_rows(writer, &checkpoints).map_err(not_replaced);
+        let count = match written.and_then(|count| transaction.flush().map(|()| count).map_err(not_replaced)) {
+            Ok(count) if !self.driver.service.ending().is_set() => count,
             outcome => {
-                atomic.abort().map_err(|error| unchanged(&error))?;
-                return outcome.and_then(|_| Err(ended()));
+                transaction.abort().map_err(not_replaced)?;
+                return outcome.and_then(|_| Err(interrupted()));
             }
         };
-        let Err(error) = atomic.commit(&positions, &metadata, &group_lock.place) else { return Ok(count) };
+        let Err(cause) = transaction.commit(&offsets, &metadata, &lock.metadata) else { return Ok(count) };
         // If the abort succeeds, the transaction was not committed.
-        Err(if atomic.abort().is_ok() { unchanged(&error) } else { unsure(&error) })
+        if transaction.abort().is_ok() {
+            return Err(not_replaced(cause));
+        }
+        Err(error(
+            format!("cannot determine whether the state was replaced: {cause}"),
+            "the state was replaced completely or not at all; run with `--dry-run` to see which",
+        ))
     }
 
-    fn write_rows(&mut self, atomic: &TransactionWriter, checkpoints: &[CheckpointRecord]) -> io::Result<usize> {
-        let (written, ending, mut count) = (&self.written, self.service.ending(), 0);
-        self.rows.others(|row| {
+    fn write_rows(&mut self, writer: &StateWriter, checkpoints: &[CheckpointRecord]) -> io::Result<u64> {
+        let (ending, mut count) = (self.driver.service.ending(), 0);
+        self.rows.replacements(|record| {
             if ending.is_set() {
                 return Ok(());
             }
-            let record = Outgoing {
-                topic: written.iter().position(|schemas| schemas.topic == row.topic).unwrap_or_default(),
-                partition: Some(row.partition),
-                key: Some(row.key),
-                value: row.value,
-                timestamp: row.time,
-                ..Outgoing::default()
-            };
             count += 1;
-            atomic.write(&record).map_err(io::Error::other)
+            writer.write(record).map_err(io::Error::other)
         })?;
         for (topic, partition, value) in self.rows.checkpoints() {
-            let topic = written.iter().position(|schemas| schemas.topic == topic).unwrap_or_default();
-            let (partition, key) = (Some(partition), Some(checkpoint::KEY));
-            let record = Outgoing { topic, partition, key, value: value.as_deref(), ..Outgoing::default() };
-            atomic.write(&record).map_err(io::Error::other)?;
+            let (partition, key, value) = (Some(partition), checkpoint::KEY, value.as_deref());
+            writer.write(StateRecord { topic, partition, key, value, timestamp: None }).map_err(io::Error::other)?;
         }
-        for CheckpointRecord { changelog, partition, key, value } in checkpoints {
-            let topic = written.iter().position(|schemas| schemas.topic == *changelog).unwrap_or_default();
-            let (partition, key, value) = (Some(*partition), Some(key.as_slice()), Some(value.as_slice()));
-            atomic
-                .write(&Outgoing { topic, partition, key, value, ..Outgoing::default() })
-                .map_err(io::Error::other)?;
-        }
-        atomic.flush().map_err(io::Error::other)?;
+        writer.write_checkpoints(checkpoints).map_err(io::Error::other)?;
         Ok(count)
     }
 }
 
 /// Waits for the CLI's confirmation on stdin. Shuts down when stdin closes, because the CLI is gone.
-fn listen(ending: Shutdown) -> oneshot::Receiver<()> {
-    let (word, heard) = oneshot::channel();
+fn await_confirmation(ending: Shutdown) -> oneshot::Receiver<()> {
+    let (sender, receiver) = oneshot::channel();
     thread::spawn(move || {
         let mut lines = io::stdin().lines();
-        let said = lines.next().is_some_and(|line| line.is_ok());
-        if said {
-            word.send(()).ok();
+        if lines.next().is_some_and(|line| line.is_ok()) {
+            sender.send(()).ok();
             lines.for_each(drop);
         }
         ending.stop();
     });
-    heard
+    receiver
 }
 
-fn unchanged(error: &dyn std::fmt::Display) -> ServiceError {
-    ServiceError::Record {
-        record: format!("cannot replace the state: {error}"),
-        help: "run the command again; nothing was changed".to_owned(),
-    }
-}
-
-fn unsure(error: &dyn std::fmt::Display) -> ServiceError {
-    ServiceError::Record {
-        record: format!("cannot determine whether the state was replaced: {error}"),
-        help: "the state was replaced completely or not at all; run with `--dry-run` to see which".to_owned(),
-    }
+fn not_replaced(cause: impl Display) -> ServiceError {
+    error(format!("cannot replace the state: {cause}"), "run the command again; nothing was changed")
 }

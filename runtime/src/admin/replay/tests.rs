@@ -1,4 +1,4 @@
-//! Claims about flows that are handled again in one process, without a cluster.
+//! Tests of flows that are replayed in one process, without a cluster.
 
 use std::collections::HashMap;
 
@@ -29,9 +29,9 @@ const BY_REGION: Topic<Utf8, Long> = Topic::new("revenue-sales-repartition");
 const TOTALS: Topic<Utf8, Nullable<Long>> = Topic::new("totals");
 const CHANGELOG: &str = "totals-changelog";
 
-struct Nothing;
+struct Stateless;
 
-impl State for Nothing {
+impl State for Stateless {
     fn new() -> Self {
         Self
     }
@@ -46,17 +46,17 @@ impl State for Totals {
         Self(Table::new(1))
     }
 
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
-        see(CHANGELOG, &mut self.0);
+    fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+        visit(CHANGELOG, &mut self.0);
     }
 }
 
-/// Gives a sale of `region/shop` the region as its key.
-fn hand_on(key: &str, value: &i64, _: &mut Nothing, output: &mut Output) -> Result<(), HandlerError> {
+/// Rekeys a sale from `region/shop` to its region.
+fn rekey(key: &str, value: &i64, _: &mut Stateless, output: &mut Output) -> Result<(), HandlerError> {
     output.send(&BY_REGION, key.split('/').next().unwrap_or_default(), value)
 }
 
-/// Adds up the sales of a region, and takes none of 13.
+/// Sums the sales of a region, and rejects a sale of 13.
 fn add(key: &str, value: &i64, Totals(totals): &mut Totals, output: &mut Output) -> Result<(), HandlerError> {
     let (total, _) = totals.update(key, output.time(), |total| *total += value);
     output.update(&TOTALS, key, &Some(*total))?;
@@ -67,16 +67,16 @@ fn add(key: &str, value: &i64, Totals(totals): &mut Totals, output: &mut Output)
 fn flow(then: Then) -> (Flow, StateDiff) {
     let processor = Processor::new(ServiceInfo { topology: "shop", name: "revenue" }, "revenue")
         .on_error(OnError { then, ..OnError::default() })
-        .part(SubTopology::new().input(SALES, hand_on))
+        .part(SubTopology::new().input(SALES, rekey))
         .part(SubTopology::new().input(BY_REGION, add))
         .repartition(BY_REGION)
         .sink(TOTALS);
-    let parts = processor.into_offline(Producer::in_memory, OfflineConfig::TEST);
+    let offline = processor.into_offline(Producer::in_memory, OfflineConfig::TEST);
     let partitions = HashMap::from([(BY_REGION.name().to_owned(), 12), (TOTALS.name().to_owned(), 1)]);
     let context = crate::testing::context(ServiceInfo { topology: "shop", name: "revenue" });
-    let room = SpillConfig { folder: std::env::temp_dir(), values: 1 };
-    let rows = StateDiff::of(&parts.state.changelogs, &[TOTALS.name()], room.folder.join("replay"));
-    (Flow::of(&parts, context, partitions, room), rows)
+    let spill = SpillConfig { folder: std::env::temp_dir(), values: 1 };
+    let rows = StateDiff::of(&offline.state.changelogs, &[TOTALS.name()], spill.folder.join("replay"));
+    (Flow::of(&offline, context, partitions, spill), rows)
 }
 
 fn record(partition: i32, key: &str, value: Option<i64>) -> OwnedRecord {
@@ -84,7 +84,7 @@ fn record(partition: i32, key: &str, value: Option<i64>) -> OwnedRecord {
     OwnedRecord { partition, key: Some(key.as_bytes().to_vec()), value, timestamp: Some(1), ..OwnedRecord::default() }
 }
 
-/// Without what it would take to write the rows.
+/// The difference in one topic, without its size in bytes.
 fn difference(rows: &mut StateDiff, topic: &str) -> Difference {
     let differences = rows.differences().expect("they are in memory");
     let (_, difference) = differences.into_iter().find(|(other, _)| *other == topic).expect("it is compared");
@@ -92,20 +92,20 @@ fn difference(rows: &mut StateDiff, topic: &str) -> Difference {
 }
 
 #[tokio::test]
-async fn what_a_flow_hands_on_to_itself_is_counted_where_its_new_key_belongs() {
+async fn repartitioned_records_are_aggregated_in_the_partition_of_their_new_key() {
     let (mut flow, mut rows) = flow(Then::Stop);
     for (partition, key, value) in [(0, "tea/1", 1), (1, "tea/2", 2), (1, "rice/1", 4)] {
         flow.push(SALES.name(), record(partition, key, Some(value)));
     }
-    flow.run(&mut rows).await.expect("they are handled");
+    flow.run(&mut rows).await.expect("the records are processed");
     flow.flush(&mut rows).await.expect("it is in memory");
-    // The cluster has the same in the table. In the changelog it has one total that is wrong, and one that nobody would make.
+    // The stored table matches. The stored changelog has one wrong total, and one that the flow does not produce.
     for (key, value) in [("tea", 3), ("rice", 4)] {
-        rows.keep(TOTALS.name(), &RawRecord::given(&record(0, key, Some(value))));
+        rows.add_stored(TOTALS.name(), &RawRecord::given(&record(0, key, Some(value))));
     }
-    // As `Utils.murmur2` of Kafka's client has it.
+    // The partitions are those that `Utils.murmur2` of Kafka's Java client computes.
     for (partition, key, value) in [(2, "tea", 2), (2, "coffee", 2)] {
-        rows.keep(CHANGELOG, &RawRecord::given(&record(partition, key, Some(value))));
+        rows.add_stored(CHANGELOG, &RawRecord::given(&record(partition, key, Some(value))));
     }
     assert_eq!(difference(&mut rows, TOTALS.name()), Difference { rows: 2, ..Difference::default() });
     assert_eq!(difference(&mut rows, CHANGELOG), Difference { rows: 2, moving: 3, ..Difference::default() });
@@ -117,7 +117,7 @@ async fn what_a_flow_hands_on_to_itself_is_counted_where_its_new_key_belongs() {
 }
 
 #[tokio::test]
-async fn a_record_that_fails_is_left_out_only_where_the_service_gives_it_up() {
+async fn a_failed_record_is_skipped_only_if_the_error_policy_allows_it() {
     let record = record(0, "tea/1", Some(13));
     let (mut strict, mut rows) = flow(Then::Stop);
     strict.push(SALES.name(), record.clone());
@@ -126,7 +126,7 @@ async fn a_record_that_fails_is_left_out_only_where_the_service_gives_it_up() {
     lenient.push(SALES.name(), record);
     lenient.run(&mut rows).await.expect("it is skipped");
     lenient.flush(&mut rows).await.expect("it is in memory");
-    assert_eq!((lenient.given_up, difference(&mut rows, CHANGELOG)), (1, Difference::default()));
+    assert_eq!((lenient.skipped, difference(&mut rows, CHANGELOG)), (1, Difference::default()));
 }
 
 const MINUTES_CHANGELOG: &str = "minutes-changelog";
@@ -138,8 +138,8 @@ impl State for Minutes {
         Self(Windows::new(1, TimeWindows { size: 60, every: 60, grace: 0 }))
     }
 
-    fn each(&mut self, see: &mut dyn FnMut(&'static str, &mut dyn Store)) {
-        see(MINUTES_CHANGELOG, &mut self.0);
+    fn each(&mut self, visit: &mut dyn FnMut(&'static str, &mut dyn Store)) {
+        visit(MINUTES_CHANGELOG, &mut self.0);
     }
 }
 
@@ -173,10 +173,10 @@ async fn replayed_minutes(sales: &[(i32, i64)], ends: [i64; 2]) -> (Flow, StateD
         .shuffle(Shuffle { topic: BY_REGION.name(), writers: WRITERS, is_timed: true })
         .repartition(BY_REGION)
         .sink(TOTALS);
-    let parts = processor.into_offline(Producer::in_memory, OfflineConfig::TEST);
-    let room = SpillConfig { folder: std::env::temp_dir(), values: 1 };
-    let mut rows = StateDiff::of(&parts.state.changelogs, &[TOTALS.name()], room.folder.join("replay"));
-    let mut flow = Flow::of(&parts, crate::testing::context(INFO), HashMap::new(), room);
+    let offline = processor.into_offline(Producer::in_memory, OfflineConfig::TEST);
+    let spill = SpillConfig { folder: std::env::temp_dir(), values: 1 };
+    let mut rows = StateDiff::of(&offline.state.changelogs, &[TOTALS.name()], spill.folder.join("replay"));
+    let mut flow = Flow::of(&offline, crate::testing::context(INFO), HashMap::new(), spill);
     flow.set_cluster_ends(HashMap::from([(SALES.name(), ends.map(Some).to_vec())]));
     let mut offsets = [0; 2];
     for (partition, time) in sales.iter().copied() {
@@ -210,11 +210,11 @@ fn minutes(rows: &mut StateDiff) -> [u64; 2] {
 async fn a_replay_closes_the_windows_that_the_idle_timeout_of_the_service_has_closed() {
     let (mut flow, mut rows) = replayed_minutes(&[(0, 10), (0, 70), (0, 130), (1, 20)], [3, 1]).await;
     assert_eq!(minutes(&mut rows), [2, 1]);
-    let mut kept = Checkpoint::default();
-    kept.watermark = Some(180);
+    let mut stored = Checkpoint::default();
+    stored.watermark = Some(180);
     let checkpoint =
-        OwnedRecord { key: Some(checkpoint::KEY.to_vec()), value: Some(kept.to_bytes()), ..OwnedRecord::default() };
-    rows.keep(MINUTES_CHANGELOG, &RawRecord::given(&checkpoint));
+        OwnedRecord { key: Some(checkpoint::KEY.to_vec()), value: Some(stored.to_bytes()), ..OwnedRecord::default() };
+    rows.add_stored(MINUTES_CHANGELOG, &RawRecord::given(&checkpoint));
     drain(&mut flow, &mut rows).await;
     assert_eq!(minutes(&mut rows), [3, 0]);
 }

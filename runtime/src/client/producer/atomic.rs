@@ -38,13 +38,7 @@ impl TransactionWriter {
 
     /// Writes a record, waiting while the client's queue is full.
     pub(crate) fn write(&self, record: &Outgoing<'_>) -> Result<(), SendError> {
-        while let Err(code) = self.writer().write(record) {
-            if code != RDKafkaErrorCode::QueueFull {
-                return Err(self.producer.shared.client.refused_at_once(record.topic, code));
-            }
-            self.writer().flush(QUEUE_FULL_WAIT);
-        }
-        Ok(())
+        self.producer.write_blocking(record)
     }
 
     /// Waits until all written records are acknowledged or have failed.
@@ -72,7 +66,24 @@ impl TransactionWriter {
     }
 
     fn writer(&self) -> &dyn Transactor {
-        self.producer.shared.client.transactional().expect("the producer has a transactional client")
+        self.producer.transactor()
+    }
+}
+
+impl Producer {
+    /// Queues an encoded record, blocking while the client's queue is full. A flush reports delivery errors.
+    pub(crate) fn write_blocking(&self, record: &Outgoing<'_>) -> Result<(), SendError> {
+        while let Err(code) = self.transactor().write(record) {
+            if code != RDKafkaErrorCode::QueueFull {
+                return Err(self.shared.client.refused_at_once(record.topic, code));
+            }
+            self.transactor().flush(QUEUE_FULL_WAIT);
+        }
+        Ok(())
+    }
+
+    fn transactor(&self) -> &dyn Transactor {
+        self.shared.client.transactional().expect("the producer is connected to a cluster")
     }
 }
 

@@ -1,10 +1,10 @@
-//! Shows the progress of a rebuild, with its rate and the estimated time left.
+//! Shows the progress of a service binary that replays records, with its rate and the estimated time left.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 use indicatif::ProgressBar;
-use operate::rebuild::RebuildProgress;
+use operate::program::Progress;
 
 use crate::humanize::duration;
 use crate::plural::counted;
@@ -16,33 +16,28 @@ const INTERVAL: Duration = Duration::from_secs(15);
 const RATE_WINDOW: usize = 10;
 
 /// A progress line.
-pub(super) struct Progress {
+pub(crate) struct ProgressLine {
     terminal: Terminal,
-    bar: ProgressBar,
+    /// `None` while no report is shown.
+    bar: Option<ProgressBar>,
     printed: Instant,
     /// The current phase; `reports` has its latest reports.
     phase: &'static str,
     reports: VecDeque<(Instant, u64)>,
 }
 
-impl Progress {
-    pub(super) fn new(terminal: Terminal) -> Self {
+impl ProgressLine {
+    pub(crate) fn new(terminal: Terminal) -> Self {
         let reports = VecDeque::from([(Instant::now(), 0)]);
-        Self {
-            terminal,
-            bar: terminal.progress("{spinner} {msg}"),
-            printed: Instant::now(),
-            phase: "Replaying",
-            reports,
-        }
+        Self { terminal, bar: None, printed: Instant::now(), phase: "Replaying", reports }
     }
 
     /// Shows a report, or clears the line.
-    pub(super) fn update(&mut self, progress: Option<RebuildProgress>) {
+    pub(crate) fn update(&mut self, progress: Option<Progress>) {
         let (phase, read, of) = match progress {
-            Some(RebuildProgress::Replaying { read, of }) => ("Replaying", read, of),
-            Some(RebuildProgress::Comparing { compared, of }) => ("Comparing", compared, of),
-            None => return self.bar.finish_and_clear(),
+            Some(Progress::Replaying { read, of }) => ("Replaying", read, of),
+            Some(Progress::Comparing { compared, of }) => ("Comparing", compared, of),
+            None => return self.bar.take().iter().for_each(ProgressBar::finish_and_clear),
         };
         let now = Instant::now();
         if self.phase != phase {
@@ -54,11 +49,12 @@ impl Progress {
         }
         let (since, before) = self.reports[0];
         let text = describe(read, of, read.saturating_sub(before), now.duration_since(since));
-        if self.bar.is_hidden() && self.printed.elapsed() >= INTERVAL {
+        let bar = self.bar.get_or_insert_with(|| self.terminal.progress("{spinner} {msg}"));
+        if bar.is_hidden() && self.printed.elapsed() >= INTERVAL {
             self.printed = now;
             self.terminal.step(phase, &text);
         }
-        self.bar.set_message(format!("{phase} {text}"));
+        bar.set_message(format!("{phase} {text}"));
     }
 }
 

@@ -21,15 +21,15 @@ use crate::streams::state::restore::{QuietContext, StandaloneConsumer};
 /// The number of records taken from a partition at once.
 const BATCH_SIZE: usize = 1000;
 /// The timeout of one request to the cluster.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long to wait for records of a partition before polling again.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(super) struct MergingReader {
     client: Arc<StandaloneConsumer>,
-    /// A `read_uncommitted` consumer, which sees end offsets that include open transactions.
-    watcher: StandaloneConsumer,
-    strips: Vec<PartitionCursor>,
+    /// Fetches start and end offsets. Its isolation level decides whether they include open transactions.
+    offset_client: StandaloneConsumer,
+    cursors: Vec<PartitionCursor>,
 }
 
 /// The read position in one partition.
@@ -50,20 +50,39 @@ struct PartitionCursor {
 }
 
 impl MergingReader {
-    /// Starts at the log start offsets of these partitions. Blocks, like every method that contacts the cluster except
-    /// `next`.
+    /// Starts at the log start offsets of these partitions, with nothing to read until the read is extended. Its end
+    /// offsets include open transactions, so a read waits for them to finish.
+    ///
+    /// Blocks, like every method that contacts the cluster except `next`.
     pub(super) fn open(config: &ClientConfig, partitions: &[(&'static str, i32)]) -> Result<Self, KafkaError> {
-        let mut open = config.clone();
-        open.set("isolation.level", "read_uncommitted");
-        let watcher = StandaloneConsumer::from_config_and_context(&open, QuietContext)?;
+        Self::with_isolation(config, partitions, "read_uncommitted")
+    }
+
+    /// Reads from the log start offsets to the last stable offsets, which needs no open transaction to finish.
+    pub(super) fn open_to_stable_offsets(
+        config: &ClientConfig,
+        partitions: &[(&'static str, i32)],
+    ) -> Result<Self, KafkaError> {
+        let mut reader = Self::with_isolation(config, partitions, "read_committed")?;
+        reader.extend_to_ends()?;
+        Ok(reader)
+    }
+
+    fn with_isolation(
+        config: &ClientConfig,
+        partitions: &[(&'static str, i32)],
+        level: &str,
+    ) -> Result<Self, KafkaError> {
+        let offset_client =
+            StandaloneConsumer::from_config_and_context(config.clone().set("isolation.level", level), QuietContext)?;
         let client = Arc::new(StandaloneConsumer::from_config_and_context(config, QuietContext)?);
-        let (mut strips, mut all) = (Vec::new(), TopicPartitionList::new());
+        let (mut cursors, mut all) = (Vec::new(), TopicPartitionList::new());
         for &(topic, partition) in partitions {
-            let (first, _) = watcher.fetch_watermarks(topic, partition, REQUEST_TIMEOUT)?;
+            let (first, _) = offset_client.fetch_watermarks(topic, partition, REQUEST_TIMEOUT)?;
             let Some(queue) = PartitionQueue::open(&client, topic, partition) else { continue };
             all.add_partition_offset(topic, partition, Offset::Offset(first))?;
             let records = queue.take(1);
-            strips.push(PartitionCursor {
+            cursors.push(PartitionCursor {
                 topic,
                 partition,
                 queue,
@@ -77,43 +96,43 @@ impl MergingReader {
             });
         }
         client.assign(&all)?;
-        Ok(Self { client, watcher, strips })
+        Ok(Self { client, offset_client, cursors })
     }
 
     /// Extends the read to the current end offsets.
-    pub(super) fn go_to_ends(&mut self) -> Result<(), KafkaError> {
-        self.strips.iter_mut().try_for_each(|strip| strip.go_to_end(&self.watcher))
+    pub(super) fn extend_to_ends(&mut self) -> Result<(), KafkaError> {
+        self.cursors.iter_mut().try_for_each(|cursor| cursor.extend_to_end(&self.offset_client))
     }
 
     /// Extends the read to the group's committed offsets, or to later offsets `recovered` from a checkpoint. A topic
     /// with neither is new to the flow, and is read to its end.
-    pub(super) fn go_to_positions(&mut self, recovered: &[GroupOffset]) -> Result<(), KafkaError> {
-        let mut asked = TopicPartitionList::new();
-        for strip in &self.strips {
-            asked.add_partition(strip.topic, strip.partition);
+    pub(super) fn extend_to_committed(&mut self, recovered: &[GroupOffset]) -> Result<(), KafkaError> {
+        let mut partitions = TopicPartitionList::new();
+        for cursor in &self.cursors {
+            partitions.add_partition(cursor.topic, cursor.partition);
         }
-        let told = self.client.committed_offsets(asked, REQUEST_TIMEOUT)?;
+        let offsets = self.client.committed_offsets(partitions, REQUEST_TIMEOUT)?;
         // A failed offset fetch must not be mistaken for a missing commit.
-        told.elements().iter().try_for_each(TopicPartitionListElem::error)?;
-        let committed = |topic, partition| match told.find_partition(topic, partition)?.offset() {
+        offsets.elements().iter().try_for_each(TopicPartitionListElem::error)?;
+        let committed = |topic, partition| match offsets.find_partition(topic, partition)?.offset() {
             Offset::Offset(offset) => Some(offset),
             _ => None,
         };
-        let position = |topic, partition| {
+        let resume_offset = |topic, partition| {
             let recovered = recovered.iter().find(|offset| offset.topic == topic && offset.partition == partition);
             committed(topic, partition).max(recovered.and_then(|recovered| recovered.offset))
         };
         let known: Vec<&str> = self
-            .strips
+            .cursors
             .iter()
-            .filter(|strip| position(strip.topic, strip.partition).is_some())
-            .map(|strip| strip.topic)
+            .filter(|cursor| resume_offset(cursor.topic, cursor.partition).is_some())
+            .map(|cursor| cursor.topic)
             .collect();
-        for strip in &mut self.strips {
-            match position(strip.topic, strip.partition) {
-                Some(end) => strip.end = end,
-                None if known.contains(&strip.topic) => {}
-                None => strip.go_to_end(&self.watcher)?,
+        for cursor in &mut self.cursors {
+            match resume_offset(cursor.topic, cursor.partition) {
+                Some(end) => cursor.end = end,
+                None if known.contains(&cursor.topic) => {}
+                None => cursor.extend_to_end(&self.offset_client)?,
             }
         }
         Ok(())
@@ -121,24 +140,27 @@ impl MergingReader {
 
     /// Each partition, with the offset at which the read currently ends.
     pub(super) fn ends(&self) -> impl Iterator<Item = (&'static str, i32, i64)> {
-        self.strips.iter().map(|strip| (strip.topic, strip.partition, strip.end))
+        self.cursors.iter().map(|cursor| (cursor.topic, cursor.partition, cursor.end))
     }
 
     /// The current end offset of any partition on the cluster.
     pub(super) fn end_of(&self, topic: &str, partition: i32) -> Result<i64, KafkaError> {
-        self.watcher.fetch_watermarks(topic, partition, REQUEST_TIMEOUT).map(|(_, end)| end)
+        self.offset_client.fetch_watermarks(topic, partition, REQUEST_TIMEOUT).map(|(_, end)| end)
     }
 
     /// The number of offsets read, and the total.
-    pub(super) fn progress(&self) -> (i64, i64) {
-        let sum =
-            |of: fn(&PartitionCursor) -> i64| self.strips.iter().map(|strip| (of(strip) - strip.first).max(0)).sum();
-        (sum(|strip| strip.next.min(strip.end)), sum(|strip| strip.end))
+    pub(super) fn progress(&self) -> (u64, u64) {
+        let sum = |of: fn(&PartitionCursor) -> i64| {
+            self.cursors.iter().map(|cursor| (of(cursor) - cursor.first).max(0).cast_unsigned()).sum()
+        };
+        (sum(|cursor| cursor.next.min(cursor.end)), sum(|cursor| cursor.end))
     }
 
     /// Each partition, with its end offset if the read has reached it.
     pub(super) fn reached_ends(&self) -> impl Iterator<Item = (&'static str, i32, Option<i64>)> {
-        self.strips.iter().map(|strip| (strip.topic, strip.partition, (strip.next >= strip.end).then_some(strip.end)))
+        self.cursors
+            .iter()
+            .map(|cursor| (cursor.topic, cursor.partition, (cursor.next >= cursor.end).then_some(cursor.end)))
     }
 
     /// Waits until every unfinished partition has a record, and returns the index of the one furthest behind. Returns
@@ -146,42 +168,42 @@ impl MergingReader {
     pub(super) async fn next(&mut self, ending: &Shutdown) -> Option<usize> {
         loop {
             let (mut oldest, mut waiting): (Option<(i64, usize)>, _) = (None, None);
-            for (number, strip) in self.strips.iter_mut().enumerate() {
-                match strip.time().map(|_| strip.reached) {
-                    Some(time) => oldest = Some(oldest.map_or((time, number), |other| other.min((time, number)))),
-                    None if strip.next < strip.end => waiting = Some(number),
+            for (index, cursor) in self.cursors.iter_mut().enumerate() {
+                match cursor.time().map(|_| cursor.reached) {
+                    Some(time) => oldest = Some(oldest.map_or((time, index), |other| other.min((time, index)))),
+                    None if cursor.next < cursor.end => waiting = Some(index),
                     None => {}
                 }
             }
-            let Some(number) = waiting else { return oldest.map(|(_, number)| number) };
+            let Some(index) = waiting else { return oldest.map(|(_, index)| index) };
             if ending.is_set() {
                 return None;
             }
             self.client.poll(Duration::ZERO);
-            timeout(POLL_INTERVAL, self.strips[number].queue.filled()).await.ok();
+            timeout(POLL_INTERVAL, self.cursors[index].queue.filled()).await.ok();
         }
     }
 
     /// The record that `next` selected.
-    pub(super) fn record(&self, number: usize) -> Option<(&'static str, RawRecord<'_>)> {
-        let strip = &self.strips[number];
-        Some((strip.topic, RawRecord::fetched(strip.records.get(strip.index)?)))
+    pub(super) fn record(&self, index: usize) -> Option<(&'static str, RawRecord<'_>)> {
+        let cursor = &self.cursors[index];
+        Some((cursor.topic, RawRecord::fetched(cursor.records.get(cursor.index)?)))
     }
 
     /// Advances past the record that `next` selected.
-    pub(super) fn pass(&mut self, number: usize) {
-        let strip = &mut self.strips[number];
-        if let Some(record) = strip.records.get(strip.index) {
-            strip.next = record.offset() + 1;
+    pub(super) fn advance(&mut self, index: usize) {
+        let cursor = &mut self.cursors[index];
+        if let Some(record) = cursor.records.get(cursor.index) {
+            cursor.next = record.offset() + 1;
         }
-        strip.reached = strip.time.take().unwrap_or(strip.reached);
-        strip.index += 1;
+        cursor.reached = cursor.time.take().unwrap_or(cursor.reached);
+        cursor.index += 1;
     }
 }
 
 impl PartitionCursor {
-    fn go_to_end(&mut self, watcher: &StandaloneConsumer) -> Result<(), KafkaError> {
-        (_, self.end) = watcher.fetch_watermarks(self.topic, self.partition, REQUEST_TIMEOUT)?;
+    fn extend_to_end(&mut self, offset_client: &StandaloneConsumer) -> Result<(), KafkaError> {
+        (_, self.end) = offset_client.fetch_watermarks(self.topic, self.partition, REQUEST_TIMEOUT)?;
         Ok(())
     }
 

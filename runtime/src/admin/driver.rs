@@ -1,0 +1,231 @@
+//! The offline driver: runs an admin operation against a cluster, without joining the service's group.
+//!
+//! It parses the request, connects, passes records to the operation up to an end offset, fetches the schemas that they
+//! need, and sends progress, results and errors to the CLI. What a record does to the state is up to the operation.
+
+use std::collections::HashMap;
+use std::fmt::Display;
+use std::io;
+use std::io::Write as _;
+use std::marker::PhantomData;
+use std::process::ExitCode;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use rdkafka::config::{ClientConfig, FromClientConfigAndContext as _};
+use rdkafka::consumer::Consumer as _;
+use rdkafka::error::KafkaResult;
+use serde_json::Value;
+use tokio::task::block_in_place;
+use topology_codec::admin::{ErrorReply, Operation, Progress, Request};
+
+use super::reader::{MergingReader, REQUEST_TIMEOUT};
+use crate::client::config;
+use crate::engine::{Failure, RawRecord};
+use crate::processor::Processor;
+use crate::record::error::Chain;
+use crate::schema::topic_schemas::SideSchemas;
+use crate::service::{self, Service, ServiceError};
+use crate::streams::operator::global_table::follow::learn;
+use crate::streams::state::restore::{QuietContext, StandaloneConsumer, reading_whole};
+
+/// The number of records that [`Scan::next_batch`] reads.
+pub(super) const RECORDS_PER_BATCH: usize = 1000;
+/// The interval between progress reports.
+const REPORT_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The connection of operation `O` to the cluster and to the CLI.
+pub(super) struct Driver<O> {
+    pub(super) service: Service,
+    pub(super) group: &'static str,
+    /// The configuration of consumers.
+    pub(super) config: ClientConfig,
+    /// The partition count of each topic on the cluster.
+    pub(super) partition_counts: HashMap<String, i32>,
+    /// Whether the CLI accepts progress reports.
+    pub(super) reports_progress: bool,
+    operation: PhantomData<O>,
+}
+
+/// What a scan is for.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Phase {
+    /// Processing source records or events.
+    Replaying,
+    /// Reading the stored state.
+    Comparing,
+}
+
+/// One pass of a reader to its end offsets.
+pub(super) struct Scan<'d, O> {
+    driver: &'d Driver<O>,
+    phase: Phase,
+    reported: Instant,
+}
+
+/// Why an operation did not process a record.
+pub(super) enum ProcessError {
+    /// The driver fetches the schema, and the record is processed again.
+    UnknownSchema { schemas: Arc<SideSchemas>, id: u32 },
+    /// The operation fails.
+    Fatal(ServiceError),
+}
+
+impl ProcessError {
+    /// Classifies a failure. `fatal` describes it, unless it is only an unknown schema.
+    pub(super) fn of(failure: Failure, fatal: impl FnOnce(&Failure) -> ServiceError) -> Self {
+        match failure {
+            Failure::UnknownSchema { schemas, id } => Self::UnknownSchema { schemas, id },
+            failure => Self::Fatal(fatal(&failure)),
+        }
+    }
+}
+
+/// Runs an operation and returns the exit code.
+pub(super) fn run<O: Operation>(
+    processor: Processor,
+    request: Value,
+    execute: impl AsyncFnOnce(Processor, O, Driver<O>) -> Result<(), ServiceError>,
+) -> ExitCode {
+    let Request { operation, status_replies } = match serde_json::from_value::<Request<O>>(request) {
+        Ok(request) => request,
+        Err(cause) => {
+            let message = format!("this service does not support the request in {}: {cause}", O::VARIABLE);
+            return service::failed(&error(message, "run `topology generate`, and run the command again"));
+        }
+    };
+    let report = if status_replies { send_error } else { service::failed };
+    service::run_reporting(processor.application.info, report, async move |service| {
+        let driver = Driver::connect(service, processor.application.group, status_replies)?;
+        execute(processor, operation, driver).await
+    })
+}
+
+impl<O: Operation> Driver<O> {
+    fn connect(service: Service, group: &'static str, reports_progress: bool) -> Result<Self, ServiceError> {
+        let mut config = reading_whole(config::consumer_config(&service, group));
+        // Many partitions are read at once, and each has its own fetch queue.
+        config.set("queued.min.messages", "10000").set("queued.max.messages.kbytes", "2048");
+        let metadata = blocking(|| {
+            StandaloneConsumer::from_config_and_context(&config, QuietContext)?.fetch_metadata(None, REQUEST_TIMEOUT)
+        })?;
+        let count = |partitions: usize| i32::try_from(partitions).unwrap_or(i32::MAX);
+        let topics = metadata.topics().iter();
+        let partition_counts = topics.map(|topic| (topic.name().to_owned(), count(topic.partitions().len()))).collect();
+        Ok(Self { service, group, config, partition_counts, reports_progress, operation: PhantomData })
+    }
+
+    pub(super) fn partition_count(&self, topic: &str) -> Result<i32, ServiceError> {
+        self.partition_counts.get(topic).copied().filter(|count| *count > 0).ok_or_else(|| {
+            error(format!("the cluster has no topic `{topic}`"), "run `topology apply` to create the project's topics")
+        })
+    }
+
+    /// All partitions of these topics.
+    pub(super) fn partitions(&self, topics: &[&'static str]) -> Result<Vec<(&'static str, i32)>, ServiceError> {
+        let mut partitions = Vec::new();
+        for &topic in topics {
+            partitions.extend((0..self.partition_count(topic)?).map(|partition| (topic, partition)));
+        }
+        Ok(partitions)
+    }
+
+    /// Starts a scan, for an operation that has work to do between batches.
+    pub(super) fn scan(&self, phase: Phase) -> Scan<'_, O> {
+        Scan { driver: self, phase, reported: Instant::now() }
+    }
+
+    /// Passes every record to `process` with its topic, up to the reader's end offsets.
+    pub(super) async fn read(
+        &self,
+        reader: &mut MergingReader,
+        phase: Phase,
+        mut process: impl FnMut(&'static str, &RawRecord<'_>) -> Result<(), ProcessError>,
+    ) -> Result<(), ServiceError> {
+        let mut scan = self.scan(phase);
+        while scan.next_batch(reader, &mut process).await? {}
+        Ok(())
+    }
+
+    /// Fetches a missing schema, so that the record can be processed again. Returns any other error.
+    pub(super) async fn recover(&self, error: ProcessError) -> Result<(), ServiceError> {
+        match error {
+            ProcessError::UnknownSchema { schemas, id } => {
+                learn(self.service.registry(), self.service.ending(), &schemas, id).await;
+                self.check_interrupt()
+            }
+            ProcessError::Fatal(error) => Err(error),
+        }
+    }
+
+    /// Fails if shutdown was requested.
+    pub(super) fn check_interrupt(&self) -> Result<(), ServiceError> {
+        if self.service.ending().is_set() { Err(interrupted()) } else { Ok(()) }
+    }
+
+    /// Sends a result to the CLI. Fails if stdout is closed.
+    pub(super) fn send(&self, output: &O::Output) -> Result<(), ServiceError> {
+        send_line(serde_json::to_string(output))
+    }
+}
+
+impl<O: Operation> Scan<'_, O> {
+    /// Passes up to [`RECORDS_PER_BATCH`] records to `process`. Returns whether more may follow.
+    pub(super) async fn next_batch(
+        &mut self,
+        reader: &mut MergingReader,
+        mut process: impl FnMut(&'static str, &RawRecord<'_>) -> Result<(), ProcessError>,
+    ) -> Result<bool, ServiceError> {
+        let driver = self.driver;
+        for _ in 0..RECORDS_PER_BATCH {
+            let Some(index) = reader.next(driver.service.ending()).await else {
+                return driver.check_interrupt().map(|()| false);
+            };
+            if let Some((topic, raw)) = reader.record(index) {
+                while let Err(error) = process(topic, &raw) {
+                    driver.recover(error).await?;
+                }
+            }
+            reader.advance(index);
+        }
+        if driver.reports_progress && self.reported.elapsed() >= REPORT_INTERVAL {
+            self.reported = Instant::now();
+            let (read, of) = reader.progress();
+            send_line(serde_json::to_string(&match self.phase {
+                Phase::Replaying => Progress::Replaying { read, of },
+                Phase::Comparing => Progress::Comparing { compared: read, of },
+            }))?;
+        }
+        driver.check_interrupt().map(|()| true)
+    }
+}
+
+/// Sends a serialised message to the CLI.
+pub(super) fn send_line(line: serde_json::Result<String>) -> Result<(), ServiceError> {
+    writeln!(io::stdout(), "{}", line.map_err(ServiceError::client)?).map_err(ServiceError::client)
+}
+
+/// Sends a fatal error to the CLI, or prints it to stderr if stdout is closed.
+fn send_error(error: &ServiceError) -> ExitCode {
+    match send_line(serde_json::to_string(&ErrorReply::from_text(&Chain(error).to_string()))) {
+        Ok(()) => ExitCode::FAILURE,
+        Err(_) => service::failed(error),
+    }
+}
+
+/// Makes a blocking read request to the cluster, before anything has been written.
+pub(super) fn blocking<T>(request: impl FnOnce() -> KafkaResult<T>) -> Result<T, ServiceError> {
+    block_in_place(request).map_err(|cause| {
+        let help = "check the cluster, and run the command again; nothing was changed";
+        error(format!("cannot read from the cluster: {cause}"), help)
+    })
+}
+
+/// An error with its remedy.
+pub(super) fn error(message: impl Display, help: &str) -> ServiceError {
+    ServiceError::Record { record: message.to_string(), help: help.to_owned() }
+}
+
+pub(super) fn interrupted() -> ServiceError {
+    error("the replay was interrupted", "run the command again; nothing was changed")
+}
