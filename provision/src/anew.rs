@@ -1,4 +1,4 @@
-//! Empties topics that only their owner uses: deletes them, and makes them again as declared.
+//! Empties internal topics by deleting and recreating them.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,12 +15,11 @@ use crate::error::{Error, Reason};
 const PATIENCE: Duration = Duration::from_secs(30);
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// Deletes topics with all their records, and makes them again as `desired` says. Those that the cluster does not have are
-/// only made.
+/// Deletes topics with all their records, and recreates them as `desired` declares. Missing topics are only created.
 ///
 /// # Errors
 ///
-/// If the cluster cannot be reached or refuses. What is missing then, the next `apply` makes.
+/// If the cluster cannot be reached or rejects a request. The next `apply` creates any topic that is then missing.
 pub async fn make_anew(connection: &Connection, desired: &Desired, topics: &[TopicName]) -> Result<(), Error> {
     let cluster = Cluster::connect(connection).await?;
     delete(&cluster, topics).await?;

@@ -1,19 +1,19 @@
-//! Runs exactly the steps of a plan.
+//! Executes exactly the steps of a plan.
 //!
-//! Steps of one kind go to Kafka together, in requests below the controller's limit; requests to the registry run side
-//! by side up to [`Parallelism`]. A step that is refused does not stop the ones that do not need it, but nothing
-//! is taken away after it. What happened
-//! to each step is in the [`Report`]; planning and applying again finishes what is left.
-//! This module decides nothing; see `plan`.
+//! Steps of one kind are sent to Kafka in batches below the controller's limit. Registry requests run concurrently, up
+//! to [`Parallelism`]. A failed step does not stop independent steps, but nothing is deleted after a failure. The
+//! [`Report`] has the outcome of each step; planning and applying again completes the rest. This module makes no
+//! decisions; see `plan`.
 //!
-//! * `run`: which steps come after which; `journal`: what came of them; `batch`: how many go together.
-//! * `recorder`: lets the cluster remember the run; `lease`: keeps others from changing it meanwhile.
-//! * `topics`, `partitions`, `configs`, `access`, `users`, `quotas`: what the controller of the cluster carries out; `replicas`:
-//!   what takes longer; `throttle`: how fast that may be.
-//! * `recheck`: stops a step that puts more at stake than was reviewed; `preexisting`: what others have created meanwhile.
-//! * `subjects`, `schemas`, `settings`: what the registry does.
-//! * `renames`: what is copied to a new name.
-//! * `removal`: what is deleted; `claims`: what the cluster remembers of all this.
+//! * `run`: the order of steps; `journal`: their outcomes; `batch`: request sizes.
+//! * `recorder`: stores the run record; `lease`: excludes concurrent runs.
+//! * `topics`, `partitions`, `configs`, `access`, `users`, `quotas`: controller requests; `replicas`: reassignments;
+//!   `throttle`: replication throttles.
+//! * `recheck`: stops a step whose risk has grown since the review; `preexisting`: resources that other clients have
+//!   created since the plan.
+//! * `subjects`, `schemas`, `settings`: registry requests.
+//! * `renames`: copies records to a renamed topic.
+//! * `removal`: deletions; `claims`: ownership records.
 
 use serde::{Deserialize, Serialize};
 
@@ -52,11 +52,11 @@ mod tests;
 use run::Manner;
 pub use validation::validate;
 
-/// How many requests to the registry are under way at once. Default: 8. Range: 1 to 64.
+/// The maximum number of registry requests in flight. Default: 8. Range: 1 to 64.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Parallelism(usize);
 
-/// Something that happens while a plan runs, for progress.
+/// A progress event of a running plan.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Event<'a> {
@@ -65,81 +65,81 @@ pub enum Event<'a> {
         /// Its [`id`](crate::plan::Step::id).
         step: &'a str,
     },
-    /// A step has an outcome.
+    /// A step has finished.
     Finished {
         /// Its [`id`](crate::plan::Step::id).
         step: &'a str,
-        /// What came of it.
+        /// The outcome.
         outcome: &'a Outcome,
-        /// How many steps have an outcome now.
+        /// The number of finished steps.
         finished: usize,
-        /// How many steps the plan has.
+        /// The number of steps in the plan.
         total: usize,
     },
-    /// Another run may be changing the cluster. This one goes on if nothing more is heard of it.
+    /// Another run may be changing the cluster. This run proceeds if the other one does not renew its lease.
     Queued {
-        /// Its name.
+        /// The run id.
         run: &'a RunId,
-        /// On whose behalf, and what for.
+        /// The manifest, user and purpose of the run.
         errand: &'a Errand,
     },
     /// Replicas are being copied to other brokers.
     Copying {
         /// The [`id`](crate::plan::Step::id) of the step.
         step: &'a str,
-        /// How many bytes of copies there are.
+        /// The number of bytes copied so far.
         copied: u64,
-        /// How many there will be.
+        /// The total number of bytes to copy.
         bytes: u64,
     },
     /// Records are being copied to the new name of a topic.
     CopyingRecords {
         /// The [`id`](crate::plan::Step::id) of the step.
         step: &'a str,
-        /// How many have been copied, about.
+        /// The approximate number of records copied so far.
         copied: u64,
-        /// How many will be.
+        /// The total number of records to copy.
         records: u64,
     },
-    /// Created topics exist, but not every broker knows all their leaders yet.
+    /// Created topics exist, but not every broker knows their leaders yet.
     Waiting {
         /// How many topics are not usable yet.
         topics: usize,
     },
 }
 
-/// What happened to every step of a plan.
+/// The outcome of every step of a plan.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Report {
     /// The steps in the order of the plan.
     pub steps: Vec<StepReport>,
-    /// Why the cluster does not remember that this manifest has made what is new, if that is so: a phrase.
+    /// Why the ownership of new resources could not be recorded, if so: a phrase.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub not_claimed: Option<String>,
-    /// Why the cluster does not remember this run, if it should: a phrase.
+    /// Why the run record could not be stored, if so: a phrase.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub not_recorded: Option<String>,
 }
 
-/// What happened to a step.
+/// The outcome of a step.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StepReport {
     /// Its [`id`](crate::plan::Step::id).
     pub step: String,
-    /// What came of it.
+    /// The outcome.
     #[serde(flatten)]
     pub outcome: Outcome,
 }
 
-/// Runs the plan's steps and says what came of each.
+/// Executes the steps of a plan and reports their outcomes.
 ///
-/// Returns after created topics can be used through every broker, so that a service that starts next finds them.
+/// Returns once created topics are usable through every broker, so that a service that starts next finds them.
 /// `progress` is called on the calling task and must not block.
 ///
 /// # Errors
 ///
-/// If the plan is blocked or was made for another cluster or registry, or if no broker answers: then nothing was done.
-/// Everything that happens later is in the report.
+/// If the plan is blocked or was created for another cluster or registry, or if no broker responds. Nothing was changed
+/// in these cases. Later failures are in the report.
 pub async fn apply(
     connection: &Connection,
     plan: &Plan,
@@ -149,13 +149,13 @@ pub async fn apply(
     run::run(connection, plan, Manner { parallelism, errand: None }, &progress).await
 }
 
-/// The same as a run that the cluster remembers: the only one that changes it meanwhile, and one that can be undone.
+/// Like [`apply`], but as a recorded run, which excludes concurrent runs and can be undone.
 ///
-/// A principal that may not write that down changes the cluster all the same; the report says so.
+/// If the principal may not write the run record, the plan is still applied, and the report states this.
 ///
 /// # Errors
 ///
-/// As [`apply`], and if another run is changing the cluster or has changed it since the plan was made.
+/// As for [`apply`], and if another run is changing the cluster or has changed it since the plan was created.
 pub async fn apply_as(
     errand: &Errand,
     connection: &Connection,
@@ -177,7 +177,7 @@ impl From<Answer> for Outcome {
 }
 
 impl Parallelism {
-    /// This many requests at once, brought into the range.
+    /// Clamps `requests` to the allowed range.
     pub fn new(requests: usize) -> Self {
         Self(requests.clamp(1, 64))
     }

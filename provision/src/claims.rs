@@ -1,9 +1,9 @@
-//! What manifests have made on a cluster, as the cluster itself remembers it.
+//! The ownership records of a cluster.
 //!
-//! A claim says which manifest has made a topic, a subject or a right, or has adopted it. Without claims, a topic that
-//! left a manifest could not be told from somebody else's. They are records of the compacted topic [`CLAIMS_TOPIC`], one
-//! for each thing, so that several manifests share a cluster.
-//! This module knows what claims mean and how they are written; `cluster` reads and writes the topic.
+//! A claim records which manifest created or adopted a topic, subject, ACL, user or quota. Without claims, a topic that
+//! was removed from a manifest could not be distinguished from another team's topic. Each resource has one record in
+//! the compacted topic [`CLAIMS_TOPIC`], so that several manifests can share a cluster. This module defines claims and
+//! their format; `cluster` reads and writes the topic.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -22,13 +22,13 @@ mod applied;
 
 pub use applied::Applied;
 
-/// Where claims are: a name that earlier releases take for one of Kafka's own, and leave alone.
+/// The topic of the ownership records. Earlier releases treat this name as internal to Kafka, and ignore it.
 pub const CLAIMS_TOPIC: &str = "__topology_claims";
 
 /// The version of a claim's stored form. It grows when a reader of the old form would misunderstand the new one.
 const FORMAT_VERSION: u32 = 1;
 
-/// Something that a manifest has made. Its stored form is the key of a record: it never changes.
+/// A resource that a manifest can own. Its serialized form is a record key, and must never change.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Claimed {
@@ -36,35 +36,35 @@ pub enum Claimed {
     Topic(String),
     /// A subject of the registry, by its name.
     Subject(String),
-    /// A right.
+    /// An ACL.
     Right(ObservedRight),
     /// A user, by its name.
     User(String),
-    /// The quota of some clients.
+    /// A client quota.
     Quota(Clients),
 }
 
-/// Whose something is.
+/// The ownership record of a resource.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Claim {
-    /// The name of the topology whose manifest has made or adopted it.
+    /// The name of the topology that created or adopted the resource.
     pub manifest: String,
-    /// Whether it is never deleted.
+    /// Whether the resource is protected from deletion.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub protected: bool,
-    /// Kafka's id of the topic. Another topic of the same name has another, and is somebody else's.
+    /// Kafka's topic id. A recreated topic has another id, so the claim does not apply to it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub topic_id: Option<String>,
-    /// The topic as it was applied last.
+    /// The topic as last applied.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub topic: Option<DesiredTopic>,
-    /// The user or the quota as it was applied last.
+    /// The user or quota as last applied.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub applied: Option<Applied>,
-    /// The other manifests that declare it too. It becomes one of theirs when this one gives it up.
+    /// The other manifests that declare the resource. One of them becomes its owner when this manifest releases it.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub needed_by: BTreeSet<String>,
-    /// Those of them that declare it `protected`, so that it is protected from the moment it becomes theirs.
+    /// Those of them that declare it `protected`, so that it is protected as soon as they own it.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub protected_by: BTreeSet<String>,
     /// Tells manifests of the same name apart; see [`Origin`](crate::plan::Origin). Absent in claims of earlier releases.
@@ -72,49 +72,49 @@ pub struct Claim {
     pub origin: Option<String>,
 }
 
-/// What a cluster says of claims.
+/// The result of reading the ownership records.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum ClaimLog {
-    /// Nobody has asked.
+    /// Not requested.
     #[default]
     Unasked,
-    /// These are all; none where no manifest has been applied yet.
+    /// All claims; empty if no manifest has been applied yet.
     Told(BTreeMap<Claimed, Claim>),
-    /// Nothing for this principal, for this reason: a phrase.
+    /// Not available to this principal, for this reason: a phrase.
     Withheld(String),
-    /// A later release has written some of them.
+    /// A newer release wrote some of the records.
     Later,
 }
 
-/// The claims of a cluster, and what there is to know of things that left their manifest.
+/// The claims of a cluster, and the state of resources that were removed from their manifest.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Claims {
-    /// Whose everything is.
+    /// The owner of each resource.
     pub log: ClaimLog,
-    /// What is claimed by a record that cannot be read.
+    /// The resources whose ownership record cannot be read.
     pub damaged: BTreeSet<Claimed>,
-    /// What would be lost with topics that may go, if that was asked.
+    /// The records and consumers of topics that may be deleted, if requested.
     pub uses: BTreeMap<String, TopicUse>,
-    /// The subjects among them that the registry still has.
+    /// The removed subjects that the registry still has.
     pub subjects: BTreeSet<String>,
     /// The base URL of that registry.
     pub registry: Option<String>,
-    /// Why the registry does not tell which subjects it has, if that is so: a phrase.
+    /// Why the registry refused to list its subjects, if so: a phrase.
     pub subjects_withheld: Option<String>,
-    /// The runs of this manifest that have not come to their end.
+    /// The unfinished runs of this manifest.
     pub unfinished: Vec<Run>,
-    /// The run that began last, whoever's it is.
+    /// The most recently started run, of any manifest.
     pub last_run: Option<RunId>,
 }
 
-/// What is in a topic, and who reads it.
+/// The size and the consumers of a topic.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TopicUse {
-    /// How many records it has, about.
+    /// The approximate number of records.
     pub records: u64,
-    /// The groups that read it now, or have a position in it.
+    /// The groups that consume it or have committed offsets for it.
     pub readers: Vec<TopicReader>,
-    /// The groups that this principal may not look at. Any of them may read it.
+    /// The groups that this principal may not describe. Any of them may consume it.
     pub hidden_groups: Vec<String>,
 }
 
@@ -138,32 +138,32 @@ impl TopicUse {
     }
 }
 
-/// A consumer group that has to do with a topic.
+/// A consumer group that uses a topic.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TopicReader {
     /// Its id.
     pub group: String,
-    /// How many of its consumers have partitions of the topic.
+    /// The number of members that are assigned partitions of the topic.
     pub members: usize,
 }
 
-/// On whose behalf a cluster is changed.
+/// The manifest on whose behalf a cluster is changed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Claimant {
     /// The name of the topology.
     pub manifest: String,
     /// The topics that it protects.
     pub protected: BTreeSet<String>,
-    /// What may be deleted; absent where nothing goes.
+    /// The permitted deletions; `None` if nothing may be deleted.
     pub deletion: Option<Deletion>,
 }
 
-/// What may be deleted.
+/// The deletions that a plan may include.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Deletion {
-    /// The topics that may go with their records and the positions of groups.
+    /// The topics for which the loss of records and committed offsets is accepted.
     pub accepted: BTreeSet<String>,
-    /// Whether nothing stays that the manifest has made, declared or not.
+    /// Whether all resources that the manifest owns are deleted, including declared ones.
     pub everything: bool,
 }
 
@@ -226,7 +226,7 @@ impl Entry {
 }
 
 impl ClaimLog {
-    /// Why claims are not known although somebody has asked: a phrase.
+    /// Why the claims could not be read: a phrase.
     pub(crate) fn why_unknown(&self) -> Option<&str> {
         match self {
             Self::Unasked | Self::Told(_) => None,

@@ -1,24 +1,23 @@
-//! Speaks Kafka: the only module that knows the client library.
+//! Talks to Kafka. This is the only module that uses the client library.
 //!
-//! It splits and routes requests, waits with bounds, and turns answers into plain values and phrases. It decides
-//! nothing. Three habits of the library shape it: requests are not split (the caller batches), a frozen broker costs
-//! the request timeout each time it is picked (so timeouts are short), and its list of groups always runs to the
-//! deadline (so groups are asked by name).
+//! It splits and routes requests, bounds every wait, and converts responses to plain values and phrases. It makes no
+//! decisions. Three properties of the library shape it: it does not split requests, so the caller batches them; a
+//! frozen broker costs a request timeout each time it is picked, so timeouts are short; and listing groups always runs
+//! until the deadline, so groups are requested by name.
 //!
-//! * `answer`: what the cluster said to one item of a request.
-//! * `broker`: what only one named broker can answer; `silence`: which of them do not.
-//! * `topics`, `configs`, `groups`: what is read and changed of each kind of resource.
-//! * `follow`: how far every group is, again and again; `positions`: what that takes of many groups at once.
-//! * `pulse`: whether each broker answers, again and again.
-//! * `uses`: what would be lost with a topic.
-//! * `renames`: how far a topic has been copied to its new name; `copy`: reads and writes its records.
-//! * `memory`: what it has been told to remember; `claims`: who has made what.
-//! * `access`: who may do what; `clients`: who can log in (`users`), and how much they may use (`quotas`).
-//! * `authorizer`: what is hidden from this principal; `validation`: what the controller would reject.
-//! * `logs`: how much is in topics; `layout`: which broker has what; `replicas`: gives it to others;
-//!   `progress`: how far that is.
-//! * `throttles`: how fast replicas are copied; `stakes`: how many records a step can delete.
-//! * `usable`: waits until every broker knows of a change.
+//! * `answer`: the response to one item of a request.
+//! * `broker`: requests to a specific broker; `silence`: unresponsive brokers.
+//! * `topics`, `configs`, `groups`: reads and changes each kind of resource.
+//! * `follow`: polls consumer lag; `positions`: fetches the committed offsets of many groups at once.
+//! * `pulse`: polls broker liveness.
+//! * `uses`: the records and consumers of a topic.
+//! * `renames`: the progress of a topic rename; `copy`: copies its records.
+//! * `memory`: the topic of ownership and run records; `claims`: the ownership records.
+//! * `access`: ACLs; `clients`, `users`, `quotas`: SCRAM users and client quotas.
+//! * `authorizer`: what this principal cannot see; `validation`: dry runs of topic changes.
+//! * `logs`: topic sizes; `layout`: brokers and their replicas; `replicas`: reassignments; `progress`: their progress.
+//! * `throttles`: replication throttles; `stakes`: how many records a step can delete.
+//! * `usable`: waits until every broker has seen a change.
 
 use std::collections::HashMap;
 use std::sync::Arc;

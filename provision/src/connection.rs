@@ -1,8 +1,8 @@
-//! Where the cluster and the registry are, and how to talk to them.
+//! The addresses, security settings and timeouts of a cluster and a registry.
 //!
-//! A [`Connection`] holds resolved values only: every `${VARIABLE}` is filled, so that a missing one is an error before
-//! anything is tried. Secrets live here and nowhere else; `Debug` does not print them.
-//! This module opens no connection; see `cluster` and `registry`.
+//! A [`Connection`] holds only resolved values: every `${VARIABLE}` is substituted, so a missing variable is an error
+//! before any request. Secrets are stored only here, and `Debug` does not print them. This module opens no connection;
+//! see `cluster` and `registry`.
 
 use std::fmt;
 use std::time::Duration;
@@ -21,27 +21,27 @@ mod tests;
 pub struct Connection {
     /// `host:port` of at least one broker.
     pub bootstrap_servers: Vec<String>,
-    /// How to talk to the brokers.
+    /// The security settings for the brokers.
     pub security: Security,
     /// The schema registry, unless there is none.
     pub registry: Option<RegistryEndpoint>,
-    /// How long to wait.
+    /// The timeouts.
     pub timeouts: Timeouts,
-    /// What users get whom a plan makes, or whose passwords it changes.
+    /// The passwords for users that a plan creates or updates.
     pub passwords: Passwords,
 }
 
-/// How long to wait for answers.
+/// Request timeouts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Timeouts {
-    /// For one request to one broker or registry, connecting included. Default: 5 s. A broker that is frozen, rather
-    /// than down, costs this much each time it is asked before another one is tried.
+    /// The timeout of one request to a broker or registry, including connecting. Default: 5 s. A frozen broker costs
+    /// this much each time it is tried.
     pub request: Duration,
-    /// For one whole operation with its retries. Default: 20 s. Must exceed `request`.
+    /// The timeout of a whole operation, including retries. Default: 20 s. Must exceed `request`.
     pub call: Duration,
 }
 
-/// TLS and SASL towards brokers, with credentials filled in.
+/// The TLS and SASL settings for brokers, with resolved credentials.
 #[derive(Clone, Debug, Default)]
 pub struct Security {
     /// TLS; plain text if absent.
@@ -50,10 +50,10 @@ pub struct Security {
     pub sasl: Option<SaslLogin>,
 }
 
-/// TLS towards brokers and registry.
+/// The TLS settings for brokers and the registry.
 #[derive(Clone, Debug, Default)]
 pub struct Tls {
-    /// A PEM file of certificate authorities that are trusted besides none other; the system's if absent.
+    /// A PEM file with the only CA certificates to trust. Default: the system's.
     pub ca_file: Option<String>,
 }
 
@@ -80,7 +80,7 @@ pub struct RegistryEndpoint {
 }
 
 impl Connection {
-    /// A cluster on this machine, in plain text, and its registry.
+    /// Connects to a local plaintext cluster and its registry.
     pub fn local(bootstrap_servers: Vec<String>, registry_url: Option<String>) -> Self {
         Self {
             bootstrap_servers,
@@ -91,9 +91,9 @@ impl Connection {
         }
     }
 
-    /// The endpoints of an external environment. `lookup` answers for variables of the process environment.
+    /// Resolves the endpoints of an external environment. `lookup` returns the value of an environment variable.
     ///
-    /// A registry that `up` would start has no URL yet: it is left out, see [`Connection::with_registry`].
+    /// A registry that `up` would start has no URL yet, and is omitted; see [`Connection::with_registry`].
     pub fn external(
         cluster: &ExternalCluster,
         registry: &Registry,
@@ -113,17 +113,17 @@ impl Connection {
         })
     }
 
-    /// The same cluster with this registry.
+    /// Sets the registry.
     pub fn with_registry(self, registry: RegistryEndpoint) -> Self {
         Self { registry: Some(registry), ..self }
     }
 
-    /// The same with passwords for users.
+    /// Sets the passwords of users.
     pub fn with_passwords(self, passwords: Passwords) -> Self {
         Self { passwords, ..self }
     }
 
-    /// The same endpoints with other timeouts.
+    /// Sets the timeouts.
     pub fn with_timeouts(self, timeouts: Timeouts) -> Self {
         Self { timeouts, ..self }
     }
@@ -135,7 +135,7 @@ impl RegistryEndpoint {
         Self { url: url.trim_end_matches('/').to_owned(), credentials, token: None }
     }
 
-    /// The same registry with a token.
+    /// Sets a bearer token.
     pub fn with_token(self, token: impl Into<String>) -> Self {
         Self { token: Some(token.into()), ..self }
     }

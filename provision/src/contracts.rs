@@ -1,7 +1,8 @@
-//! Whether declared schemas fit the versions that a registry has.
+//! Checks declared schemas for compatibility with the registered versions.
 //!
-//! The engine answers, from what `observe` read: the registry's own opinion is kept beside it. [`check`] serves `plan`;
-//! [`diagnostics`] tells the same with the places in the user's files. Nothing here talks to a registry.
+//! The built-in engine runs the check on what `observe` has read; the registry's own verdict is stored separately.
+//! [`check`] serves `plan`, and [`diagnostics`] reports the same results with spans in the user's files. This module
+//! sends no requests.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,8 +15,8 @@ use topology::{Diagnostic, Topology};
 use crate::desired::{Desired, DesiredSubject, Subject};
 use crate::observed::{Earlier, Observed, ObservedRegistry, ObservedSubject};
 
-/// How the changed schemas of the declaration fit, by subject. Subjects whose schemas cannot be understood here are not
-/// among them: their registry decides.
+/// Checks the compatibility of each changed schema, by subject. Subjects whose schemas cannot be parsed here are
+/// omitted and left to the registry.
 pub fn check(desired: &Desired, observed: &Observed) -> BTreeMap<Subject, Report> {
     let Some(registry) = &observed.registry else { return BTreeMap::new() };
     let changed = changed(desired, registry);
@@ -28,7 +29,7 @@ pub fn check(desired: &Desired, observed: &Observed) -> BTreeMap<Subject, Report
     reports.collect()
 }
 
-/// The same as findings about the user's files. The registered versions are added to the sources.
+/// Like [`check`], but returns diagnostics for the user's files. The registered versions are added to the sources.
 pub fn diagnostics(
     topology: &Topology,
     sources: &mut Sources,
@@ -136,11 +137,11 @@ fn compare(new: &Document, older: &[(u32, Document)], wanted: &DesiredSubject, r
     compatibility::check(new, &older, level(wanted, registry), policy)
 }
 
-/// A registered version with the texts that it refers to.
+/// Parses a registered version with its references.
 ///
 /// # Errors
 ///
-/// Why it cannot be understood here: a phrase.
+/// Why it cannot be parsed: a phrase.
 pub(crate) fn registered(earlier: &Earlier) -> Result<Document, String> {
     let references = earlier.references.iter().map(|text| Referenced {
         name: text.name.as_str().into(),
@@ -153,7 +154,7 @@ pub(crate) fn registered(earlier: &Earlier) -> Result<Document, String> {
     Document::parse(&source, Strictness::Lenient).or_reason()
 }
 
-/// A declared schema with the texts that it refers to; `None` if it cannot be understood here.
+/// Parses a declared schema with its references; `None` if it cannot be parsed.
 pub(crate) fn declared(desired: &Desired, wanted: &DesiredSubject) -> Option<Document> {
     let mut references = Vec::new();
     let mut seen: BTreeSet<&Subject> = BTreeSet::new();

@@ -1,7 +1,7 @@
-//! What the topology asks of the cluster and the registry, as plain data.
+//! The desired state of the cluster and the registry, as plain data.
 //!
-//! This is the only module that reads the IR: planning sees names, numbers and texts, so that it can be tested
-//! without a manifest and a saved plan says what it was made from.
+//! This is the only module that reads the IR. Planning sees only names, numbers and strings, so it can be tested
+//! without a manifest, and a saved plan can identify its input.
 
 use std::borrow::Borrow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -39,26 +39,26 @@ pub struct Desired {
     pub topics: BTreeMap<TopicName, DesiredTopic>,
     /// The subjects by name.
     pub subjects: BTreeMap<Subject, DesiredSubject>,
-    /// The rights of principals; absent where the manifest does not decide about them.
+    /// The ACLs, users and quotas; `None` if the manifest does not manage them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub access: Option<DesiredAccess>,
-    /// The topics that had another name, each with that.
+    /// The previous name of each renamed topic.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub renamed: BTreeMap<TopicName, TopicName>,
-    /// The services whose consumer group is called after them. Nothing is applied for them, so they are no part of the
-    /// digest.
+    /// The services whose consumer group is derived from their name. Nothing is applied for them, so they are not part
+    /// of the digest.
     #[serde(skip)]
     pub readers: Vec<DesiredReader>,
-    /// The topics of commands and of events, each with its aggregate. They are no part of the digest either.
+    /// The aggregate of each command topic and event topic. Not part of the digest.
     #[serde(skip)]
     pub aggregates: BTreeMap<TopicName, String>,
     /// The key schemas by whose ids state is partitioned. They follow from the flows, and are no part of the digest.
     #[serde(skip)]
     pub partitioning: Partitioning,
-    /// Whose all this is, where it is to be remembered; no declaration, and no part of the digest.
+    /// The owning manifest, if ownership is recorded. Not part of the digest.
     #[serde(skip)]
     pub claimant: Option<Claimant>,
-    /// The `profile` of the environment; no part of the digest.
+    /// The `profile` of the environment. Not part of the digest.
     #[serde(skip)]
     pub platform: Option<Platform>,
     /// Where the manifest is applied from, if manifests of the same name are to be told apart.
@@ -66,20 +66,20 @@ pub struct Desired {
     pub origin: Option<crate::plan::Origin>,
 }
 
-/// A service whose consumer group is called after it.
+/// A service whose consumer group is derived from its name.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DesiredReader {
     /// The service.
     pub service: String,
     /// Its group.
     pub group: String,
-    /// How the groups of the topology begin: with its name.
+    /// The prefix of the topology's group ids.
     pub prefix: String,
-    /// What it reads.
+    /// The topics that it consumes.
     pub topics: BTreeSet<TopicName>,
-    /// Where what it keeps is.
+    /// Its changelog topics.
     pub changelogs: BTreeSet<TopicName>,
-    /// Those of stages that add up the rows of tables: such a stage has to know what a row was when it changes.
+    /// The changelogs of stages that aggregate tables, which need the previous value of a row to retract it.
     pub sums_of_rows: BTreeSet<TopicName>,
 }
 
@@ -88,7 +88,7 @@ pub struct DesiredReader {
 pub struct DesiredTopic {
     /// The number of partitions, at least 1.
     pub partitions: u32,
-    /// Whether a topic that is there keeps the number that it has.
+    /// Whether an existing topic keeps its current partition count.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub keeps_partitions: bool,
     /// The number of replicas of each partition, at least 1.
@@ -100,40 +100,40 @@ pub struct DesiredTopic {
 /// A subject as declared.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DesiredSubject {
-    /// How the schema is written.
+    /// The schema format.
     #[serde(default = "avro")]
     pub format: Format,
-    /// The text of the schema.
+    /// The schema definition.
     pub schema: String,
-    /// What the text refers to, in its order.
+    /// The schema references, in order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub references: Vec<DesiredReference>,
-    /// The level that the registry shall enforce; the registry's default if absent.
+    /// The compatibility level; the registry's default if absent.
     pub compatibility: Option<Level>,
     /// How JSON Schemas are compared; the registry's default if absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub policy: Option<Policy>,
-    /// The property that parts versions into groups; none if absent.
+    /// The metadata property that defines compatibility groups, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group: Option<String>,
     /// Whether schemas are normalised; the registry's default if absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub normalize: Option<bool>,
-    /// Who may write it; left as it is if absent.
+    /// The subject mode; left unchanged if absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mode: Option<Mode>,
-    /// What is stored beside the schema; left as it is if absent.
+    /// The schema metadata; left unchanged if absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metadata: Option<Metadata>,
-    /// What serializers do; left as it is if absent.
+    /// The rule set; left unchanged if absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rules: Option<RuleSet>,
 }
 
-/// A name in a schema and the subject that holds what it means.
+/// A reference from a schema to another subject.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DesiredReference {
-    /// The name in the text.
+    /// The name that the referencing schema uses.
     pub name: String,
     /// The subject, which is declared too.
     pub subject: Subject,
@@ -143,17 +143,17 @@ fn avro() -> Format {
     Format::Avro
 }
 
-/// The name of a subject of a schema registry: not empty, without control characters.
+/// The name of a registry subject: not empty, and without control characters.
 ///
-/// Ours follow the topic's subject name strategy; by default `<topic>-key` and `<topic>-value`.
+/// Declared subjects follow the topic's subject name strategy, by default `<topic>-key` and `<topic>-value`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Subject(Box<str>);
 
 impl Desired {
-    /// What this topology declares.
+    /// The desired state of a topology.
     ///
-    /// A topic whose key or value is a record of a schema has a subject for it, and so has what the schema refers to.
+    /// Each key or value with a schema has a subject, and so does each referenced schema.
     pub fn of(topology: &Topology) -> Self {
         let mut desired = Self { partitioning: Partitioning::of(topology), ..Self::default() };
         for (_, topic) in topology.topics() {
@@ -179,8 +179,8 @@ impl Desired {
         desired
     }
 
-    /// What this topology declares for the cluster of an environment: brokers that can hold a topic's records to their
-    /// schemas (`validate: true`) are told to.
+    /// The desired state of a topology in an environment. Enables schema validation (`validate: true`) if the brokers
+    /// support it.
     pub fn for_environment(topology: &Topology, environment: &Environment) -> Self {
         let mut desired =
             Self { platform: environment.profile.as_ref().map(|profile| profile.value), ..Self::of(topology) };
@@ -200,7 +200,7 @@ impl Desired {
         desired
     }
 
-    /// The same on behalf of its manifest: what that makes is remembered, and what leaves it can be told.
+    /// Records ownership for this manifest, so that resources that are removed from it can be detected.
     #[must_use]
     pub fn claimed_by(mut self, topology: &Topology) -> Self {
         let protected = topology.topics.iter().filter(|topic| topic.protected).map(|topic| topic.name.to_string());
@@ -209,8 +209,8 @@ impl Desired {
         self
     }
 
-    /// The same, where what the manifest owns and no longer declares is deleted. These topics may go with all
-    /// that is in them.
+    /// Also deletes resources that the manifest owns and no longer declares. Data loss is accepted for the topics in
+    /// `accepted`.
     #[must_use]
     pub fn deleting(mut self, accepted: BTreeSet<String>) -> Self {
         if let Some(claimant) = &mut self.claimant {
@@ -219,7 +219,8 @@ impl Desired {
         self.revoking()
     }
 
-    /// Nothing at all: what the manifest has made goes, these topics with all that is in them.
+    /// The empty desired state, which deletes all resources that the manifest owns. Data loss is accepted for the
+    /// topics in `accepted`.
     pub fn nothing_of(topology: &Topology, accepted: BTreeSet<String>) -> Self {
         let mut nothing = Self::default().claimed_by(topology);
         if let Some(claimant) = &mut nothing.claimant {
@@ -233,14 +234,15 @@ impl Desired {
         self.topics.get(&name.parse().ok()?)
     }
 
-    /// A SHA-256 over everything declared, in lower-case hexadecimal: equal exactly if the declarations are equal.
+    /// The SHA-256 of all declarations, in lower-case hexadecimal. Two digests are equal exactly if the declarations
+    /// are.
     ///
     /// # Panics
     ///
-    /// Never: maps with text keys always have a JSON form.
+    /// Never: maps with string keys can always be serialized to JSON.
     pub fn digest(&self) -> String {
         let mut hash = Sha256::new();
-        // Straight into the hash: the texts of thousands of schemas need not be in memory once more.
+        // Serializing directly into the hash avoids a second copy of thousands of schemas in memory.
         serde_json::to_writer(&mut hash, self).expect("maps with text keys have a JSON form");
         hash.finalize().iter().fold(String::with_capacity(64), |hex, byte| hex + &format!("{byte:02x}"))
     }
@@ -312,7 +314,7 @@ fn validation(topic: &Topic, side: Side) -> Vec<(String, String)> {
 }
 
 impl DesiredSubject {
-    /// A schema without references, under the registry's own settings.
+    /// Creates a subject with no references and the registry's default settings.
     pub fn new(format: Format, schema: impl Into<String>) -> Self {
         Self {
             format,
@@ -328,7 +330,7 @@ impl DesiredSubject {
         }
     }
 
-    /// Whether the subject has settings besides its level.
+    /// Whether the subject has settings other than its compatibility level.
     pub fn has_settings(&self) -> bool {
         self.policy.is_some() || self.group.is_some() || self.normalize.is_some()
     }
@@ -362,7 +364,7 @@ impl DesiredSubject {
 }
 
 impl Subject {
-    /// The name as text.
+    /// The name as a string.
     pub fn as_str(&self) -> &str {
         &self.0
     }

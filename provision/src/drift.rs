@@ -1,7 +1,7 @@
-//! Tells what has changed on a cluster since a manifest was applied there, whoever did it.
+//! Detects changes to a cluster since a manifest was last applied.
 //!
-//! A plan compares the cluster with the manifest, so what a person has changed by hand looks like what is new in the manifest.
-//! This compares the cluster with what was applied last, as the [claims](crate::claims) have it.
+//! A plan compares the cluster with the manifest, so it cannot distinguish a manual change from an edit of the
+//! manifest. This module compares the cluster with the last applied state, which the [claims](crate::claims) record.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,18 +23,18 @@ pub use unreadable::Unreadable;
 /// The version of the JSON form.
 const FORMAT_VERSION: u32 = 1;
 
-/// What is not as it was applied.
+/// The differences from the last applied state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Drift {
-    /// The version of this form.
+    /// The version of the JSON format.
     pub format_version: u32,
-    /// The cluster.
+    /// The cluster id.
     pub cluster_id: String,
-    /// Each thing that has changed.
+    /// The resources that have changed.
     pub changes: Vec<Drifted>,
-    /// How many things are as they were applied.
+    /// The number of unchanged resources.
     pub unchanged: usize,
-    /// What could not be read, completely or in part. None of it counts as unchanged.
+    /// The resources that could not be read completely. They do not count as unchanged.
     #[serde(default)]
     pub unreadable: Vec<Unreadable>,
 }
@@ -44,9 +44,9 @@ pub struct Drift {
 /// Its JSON form has the kind of change twice: as `change`, and under its earlier name `fate`.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 pub struct Drifted {
-    /// What it is.
+    /// The resource.
     pub claimed: Claimed,
-    /// What has become of it.
+    /// How it has changed.
     #[serde(flatten)]
     pub fate: Fate,
 }
@@ -77,18 +77,18 @@ pub enum Fate {
     Gone,
     /// It was deleted and recreated under the same name.
     MadeAnew,
-    /// It has other settings.
+    /// Its settings have changed.
     Changed {
-        /// Each as it was applied and as it is.
+        /// The applied and the current value of each changed setting.
         settings: BTreeMap<String, Override>,
     },
 }
 
-/// What has changed of what the manifest behind `desired` has made.
+/// Detects drift in the resources that the manifest of `desired` owns.
 ///
 /// # Errors
 ///
-/// If the cluster cannot be reached, or does not tell who has made what.
+/// If the cluster cannot be reached, or its ownership records cannot be read.
 pub async fn drift(connection: &Connection, desired: &Desired) -> Result<Drift, Error> {
     // Nothing is declared here, so that everything is looked for.
     let nothing = Desired { claimant: desired.claimant.clone(), ..Desired::default() };

@@ -1,7 +1,7 @@
-//! What can go wrong between here and a cluster or registry, in words that say what to do.
+//! The errors of cluster and registry operations, each with advice.
 //!
-//! An error is a broken world: nobody answers, or refuses to talk. A step that was refused is not an error of the
-//! call; it is an entry of the [`Report`](crate::apply::Report).
+//! An error means that a server cannot be reached or refuses the connection. A rejected step is not an error of the
+//! call, but an entry of the [`Report`](crate::apply::Report).
 
 use std::fmt;
 use std::time::Duration;
@@ -13,84 +13,84 @@ use crate::runs::{Errand, RunId};
 
 /// Why a cluster or registry could not be read or changed.
 ///
-/// The text says what could not be done; [`Error::help`] says what to do; the source says what was answered.
+/// The message names the failed operation, [`Error::help`] gives advice, and the source has the response.
 #[derive(Debug, Error)]
 #[non_exhaustive]
 pub enum Error {
-    /// A setting names a variable that the process environment does not have.
+    /// A setting refers to an environment variable that is not set.
     #[error("the credentials of `{setting}` are incomplete")]
     Credentials {
         /// The setting of the environment in the manifest.
         setting: &'static str,
-        /// Which variable.
+        /// The missing variable.
         #[source]
         source: MissingVariable,
     },
-    /// No broker could be talked to.
+    /// No broker could be reached.
     #[error("cannot connect to any Kafka broker: {}", join(attempts))]
     Unreachable {
-        /// What happened at each address.
+        /// The failure at each address.
         attempts: Vec<Attempt>,
     },
-    /// The cluster answered a request with an error, or stopped answering.
+    /// The cluster returned an error, or stopped responding.
     #[error("the cluster did not {action}: {reason}")]
     Cluster {
-        /// What was asked, as the end of "did not ...".
+        /// The failed operation; completes the phrase "did not ...".
         action: &'static str,
-        /// What happened.
+        /// The kind of failure.
         reason: Reason,
-        /// The client's own words.
+        /// The client library's error.
         #[source]
         source: Cause,
     },
-    /// The registry could not be talked to, or refused.
+    /// The registry could not be reached, or returned an error.
     #[error("the schema registry at {url} did not {action}: {reason}")]
     Registry {
         /// Its base URL, without credentials.
         url: String,
-        /// What was asked, as the end of "did not ...".
+        /// The failed operation; completes the phrase "did not ...".
         action: String,
-        /// What happened.
+        /// The kind of failure.
         reason: Reason,
     },
-    /// A file of certificate authorities cannot be used.
+    /// A file of CA certificates cannot be used.
     #[error("cannot read the CA certificates in `{file}`")]
     Certificates {
         /// The file.
         file: String,
-        /// Why.
+        /// The cause.
         #[source]
         source: std::io::Error,
     },
-    /// A plan was made for another cluster.
+    /// The plan was created for another cluster.
     #[error("the plan was created for cluster `{planned}`, but this is cluster `{actual}`")]
     OtherCluster {
         /// The cluster of the plan.
         planned: String,
-        /// The cluster that answers.
+        /// The id of the connected cluster.
         actual: String,
     },
-    /// A plan was made with another registry.
+    /// The plan was created for another registry.
     #[error("the plan was created for the schema registry at {planned}, but the configured registry is {actual}")]
     OtherRegistry {
         /// The registry of the plan.
         planned: String,
-        /// The one configured; `none` if there is none.
+        /// The configured registry, or `none`.
         actual: String,
     },
     /// A plan has problems that must be solved first.
     #[error("the plan has problems that must be solved first ({count})")]
     Blocked {
-        /// How many.
+        /// The number of problems.
         count: usize,
     },
-    /// Users are to get passwords that are not to be had.
+    /// Passwords that the plan needs are missing.
     #[error("passwords are missing: {}", missing.iter().map(MissingPassword::to_string).collect::<Vec<_>>().join("; "))]
     Passwords {
-        /// Each of them.
+        /// The missing passwords.
         missing: Vec<MissingPassword>,
     },
-    /// The cluster does not tell what manifests have made, or this release does not understand it.
+    /// The ownership records cannot be read, or were written by a newer release.
     #[error("cannot read the ownership records of this cluster: {why}")]
     ClaimsNotKnown {
         /// Why: a phrase.
@@ -99,31 +99,31 @@ pub enum Error {
     /// Another run is changing the cluster.
     #[error("another run is changing this cluster: {run}, {errand}")]
     UnderWay {
-        /// Its name.
+        /// The run id.
         run: RunId,
-        /// On whose behalf, and what for.
+        /// The manifest, user and purpose of the run.
         errand: Errand,
-        /// For how long its lease holds without being renewed.
+        /// How long its lease lasts without renewal.
         lasts: Duration,
     },
-    /// Another run has changed the cluster since a plan was made.
+    /// Another run has changed the cluster since the plan was created.
     #[error("run {run} has changed this cluster since the plan was created")]
     Overtaken {
-        /// Its name.
+        /// The run id.
         run: RunId,
     },
-    /// No run is called like this, or more than one.
+    /// A run id prefix matches no run, or several.
     #[error("{}", no_such_run(name, *count))]
     NoSuchRun {
-        /// How the name begins.
+        /// The prefix.
         name: String,
-        /// How many runs are called like this.
+        /// The number of matching runs.
         count: usize,
     },
-    /// What a cluster remembers of a run cannot be used.
+    /// The record of a run cannot be read.
     #[error("run {run} cannot be read: {why}")]
     UnreadableRun {
-        /// Its name.
+        /// The run id.
         run: RunId,
         /// Why: a phrase.
         why: String,
@@ -138,12 +138,12 @@ pub enum Error {
     },
 }
 
-/// A password that is not to be had.
+/// A password that could not be obtained.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MissingPassword {
-    /// Whose it is.
+    /// The user.
     pub user: String,
-    /// Where it should be.
+    /// The variable or file that should contain it.
     pub source: String,
     /// Why it cannot be used: a phrase.
     pub why: String,
@@ -162,12 +162,12 @@ fn no_such_run(name: &str, count: usize) -> String {
     }
 }
 
-/// An address that was tried and what happened there.
+/// A failed connection attempt.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Attempt {
     /// `host:port`.
     pub server: String,
-    /// What happened.
+    /// The kind of failure.
     pub reason: Reason,
 }
 
@@ -188,23 +188,23 @@ pub(crate) enum Server {
     Registry,
 }
 
-/// What the client library said, kept as the source of an error.
+/// An error of the client library, retained as the source of an error.
 pub type Cause = Box<dyn std::error::Error + Send + Sync>;
 
-/// What happened to a request; the text is a phrase.
+/// Why a request failed. The message is a phrase.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[non_exhaustive]
 pub enum Reason {
-    /// Nothing listens there.
+    /// The connection was refused.
     #[error("connection refused")]
     Refused,
-    /// The host name has no address.
+    /// The host name does not resolve.
     #[error("unknown host")]
     UnknownHost,
-    /// No answer in time.
+    /// The request timed out.
     #[error("timed out")]
     Timeout,
-    /// The other side closed the connection.
+    /// The server closed the connection.
     #[error("the connection was closed")]
     Closed,
     /// TLS could not be set up.
@@ -213,22 +213,22 @@ pub enum Reason {
     /// The credentials or the mechanism were refused.
     #[error("authentication failed: {0}")]
     Authentication(String),
-    /// The principal may not do this.
+    /// The principal is not authorized.
     #[error("not authorized: {0}")]
     Authorization(String),
-    /// The listener answers in TLS.
+    /// The listener expects TLS.
     #[error("the listener expects TLS")]
     ExpectsTls,
-    /// Something answers, in another protocol.
+    /// The server speaks another protocol.
     #[error("the server does not speak {0}")]
     OtherProtocol(&'static str),
-    /// It names another address to ask.
+    /// The server redirects to another address.
     #[error("redirected to {0}")]
     Elsewhere(String),
-    /// It is starting, or cannot serve at the moment.
+    /// The server is starting or temporarily unavailable.
     #[error("not ready: {0}")]
     NotReady(String),
-    /// Anything else, in the words of the other side.
+    /// Any other failure, with the server's message.
     #[error("{0}")]
     Other(String),
 }

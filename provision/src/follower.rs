@@ -1,6 +1,7 @@
-//! Follows a cluster: stays connected, and tells again and again how far its groups are, what it has, and who has what.
+//! Polls a cluster for consumer lag, resources and replica layout over a persistent connection.
 //!
-//! A connection knows every topic, which takes megabytes where there are thousands. So all questions share one.
+//! A connection caches the metadata of every topic, which takes megabytes for thousands of topics. All requests
+//! therefore share one connection.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -18,26 +19,26 @@ use crate::observe::{observe_connected, observe_registry};
 use crate::observed::{Controllers, GroupStatus, Layout, Observed};
 use crate::status::hasty;
 
-/// Tells what a cluster has and how far its consumer groups are, as often as somebody asks.
+/// Polls the resources of a cluster and the lag of its consumer groups.
 ///
-/// It keeps its connection, so all questions have to come from the same tokio runtime.
+/// It keeps its connection open, so all calls must come from the same tokio runtime.
 pub struct Follower {
     connection: Connection,
-    /// None before the first question, and after one that no broker has answered.
+    /// `None` before the first request, and after a request to which no broker responded.
     cluster: Mutex<Option<Arc<Cluster>>>,
     members: Mutex<Members>,
 }
 
 impl Follower {
-    /// Follows this cluster; nothing is connected yet.
+    /// Creates a poller for this cluster without connecting.
     pub fn new(connection: &Connection) -> Self {
         Self { connection: connection.clone(), cluster: Mutex::default(), members: Mutex::default() }
     }
 
-    /// How far the groups `first` are, in this order, and then every other one that the cluster has. Of those that start at the
-    /// earliest record, a partition without a commit has all its records as lag.
+    /// Returns the status of the groups in `first`, in order, followed by all other groups. For a group that starts at
+    /// the earliest offset, all records of a partition without a commit count as lag.
     ///
-    /// A group that cannot be read is in the answer with a `problem`; an error means that no broker answers at all.
+    /// A group that cannot be read is returned with a `problem`. An error means that no broker responds.
     pub async fn look(&self, first: &[(GroupId, Start)]) -> Result<Vec<GroupStatus>, Error> {
         let cluster = self.connected().await?;
         let names: Vec<&str> = first.iter().map(|(group, _)| group.as_str()).collect();
@@ -52,7 +53,7 @@ impl Follower {
         Ok(groups)
     }
 
-    /// How many records were ever written to each of these topics; one is left out unless all its leaders tell.
+    /// The number of records ever written to each of these topics. A topic is omitted unless all its leaders respond.
     pub async fn written(&self, topics: &[String]) -> BTreeMap<String, i64> {
         let cluster = self.cluster.lock().await.clone();
         match cluster {
@@ -61,7 +62,7 @@ impl Follower {
         }
     }
 
-    /// What the cluster and the registry have of what is declared; and why the registry is missing in that, if it does not tell.
+    /// Observes the declared resources. If the registry cannot be read, it is omitted and its error is returned too.
     pub async fn observe(&self, desired: &Desired) -> Result<(Observed, Option<Error>), Error> {
         let cluster = async { observe_connected(&*self.current().await?, desired).await };
         let (cluster, registry) = tokio::join!(cluster, observe_registry(&self.connection, desired));
@@ -72,12 +73,13 @@ impl Follower {
         })
     }
 
-    /// Which broker has what. Asks every broker, and every leader for all of its partitions: for whoever looks, not for a loop.
+    /// Reads the brokers and their replicas. This queries every broker and every partition, so do not call it in a
+    /// loop.
     pub async fn layout(&self) -> Result<Layout, Error> {
         self.current().await?.layout().await
     }
 
-    /// Who controls the cluster; none where it does not tell.
+    /// The active controller and the quorum, or `None` if the cluster does not report them.
     pub async fn controllers(&self) -> Option<Controllers> {
         self.connected().await.ok()?.controllers().await
     }

@@ -1,28 +1,28 @@
 //! Makes a cluster and a registry match the topology: observe, plan, apply.
 //!
 //! In reading order:
-//! * [`connection`]: where the cluster and the registry are, and how to talk to them.
-//! * [`desired`]: what the topology asks for, as plain data.
-//! * [`observed`]: what a cluster and a registry have, as plain data.
-//! * [`claims`]: which manifest has made what, as the cluster remembers it.
-//! * [`runs`](mod@runs): what has been done to a cluster, as it remembers it.
-//! * [`observe`](mod@observe): reads all that, in bulk.
-//! * [`setting`]: what the values of a topic's settings mean; pure.
-//! * [`contracts`]: whether declared schemas fit the versions that are registered; pure.
-//! * [`plan`](mod@plan): the steps between the two; pure.
-//! * [`measure()`]: how many records these steps can delete; [`Target`]: which cluster they are for.
-//! * [`drift`](mod@drift): what has changed since a plan was applied.
-//! * [`passwords`]: what a plan gives to users, for as long as it runs.
-//! * [`render`]: a plan and a report as text.
-//! * [`apply`](mod@apply): runs exactly the steps of a plan.
-//! * [`make_anew`]: empties topics that a service has for itself.
-//! * [`status`]: whether brokers answer, how far consumer groups are behind, and how much is in topics.
-//! * [`follower`]: a cluster again and again, over one connection; [`pulse`]: whether each broker answers.
-//! * [`error`]: what can go wrong, in words that say what to do.
+//! * [`connection`]: addresses, security settings and timeouts.
+//! * [`desired`]: the desired state, as plain data.
+//! * [`observed`]: the current state, as plain data.
+//! * [`claims`]: the ownership records of a cluster.
+//! * [`runs`](mod@runs): the run history of a cluster.
+//! * [`observe`](mod@observe): reads the current state in bulk.
+//! * [`setting`]: interprets the values of topic configs; pure.
+//! * [`contracts`]: checks schema compatibility; pure.
+//! * [`plan`](mod@plan): computes the steps from the current to the desired state; pure.
+//! * [`measure()`]: counts the records that these steps can delete; [`Target`]: identifies their cluster.
+//! * [`drift`](mod@drift): detects changes since the last apply.
+//! * [`passwords`]: the passwords that a running plan sets.
+//! * [`render`]: formats plans and reports.
+//! * [`apply`](mod@apply): executes exactly the steps of a plan.
+//! * [`make_anew`]: empties the internal topics of a service.
+//! * [`status`]: broker readiness, consumer lag and topic sizes.
+//! * [`follower`]: polls a cluster over one connection; [`pulse`]: polls broker liveness.
+//! * [`error`]: errors with advice.
 //!
-//! Kafka is spoken in one private module, `cluster`, and the registry's REST API in another, [`registry`]; nothing
-//! else knows how. Deletion is never implied: what left the manifest goes if that is asked for, and what others
-//! have made never does.
+//! Only the private module `cluster` speaks the Kafka protocol, and only [`registry`] calls the registry's REST API.
+//! Deletion is never implicit: a resource that was removed from the manifest is deleted only on request, and a resource
+//! that the manifest does not own is never deleted.
 
 pub mod connection;
 pub mod desired;

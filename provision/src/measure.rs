@@ -1,6 +1,6 @@
-//! Adds to a plan what only its steps make worth asking: how many records they can delete, and which throttles they replace.
+//! Adds measurements to a plan: how many records its steps can delete, and which throttles they replace.
 //!
-//! `plan` is pure and sees no offsets. The figures measured here are what `apply` checks again before each step.
+//! `plan` is pure and sees no offsets. `apply` checks these figures again before each step.
 
 use std::collections::BTreeSet;
 

@@ -1,9 +1,8 @@
-//! Reads what the cluster and the registry have, in bulk.
+//! Reads the current state of the cluster and the registry in bulk.
 //!
-//! The number of round trips does not grow with the number of topics: one answer holds all topics, and settings are
-//! asked for hundreds of topics at a time. The registry lists the latest versions in pages, where it can; its other
-//! requests run side by side.
-//! Nothing is decided here; see `plan`.
+//! One response holds all topics, and configs are requested for hundreds of topics at a time. The registry lists the
+//! latest versions in pages if it can, and its other requests run concurrently. This module makes no decisions; see
+//! `plan`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,12 +20,12 @@ mod run;
 
 pub use run::observe_run;
 
-/// What the cluster and the registry have of what is declared, and the names of the other topics.
+/// Reads the current state of the declared resources, and the names of all other topics.
 pub async fn observe(connection: &Connection, desired: &Desired) -> Result<Observed, Error> {
     observe_with_claims(connection, desired).await.map(|(observed, _)| observed)
 }
 
-/// The same with what manifests have made there, if `desired` is on behalf of one.
+/// Like [`observe`], and also reads the ownership records if `desired` has a claimant.
 pub async fn observe_with_claims(connection: &Connection, desired: &Desired) -> Result<(Observed, Claims), Error> {
     let (cluster, registry) =
         tokio::join!(Box::pin(observe_cluster(connection, desired)), observe_registry(connection, desired));
@@ -36,7 +35,7 @@ pub async fn observe_with_claims(connection: &Connection, desired: &Desired) -> 
     Ok((observed, claims))
 }
 
-/// All that a cluster has, whatever is declared: every topic with its settings, and every right, user and quota.
+/// Reads every topic with its configs, and every ACL, user and quota, whether declared or not.
 pub async fn everything(connection: &Connection) -> Result<Observed, Error> {
     let cluster = Cluster::connect(connection).await?;
     let mut observed = cluster.overview();
@@ -91,7 +90,7 @@ pub(crate) async fn observe_connected(cluster: &Cluster, desired: &Desired) -> R
     Ok((observed, claims))
 }
 
-/// The topics with partitions that are being reassigned, or that others lead than their preferred leaders.
+/// Reads the topics with partitions that are being reassigned or are not led by their preferred leader.
 ///
 /// # Errors
 ///
@@ -103,7 +102,7 @@ pub async fn replicas(connection: &Connection) -> Result<Observed, Error> {
     Ok(Observed { placement, ..cluster.overview() })
 }
 
-/// Which brokers have these topics, or all if there are none.
+/// Reads the replica assignment of these topics, or of all topics if `topics` is empty.
 ///
 /// # Errors
 ///

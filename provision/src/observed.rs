@@ -1,15 +1,13 @@
-//! What a cluster and a registry have, as plain data.
+//! The current state of a cluster and a registry, as plain data.
 //!
-//! `observe` and `status` read it, `contracts` and `plan` compare it with what is declared. Nothing here talks to a
-//! server or decides anything: each kind of resource has a file of its own.
+//! `observe` and `status` read it, and `contracts` and `plan` compare it with the desired state. This module sends no
+//! requests and makes no decisions.
 //!
-//! * `topics`: topics with their settings; `renames`: how much of those with an earlier name has been copied.
-//! * `subjects`: subjects of the registry with their versions.
-//! * `groups`: consumer groups and how far they are.
-//! * `access`: who may do what; `authorizer`: how that is decided;
-//!   `clients`: who can log in, and how much they may use.
-//! * `layout`: brokers, and what each of them has; `placement`: the same, as far as a plan has to know it;
-//!   `pulse`: whether they answer.
+//! * `topics`: topics and their configs; `renames`: the copy progress of renamed topics.
+//! * `subjects`: registry subjects and their versions.
+//! * `groups`: consumer groups and their lag.
+//! * `access`: ACLs; `authorizer`: how they are evaluated; `clients`: users and quotas.
+//! * `layout`: brokers and their replicas; `placement`: the part of that which a plan needs; `pulse`: broker liveness.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -38,17 +36,17 @@ pub use renames::{ObservedRename, Stretch};
 pub use subjects::{Earlier, EarlierReference, ObservedRegistry, ObservedSubject, Registered, Verdict};
 pub use topics::{Defaults, ObservedTopic, TopicLog};
 
-/// What a cluster and a registry have.
+/// The current state of a cluster and a registry.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Observed {
-    /// The cluster's own id.
+    /// The cluster id.
     pub cluster_id: String,
     /// The number of live brokers.
     pub brokers: u32,
-    /// How many partitions nobody leads.
+    /// The number of offline partitions.
     #[serde(default)]
     pub leaderless: usize,
-    /// How many partitions a broker lacks records of that shall have them.
+    /// The number of under-replicated partitions.
     #[serde(default)]
     pub under_replicated: usize,
     /// Every topic by name; settings only of declared ones.
@@ -58,22 +56,22 @@ pub struct Observed {
     pub hidden_topics: BTreeSet<String>,
     /// The registry, unless the environment has none.
     pub registry: Option<ObservedRegistry>,
-    /// The consumer groups that are called as this topology calls them; empty if the cluster does not tell.
+    /// The consumer groups that follow this topology's naming pattern; empty if the cluster refuses to list them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub groups: Vec<ObservedGroup>,
-    /// Who may do what; absent where the manifest does not decide that.
+    /// The ACLs; `None` if the manifest does not manage them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub access: Option<ObservedAccess>,
     /// How the cluster applies its ACLs; the default if they were not read.
     #[serde(default)]
     pub authorizer: ObservedAuthorizer,
-    /// Which brokers have the topics whose replicas are not as declared.
+    /// The replica assignment of topics whose replication differs from the manifest.
     #[serde(default)]
     pub placement: Placement,
-    /// Who can log in, and how much they may use; only what was asked.
+    /// The users and quotas, if requested.
     #[serde(default)]
     pub clients: ObservedClients,
-    /// The declared topics whose earlier name is still there.
+    /// The renamed topics whose old topic still exists.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub renames: BTreeMap<String, ObservedRename>,
 }

@@ -1,7 +1,7 @@
-//! The passwords that a plan gives to users, for as long as it runs.
+//! Holds the passwords that a plan sets while it runs.
 //!
-//! A plan says where a password is, and never what it is. Whoever applies it reads the few that it needs, before anything is
-//! done. This module reads no variable and no file itself.
+//! A plan contains the source of a password, never the password itself. The caller reads the needed passwords before
+//! any step runs. This module reads no variables and no files.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -11,16 +11,17 @@ use topology::ir::PasswordSource;
 use crate::error::{Error, MissingPassword};
 use crate::plan::{Change, Plan, SetUser};
 
-/// Passwords by the names of users. Nothing shows them.
+/// Passwords by user name. They are never printed.
 #[derive(Clone, Default)]
 pub struct Passwords(BTreeMap<String, String>);
 
 impl Passwords {
-    /// Those that a plan needs. `read` gives the text behind a source, or says why it cannot: a phrase.
+    /// Reads the passwords that a plan needs. `read` returns the content of a source, or a phrase that says why it
+    /// cannot.
     ///
     /// # Errors
     ///
-    /// If one is missing or empty, with all of which that is so.
+    /// If any password is missing or empty. The error lists all of them.
     pub fn of(plan: &Plan, read: impl Fn(&PasswordSource) -> Result<String, String>) -> Result<Self, Error> {
         let mut passwords = BTreeMap::new();
         let mut missing = Vec::new();

@@ -1,38 +1,39 @@
-//! Compares what is declared with what is there, and says which steps lead from one to the other.
+//! Compares the desired state with the current state, and computes the steps between them.
 //!
-//! [`plan`] is pure: it sees two values. Everything that could be decided is decided here, so that `apply` has no
-//! choices left and a reviewed plan is what runs. The rules:
+//! [`plan`] is a pure function of two values. All decisions are made here, so that `apply` has no choices left and runs
+//! exactly the reviewed plan. The rules:
 //!
-//! * **The manifest is the truth for the topics and subjects that it names, and silent about all others.** A dynamic
-//!   override on a declared topic that the manifest does not name goes back to the broker's default; a compatibility
-//!   level that it does not name goes back to the registry's. What other tools own is left alone: see [`KEPT_CONFIG`].
-//! * **Nothing is deleted unasked.** What this manifest has made and does not declare any more is told by the
-//!   [claims](crate::claims) of the cluster. It is listed as a [`Notice`], and so are rights that a principal of the manifest
-//!   has and does not need. These go if that is [asked for](crate::Desired::deleting).
-//! * **What another manifest has made is left to that one**: to change it is a problem.
-//! * **What cannot be done is a [`Problem`]**: fewer partitions, more replicas than brokers. The rest of the plan is shown, but does not run while there are problems.
-//! * **A contract that would break is a problem**: a changed schema must fit the registered versions by the engine's
-//!   judgement and by the registry's, so that nothing is written before it is known that everything can be.
-//! * **Order**: topics, partitions, configuration, then for each subject modes that open, levels that get looser, other
-//!   settings, schemas, levels that get stricter, modes that close. A schema comes after those that it refers to. Rights are
-//!   granted after topics are there, and revoked last.
+//! * **The manifest is authoritative for the topics and subjects that it declares, and ignores all others.** An
+//!   undeclared override on a declared topic is reset to the broker's default, and an undeclared compatibility level to
+//!   the registry's. Configs that other tools own are left alone: see [`KEPT_CONFIG`].
+//! * **Nothing is deleted implicitly.** The [claims](crate::claims) identify resources that this manifest owns and no
+//!   longer declares. They are listed in a [`Notice`], as are unneeded ACLs of the manifest's principals. They are
+//!   deleted only [on request](crate::Desired::deleting).
+//! * **Resources of another manifest are left alone**: changing one is a problem.
+//! * **An impossible change is a [`Problem`]**, such as fewer partitions, or more replicas than brokers. The rest of
+//!   the plan is shown, but does not run while there are problems.
+//! * **An incompatible schema is a problem**: a changed schema must pass both the built-in check and the registry's, so
+//!   that nothing is written unless everything can be.
+//! * **Order**: topics, partitions, configs; then for each subject, modes that allow writes, looser compatibility
+//!   levels, other settings, schemas, stricter levels, and modes that forbid writes. A schema follows its references.
+//!   ACLs are created after topics, and deleted last.
 //!
 //! In reading order:
-//! * `change`: what a step does, a type for each kind.
-//! * `findings`: steps, problems and notices; `differences`: what changes in a schema.
-//! * `topics`, `partitions`, `configs`: what is compared of a topic.
-//! * `risks`: what can go wrong with a step; `stakes`: whether more is at stake than was reviewed.
-//! * `renames`: what is copied from an earlier name.
-//! * `replicas`: how many a topic has; `placement`: which brokers get them; `leaders`, `reassign`, `cancel`: what
-//!   is asked for by hand.
-//! * `subjects`, `schemas`, `settings`: what is compared of a subject; `partitioning`: what a new id does to keys.
-//! * `access`: what principals may do; `users`: who can log in; `quotas`: how much clients may use.
-//! * `lockout`: who gains or loses access by changed ACLs; `visibility`: what could not be read.
-//! * `claims`: what left the manifest, and what others have made; `handover`: what it takes over, and gives up.
-//! * `sharing`: what several manifests declare; `origin`: manifests that share a name.
-//! * `mending`: what is remembered wrongly, after a run that was cut off.
-//! * `progress`: services that would begin anew; `interrupted`: runs that have not come to their end.
-//! * `reversal`: what undoes each kind of change; `undo`: the steps that undo a run.
+//! * `change`: one type for each kind of change.
+//! * `findings`: steps, problems and notices; `differences`: schema diffs.
+//! * `topics`, `partitions`, `configs`: compares topics.
+//! * `risks`: the risks of a step; `stakes`: whether they have grown since the review.
+//! * `renames`: copies for renamed topics.
+//! * `replicas`: replication factors; `placement`: replica assignment; `leaders`, `reassign`, `cancel`: manual
+//!   operations.
+//! * `subjects`, `schemas`, `settings`: compares subjects; `partitioning`: the effect of a new schema id on keys.
+//! * `access`: ACLs; `users`: SCRAM users; `quotas`: client quotas.
+//! * `lockout`: the risks of ACL changes; `visibility`: resources that could not be read.
+//! * `claims`: removed resources, and those of other manifests; `handover`: adopting and releasing resources.
+//! * `sharing`: resources that several manifests declare; `origin`: manifests that share a name.
+//! * `mending`: repairs ownership records after an interrupted run.
+//! * `progress`: services that would lose their committed offsets; `interrupted`: unfinished runs.
+//! * `reversal`: the inverse of each kind of change; `undo`: the steps that revert a run.
 
 use serde::{Deserialize, Serialize};
 
@@ -107,12 +108,12 @@ pub use undo::undo;
 
 use findings::Findings;
 
-/// The version of a plan's JSON form. It grows when a reader of the old form would misunderstand the new one.
+/// The version of a plan's JSON format. It is incremented when an older reader would misinterpret the format.
 pub const FORMAT_VERSION: u32 = 1;
 
-/// The steps from what is there to what is declared.
+/// The steps from the current state to the desired state.
 ///
-/// Its JSON form is stable: fields are added, never renamed or removed, within one [`FORMAT_VERSION`].
+/// Its JSON format is stable: within one [`FORMAT_VERSION`], fields are added but never renamed or removed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Plan {
     /// [`FORMAT_VERSION`].
@@ -121,35 +122,35 @@ pub struct Plan {
     pub cluster_id: String,
     /// The base URL of the registry that was observed. `apply` refuses to run on another.
     pub registry: Option<String>,
-    /// [`Desired::digest`] of what was declared.
+    /// The [`Desired::digest`] of the declarations.
     pub desired_sha256: String,
-    /// What `apply` does, in this order.
+    /// The steps, in execution order.
     pub steps: Vec<Step>,
-    /// What cannot be done. `apply` refuses to run while there are any.
+    /// The changes that cannot be made. `apply` refuses to run while there are any.
     pub problems: Vec<Problem>,
-    /// What one should know.
+    /// Information that needs no step.
     pub notices: Vec<Notice>,
-    /// How many declared topics and subjects need nothing.
+    /// The number of declared topics and subjects that are unchanged.
     pub unchanged: usize,
-    /// How many rights are as the manifest needs them.
+    /// The number of needed ACLs that already exist.
     #[serde(default, skip_serializing_if = "is_none")]
     pub unchanged_rights: usize,
     /// How many users and quotas are as declared.
     #[serde(default, skip_serializing_if = "is_none")]
     pub unchanged_clients: usize,
-    /// What the cluster is to remember of the steps.
+    /// The ownership changes that accompany the steps.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub claims: Vec<PlannedClaim>,
-    /// What the cluster is to remember anew of things that no step changes.
+    /// Corrections to the ownership records of resources that no step changes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub mended: Vec<MendedClaim>,
-    /// Whether everything goes that the manifest has made.
+    /// Whether the plan deletes all resources that the manifest owns.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub destroys: bool,
     /// The run that it undoes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undoes: Option<RunId>,
-    /// The run that has changed the cluster last. If another one follows, `apply_as` refuses the plan.
+    /// The last run that changed the cluster. If another run follows it, `apply_as` refuses the plan.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after_run: Option<RunId>,
     /// What the steps put at stake. Absent in the plans of releases that did not record it.
@@ -165,12 +166,12 @@ fn is_none(count: &usize) -> bool {
     *count == 0
 }
 
-/// The steps from `observed` to `desired`, where nobody remembers who has made what.
+/// Computes the steps from `observed` to `desired`, without ownership records.
 pub fn plan(desired: &Desired, observed: &Observed) -> Plan {
     plan_with_claims(desired, observed, &Claims::default())
 }
 
-/// The steps from `observed` to `desired`, with what manifests have made.
+/// Computes the steps from `observed` to `desired`, taking ownership into account.
 pub fn plan_with_claims(desired: &Desired, observed: &Observed, claims: &Claims) -> Plan {
     let mut findings = Findings::default();
     topics::compare(desired, observed, &mut findings);
@@ -186,7 +187,7 @@ pub fn plan_with_claims(desired: &Desired, observed: &Observed, claims: &Claims)
 }
 
 impl Plan {
-    /// Whether there is nothing to do and nothing in the way.
+    /// Whether the plan has no steps and no problems.
     pub fn is_empty(&self) -> bool {
         self.steps.is_empty() && self.problems.is_empty()
     }
@@ -197,19 +198,19 @@ impl Plan {
         !self.steps.is_empty() || !self.mended.is_empty() || self.notices.iter().any(is_open)
     }
 
-    /// Whether something declared cannot be done, so that `apply` refuses the plan.
+    /// Whether the plan has problems, so that `apply` refuses it.
     pub fn is_blocked(&self) -> bool {
         !self.problems.is_empty()
     }
 
-    /// How many things are added, changed and taken away.
+    /// Counts the additions, changes and deletions.
     pub fn counts(&self) -> Counts {
         let count = |is_one: fn(&Change) -> bool| self.steps.iter().filter(|step| is_one(&step.change)).count();
         let (add, destroy) = (count(Change::adds), count(Change::destroys));
         Counts { add, change: self.steps.len() - add - destroy, destroy }
     }
 
-    /// What was allowed to go when this was planned; none where nothing goes.
+    /// The deletions that were permitted when the plan was created; `None` if it deletes nothing.
     pub fn deletion(&self) -> Option<Deletion> {
         let accepted = |step: &Step| match &step.change {
             Change::DeleteTopic(change) if change.accepted => Some(change.topic.clone()),
@@ -231,7 +232,7 @@ impl Plan {
         serde_json::to_string_pretty(self).expect("a plan has a JSON form")
     }
 
-    /// A plan that [`Plan::to_json`] wrote.
+    /// Parses the output of [`Plan::to_json`].
     pub fn from_json(text: &str) -> Result<Self, Error> {
         #[derive(Deserialize)]
         struct Head {
@@ -248,13 +249,13 @@ impl Plan {
     }
 }
 
-/// How much a plan does.
+/// The number of steps of a plan, by effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Counts {
-    /// Topics, users and quotas created, subjects that get their first schema, and rights granted.
+    /// Created topics, users, quotas and ACLs, and subjects that get their first schema.
     pub add: usize,
-    /// Everything else.
+    /// All other steps.
     pub change: usize,
-    /// Topics, subjects, users and quotas deleted, and rights revoked.
+    /// Deleted topics, subjects, users, quotas and ACLs.
     pub destroy: usize,
 }

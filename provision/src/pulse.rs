@@ -1,4 +1,4 @@
-//! Follows the brokers of a cluster: stays connected to each, and tells again and again whether it answers.
+//! Polls the liveness of the brokers of a cluster over persistent connections.
 
 use std::fmt;
 
@@ -6,20 +6,20 @@ use crate::cluster::Beats;
 use crate::connection::Connection;
 use crate::observed::Pulse;
 
-/// Tells which brokers answer, as often as somebody asks.
+/// Polls which brokers respond.
 ///
-/// It keeps its connections, so all questions have to come from the same tokio runtime.
+/// It keeps its connections open, so all calls must come from the same tokio runtime.
 pub struct BrokerFollower {
     beats: Beats,
 }
 
 impl BrokerFollower {
-    /// Follows the brokers of this cluster; nothing is connected yet.
+    /// Creates a poller for this cluster without connecting.
     pub fn new(connection: &Connection) -> Self {
         Self { beats: Beats::new(connection) }
     }
 
-    /// Which brokers answer now. Takes two seconds where one does not, and four where none does.
+    /// Checks which brokers respond. Takes two seconds if one does not, and four if none does.
     pub async fn look(&mut self) -> Pulse {
         self.beats.feel().await
     }

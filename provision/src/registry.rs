@@ -1,14 +1,15 @@
-//! A client of schema registries: Confluent's REST API, which ours, Karapace, Apicurio and Redpanda implement.
+//! A client for Confluent's Schema Registry REST API, which the built-in registry, Karapace, Apicurio and Redpanda
+//! implement.
 //!
-//! Requests block the thread, because there are few of them and the HTTP client is small; `observe` and `apply` run as
-//! many side by side as the caller allows. A request that failed for a reason that may pass is sent again where that
-//! can do no harm. Proxies are taken from the environment (`HTTPS_PROXY`, `NO_PROXY`). This module decides nothing.
+//! Requests block the thread, because there are few of them and a blocking HTTP client is small. `observe` and `apply`
+//! run as many concurrently as the caller allows. A request that fails transiently is retried if that is safe. Proxies
+//! are read from the environment (`HTTPS_PROXY`, `NO_PROXY`). This module makes no decisions.
 //!
-//! * `wire`: what is sent and taken.
-//! * `transport`: one request and its answer.
-//! * `settings`: configuration and modes.
-//! * `archive`: everything, out of one registry and into another.
-//! * `observe`: what `plan` needs to know, in bulk where the registry can.
+//! * `wire`: request and response bodies.
+//! * `transport`: sends one request.
+//! * `settings`: configs and modes.
+//! * `archive`: exports and imports a whole registry.
+//! * `observe`: reads what `plan` needs, in bulk if the registry supports it.
 
 mod wire;
 mod transport;
@@ -34,15 +35,15 @@ pub use wire::{Against, Config, Listing, NewSchema, Refusal, Registration, Schem
 /// How many entries a page of a list has.
 const PAGE: usize = 1000;
 
-/// A registry that can be asked. Cheap to clone; clones share their connections.
+/// A registry client. Cheap to clone; clones share their connections.
 #[derive(Clone, Debug)]
 pub struct Client {
     transport: Transport,
 }
 
 impl Client {
-    /// A client for this endpoint; nothing is sent yet. `ca_file` is a PEM file of certificate authorities that are
-    /// trusted besides the system's.
+    /// Creates a client without sending a request. `ca_file` is a PEM file of CA certificates that are trusted in
+    /// addition to the system's.
     ///
     /// # Errors
     ///
@@ -66,7 +67,7 @@ impl Client {
         &self.transport.url
     }
 
-    /// The contexts, such as `.` and `.staging`; none where the registry does not know contexts.
+    /// Lists the contexts, such as `.` and `.staging`; empty if the registry does not support contexts.
     pub fn contexts(&self) -> Result<Vec<String>, Refusal> {
         let contexts: Vec<String> = match self.get("/contexts") {
             Err(refusal) if refusal.is_unknown_request() || refusal.is_absent() => Vec::new(),
@@ -84,7 +85,7 @@ impl Client {
         Ok(subjects)
     }
 
-    /// Every version of the subjects of a listing, with its text.
+    /// Lists every version of the selected subjects, with its schema.
     pub fn schemas(&self, listing: Listing<'_>) -> Result<Vec<SchemaVersion>, Refusal> {
         let mut query = listing.query();
         if listing.latest_only {
@@ -117,13 +118,13 @@ impl Client {
         absent(self.get(&format!("/subjects/{}/versions/latest", encode(subject))))
     }
 
-    /// The schema of an id. Its subject and version are not part of the answer.
+    /// Gets a schema by id. The response has no subject and no version.
     pub fn schema(&self, id: u32) -> Result<Option<SchemaVersion>, Refusal> {
         let found: Option<SchemaVersion> = absent(self.get(&format!("/schemas/ids/{id}")))?;
         Ok(found.map(|found| SchemaVersion { id, ..found }))
     }
 
-    /// The version that a schema is, if it is one of the subject's.
+    /// Looks up the version of a subject that matches a schema.
     pub fn look_up(
         &self,
         subject: &str,
@@ -140,8 +141,8 @@ impl Client {
         self.transport.send("POST", &path, Some(&body(schema)), Repeat::Harmless)
     }
 
-    /// What the registry thinks of a schema, with every reason. `None` where there is nothing to compare with, or the
-    /// registry does not know the request.
+    /// Runs the registry's compatibility check, with verbose messages. Returns `None` if there is nothing to compare
+    /// with, or the registry does not support the request.
     pub fn test(
         &self,
         subject: &str,
@@ -161,12 +162,12 @@ impl Client {
         }
     }
 
-    /// Deletes a subject softly: its versions keep their ids, and records that carry these stay readable.
+    /// Soft-deletes a subject. Its versions keep their ids, so existing records stay readable.
     pub fn delete_subject(&self, subject: &str) -> Result<Vec<u32>, Refusal> {
         self.transport.send("DELETE", &format!("/subjects/{}", encode(subject)), None, Repeat::Never)
     }
 
-    /// Deletes a version; its number. For good only after it was deleted softly.
+    /// Deletes a version and returns its number. A permanent deletion requires an earlier soft deletion.
     pub fn delete_version(&self, subject: &str, version: u32, permanent: bool) -> Result<u32, Refusal> {
         let path = format!("/subjects/{}/versions/{version}?permanent={permanent}", encode(subject));
         self.transport.send("DELETE", &path, None, Repeat::Never)
@@ -228,7 +229,7 @@ impl Client {
         answered(tokio::task::spawn_blocking(move || request(&client)).await)
     }
 
-    /// A refusal as an error; `action` is what was asked, as the end of "did not ...".
+    /// Converts a refusal to an error. `action` completes the phrase "did not ...".
     pub fn error(&self, action: &str, refusal: Refusal) -> Error {
         Error::Registry { url: self.url().to_owned(), action: action.to_owned(), reason: refusal.reason }
     }
@@ -270,7 +271,7 @@ fn absent<T>(answer: Result<T, Refusal>) -> Result<Option<T>, Refusal> {
     }
 }
 
-/// A text as one segment of a path, or as a value of a query.
+/// Percent-encodes a string as a path segment or a query value.
 fn encode(text: &str) -> String {
     text.bytes().fold(String::new(), |mut path, byte| {
         match byte {

@@ -1,7 +1,7 @@
-//! Shows plans and reports to people, as Terraform does.
+//! Formats plans and reports for a terminal, in the style of Terraform.
 //!
-//! `+` comes into being, `~` changes, `-` goes, `!` is in the way or wants attention. Everything can be read without colour, and
-//! lines have no more structure than indentation. Programs read [`Plan::to_json`](crate::Plan::to_json) instead.
+//! `+` marks an addition, `~` a change, `-` a deletion, and `!` a problem or a risk. The output is readable without
+//! colour, and its only structure is indentation. Programs should use [`Plan::to_json`](crate::Plan::to_json) instead.
 
 use std::fmt::{Display, Write as _};
 
@@ -86,7 +86,7 @@ impl Plan {
 }
 
 impl Drift {
-    /// What has changed, for a terminal, and one line with the counts.
+    /// Formats the drift for a terminal, followed by a line with the counts.
     pub fn to_text(&self, color: bool) -> String {
         let paint = Paint::new(color);
         let mut text = String::new();
@@ -137,7 +137,7 @@ impl Drift {
 }
 
 impl Report {
-    /// The report for a terminal: what there is to say about each step, then one line with the counts.
+    /// Formats the outcome of each step for a terminal, followed by a line with the counts.
     pub fn to_text(&self, color: bool) -> String {
         let paint = Paint::new(color);
         let mut text = String::new();
@@ -276,7 +276,7 @@ fn write_differences(text: &mut String, differences: &[Difference], paint: Paint
     }
 }
 
-/// What is registered beside the text: references, metadata and rules.
+/// Writes the references, metadata and rules that are registered with a schema.
 fn beside(text: &mut String, before: Option<&Registered>, contract: &Contract, paint: Paint) {
     // Those of a changed schema are among its differences.
     for to in contract.references.iter().filter(|_| before.is_none()) {

@@ -1,12 +1,12 @@
-//! What has been done to a cluster, as the cluster itself remembers it.
+//! The run history that a cluster stores.
 //!
-//! Each `apply` and `destroy` is a run. A step of it is written down before it is sent and after it was answered, so that a run
-//! that was killed is found by the next plan, finished by the next `apply`, or undone.
-//! Nothing here is a secret: a run has the changes of its plan, and plans have none.
+//! Each `apply` and `destroy` is a run. A step is recorded before it is sent and after its response, so that a killed
+//! run can be detected by the next plan, finished by the next `apply`, or undone. Run records contain no secrets,
+//! because plans contain none.
 //!
-//! * `outcome`: what came of a step.
-//! * `stored`: the records that a run consists of.
-//! * `lease`: which run may change the cluster now; `process`: whether the one that had that still lives.
+//! * `outcome`: the outcome of a step.
+//! * `stored`: the record format.
+//! * `lease`: which run may change the cluster; `process`: whether the holder of a lease is alive.
 
 use std::fmt;
 use std::hash::{BuildHasher as _, Hasher as _, RandomState};
@@ -30,58 +30,58 @@ pub use outcome::Outcome;
 #[cfg(test)]
 mod tests;
 
-/// The name of a run: 8 characters from `[0-9a-f]`.
+/// A run id: 8 characters from `[0-9a-f]`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct RunId(Box<str>);
 
-/// What a run is for.
+/// The purpose of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Purpose {
-    /// Makes the cluster as the manifest has it.
+    /// Applies the manifest.
     Apply,
-    /// Deletes what the manifest has made.
+    /// Deletes the resources that the manifest owns.
     Destroy,
-    /// Makes things the manifest's own.
+    /// Takes ownership of resources.
     Adopt,
-    /// Makes what the manifest has made nobody's.
+    /// Releases the ownership of resources.
     Release,
-    /// Returns what another run has changed.
+    /// Reverts another run.
     Undo,
 }
 
-/// On whose behalf a plan is carried out, and what for.
+/// The manifest, user and purpose of a run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Errand {
     /// The name of the topology.
     pub manifest: String,
-    /// What for.
+    /// The purpose.
     pub purpose: Purpose,
     /// The run that is undone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undoes: Option<RunId>,
-    /// Who does it, such as `ana@laptop`.
+    /// The user who started the run, such as `ana@laptop`.
     pub by: String,
 }
 
-/// A run as the cluster remembers it.
+/// A recorded run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Run {
-    /// Its name.
+    /// The run id.
     pub id: RunId,
-    /// On whose behalf, and what for.
+    /// The manifest, user and purpose of the run.
     #[serde(flatten)]
     pub errand: Errand,
-    /// When it began, in milliseconds since 1970.
+    /// The start time, in epoch milliseconds.
     pub began: i64,
-    /// When it ended.
+    /// The end time, in epoch milliseconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ended: Option<i64>,
-    /// How it is.
+    /// Its state.
     pub state: RunState,
-    /// The run that came after it, where it was interrupted.
+    /// The next run, if this run was interrupted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub followed_by: Option<RunId>,
     /// The base URL of the registry that it has changed.
@@ -91,15 +91,15 @@ pub struct Run {
     pub steps: Vec<RunStep>,
 }
 
-/// How a run is.
+/// The state of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum RunState {
-    /// It goes on.
+    /// The run is in progress.
     UnderWay,
-    /// It has stopped before its end.
+    /// The run stopped before it finished.
     Interrupted,
-    /// It has come to its end, whatever became of its steps.
+    /// The run finished, whether or not its steps succeeded.
     Ended,
 }
 
@@ -110,44 +110,44 @@ pub struct RunStep {
     pub id: String,
     /// Why it was needed: a phrase.
     pub reason: String,
-    /// What it does, with the state before and after it.
+    /// The change, with the state before and after it.
     #[serde(flatten)]
     pub change: Change,
-    /// Whose the thing was before, if the step changes what the cluster remembers of that.
+    /// The previous owner of the resource, if the step changes its ownership record.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub owner: Option<Owner>,
-    /// What has become of it.
+    /// Its status.
     #[serde(flatten)]
     pub fate: Fate,
 }
 
-/// Whose something is.
+/// The owner of a resource.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Owner {
-    /// No manifest has made it.
+    /// No manifest owns the resource.
     Nobody,
-    /// A manifest has.
+    /// A manifest owns the resource.
     Manifest(Claim),
 }
 
-/// What has become of a step.
+/// The status of a recorded step.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "fate", rename_all = "snake_case")]
 pub enum Fate {
     /// It has not been sent.
     Planned,
-    /// It has been sent, and nobody knows what came of it.
+    /// It has been sent, and its outcome is unknown.
     Sent,
     /// It has an outcome.
     Answered {
-        /// Which.
+        /// The outcome.
         #[serde(flatten)]
         outcome: Outcome,
     },
 }
 
-/// All runs that a cluster remembers.
+/// The run history of a cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Runs {
     /// The runs, the newest first.
@@ -160,7 +160,7 @@ pub struct Runs {
 /// A run that this version cannot read.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Unreadable {
-    /// Its name.
+    /// The run id.
     pub id: RunId,
     /// Why: a phrase.
     pub why: String,
@@ -168,21 +168,21 @@ pub struct Unreadable {
     pub help: String,
 }
 
-/// What the cluster remembers of runs.
+/// Reads the run history of a cluster.
 ///
 /// # Errors
 ///
-/// If it cannot be reached, or does not tell.
+/// If the cluster cannot be reached, or refuses to return the history.
 pub async fn runs(connection: &Connection) -> Result<Runs, Error> {
     Ok(Cluster::connect(connection).await?.book().await?.runs())
 }
 
 impl Runs {
-    /// The run whose name begins like this.
+    /// Finds the run whose id starts with `name`.
     ///
     /// # Errors
     ///
-    /// If there is none, more than one, or one that this version cannot read.
+    /// If no run or several runs match, or this version cannot read the run.
     pub fn find(&self, name: &str) -> Result<&Run, Error> {
         let found: Vec<&Run> = self.runs.iter().filter(|run| run.id.as_str().starts_with(name)).collect();
         let unreadable: Vec<&Unreadable> =
@@ -215,7 +215,7 @@ impl RunId {
         Self(format!("{:08x}", number >> 32).into())
     }
 
-    /// The name as text.
+    /// The name as a string.
     pub fn as_str(&self) -> &str {
         &self.0
     }
@@ -251,7 +251,7 @@ impl fmt::Display for RunId {
 }
 
 impl Purpose {
-    /// The command that is for this.
+    /// The name of the corresponding command.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Apply => "apply",
@@ -264,7 +264,7 @@ impl Purpose {
 }
 
 impl Errand {
-    /// The command that does the same again, without `topology`.
+    /// The command that repeats this run, without the leading `topology`.
     pub fn again(&self) -> String {
         let undoes = self.undoes.as_ref().map(|run| format!(" {run}")).unwrap_or_default();
         format!("{}{undoes}", self.purpose.as_str())

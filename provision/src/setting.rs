@@ -1,7 +1,7 @@
-//! What the values of a topic's settings mean.
+//! Interprets the values of topic configs.
 //!
-//! Kafka answers with its own spelling: `TRUE` comes back as `true`, `compact, delete` as `compact,delete`. A plan
-//! that compared texts would never become empty, and would warn of what does not happen.
+//! Kafka normalizes values: it returns `TRUE` as `true`, and `compact, delete` as `compact,delete`. A plan that
+//! compared strings would never become empty, and would report false risks.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,28 +12,28 @@ const SETS: [&str; 3] =
 /// Settings that have no limit where they are negative.
 const UNLIMITED_BELOW_ZERO: [&str; 2] = ["retention.ms", "retention.bytes"];
 
-/// How much a setting allows. No limit is more than any number.
+/// The limit that a config sets. Unlimited is greater than any number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Limit {
     /// At most this many milliseconds, bytes or replicas.
     Of(i64),
-    /// Everything, for ever.
+    /// Unlimited.
     None,
 }
 
-/// The value of a setting as a limit; `None` if it is no whole number.
+/// Parses the value of a config as a limit; `None` if it is not an integer.
 pub fn limit(key: &str, value: &str) -> Option<Limit> {
     let number = value.trim().parse::<i64>().ok()?;
     let is_unlimited = number == i64::MAX || (number < 0 && UNLIMITED_BELOW_ZERO.contains(&key));
     Some(if is_unlimited { Limit::None } else { Limit::Of(number) })
 }
 
-/// The words of a value such as `compact,delete`.
+/// The items of a list value such as `compact,delete`.
 pub fn words(value: &str) -> BTreeSet<&str> {
     value.split(',').map(str::trim).filter(|word| !word.is_empty()).collect()
 }
 
-/// Whether Kafka reads both texts as the same value of this setting.
+/// Whether Kafka reads both strings as the same value of this config.
 pub fn same_value(key: &str, one: &str, other: &str) -> bool {
     let (one, other) = (one.trim(), other.trim());
     (SETS.contains(&key) && words(one) == words(other))

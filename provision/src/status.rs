@@ -1,7 +1,7 @@
-//! Whether brokers answer, how far consumer groups are behind, and how much is in topics.
+//! Reads broker readiness, consumer lag and topic sizes.
 //!
-//! The first two are asked often, by readiness checks and by `status`, so they give up early: see [`PROBE_DEADLINE`] and
-//! [`LAG_TIMEOUTS`]. Nothing is written here.
+//! Readiness checks and `status` request the first two often, so they have short timeouts: see [`PROBE_DEADLINE`] and
+//! [`LAG_TIMEOUTS`]. This module changes nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -19,13 +19,13 @@ pub use crate::cluster::SilentBroker;
 /// How long [`probe`] waits for the slowest broker.
 pub const PROBE_DEADLINE: Duration = Duration::from_millis(1_500);
 
-/// How long [`group_lag`] waits at most, where the connection's own timeouts are longer: a frozen broker then costs a
-/// `status` a few seconds, and its partitions are shown without an end.
+/// The upper limit on the timeouts of [`group_lag`]. A frozen broker then delays `status` by a few seconds, and its
+/// partitions are shown without end offsets.
 pub const LAG_TIMEOUTS: Timeouts = Timeouts { request: Duration::from_millis(1_500), call: Duration::from_secs(3) };
 
-/// How far these groups are, in the given order.
+/// Reads the state and lag of these groups, in the given order.
 ///
-/// A group that cannot be read is in the answer with a `problem`; an error means that no broker answers at all.
+/// A group that cannot be read is returned with a `problem`. An error means that no broker responds.
 pub async fn group_lag(connection: &Connection, groups: &[GroupId]) -> Result<Vec<GroupStatus>, Error> {
     self::groups(&hasty(connection), groups).await
 }
@@ -37,19 +37,19 @@ pub(crate) fn hasty(connection: &Connection) -> Connection {
     connection.clone().with_timeouts(timeouts)
 }
 
-/// As [`group_lag`], with all the time that the connection gives: for whoever is about to change something.
+/// Like [`group_lag`], but with the connection's full timeouts. Use this before changing a group.
 pub async fn groups(connection: &Connection, groups: &[GroupId]) -> Result<Vec<GroupStatus>, Error> {
     let cluster = Cluster::connect(connection).await?;
     let names: Vec<&str> = groups.iter().map(GroupId::as_str).collect();
     cluster.groups(&names).await
 }
 
-/// How much is in these topics now; one that the cluster does not have is left out.
+/// Reads the sizes of these topics. Topics that do not exist are omitted.
 pub async fn logs(connection: &Connection, topics: &BTreeSet<&str>) -> Result<BTreeMap<String, TopicLog>, Error> {
     Cluster::connect(connection).await?.logs(topics).await
 }
 
-/// What is in these topics, given with their numbers of partitions, and which groups read them.
+/// Reads the record counts and consumer groups of these topics, which are given with their partition counts.
 pub async fn uses(
     connection: &Connection,
     topics: &BTreeMap<String, u32>,
@@ -57,19 +57,19 @@ pub async fn uses(
     Cluster::connect(connection).await?.uses(topics).await
 }
 
-/// Whether any broker can be talked to, and if not, why: for whoever talks to them by other means, which say less.
+/// Checks that a broker can be reached. Gives a precise error to callers whose own client reports less.
 pub async fn reach(connection: &Connection) -> Result<(), Error> {
     Cluster::connect(connection).await.map(drop)
 }
 
-/// Whether each of the connection's bootstrap servers answers, knows at least `brokers` live brokers, and a controller.
+/// Checks that each bootstrap server responds, and reports a controller and at least `brokers` live brokers.
 ///
-/// The error is a phrase for people, such as `127.0.0.1:9094: connection refused`. Takes at most [`PROBE_DEADLINE`].
+/// The error is a phrase such as `127.0.0.1:9094: connection refused`. Takes at most [`PROBE_DEADLINE`].
 pub async fn probe(connection: &Connection, brokers: usize) -> Result<(), String> {
     crate::cluster::probe(connection, brokers, PROBE_DEADLINE).await
 }
 
-/// The brokers of the cluster that do not answer, so that whoever waits can say for whom. Takes a few seconds at most.
+/// Lists the unresponsive brokers, so that a waiting command can name them. Takes at most a few seconds.
 pub async fn silent(connection: &Connection) -> Vec<SilentBroker> {
     crate::cluster::silent(connection).await
 }

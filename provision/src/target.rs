@@ -39,11 +39,11 @@ impl Target {
     }
 }
 
-/// The id of the cluster that answers on a connection.
+/// Reads the cluster id over a connection.
 ///
 /// # Errors
 ///
-/// If no broker can be used.
+/// If no broker can be reached.
 pub async fn cluster_id(connection: &Connection) -> Result<String, Error> {
     Cluster::connect(connection).await.map(|cluster| cluster.id())
 }

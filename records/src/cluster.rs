@@ -1,4 +1,4 @@
-//! A cluster as librdkafka reaches it, and what went wrong there.
+//! The librdkafka settings of a cluster, and the errors of its clients.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -14,7 +14,7 @@ use thiserror::Error;
 /// How long one question to the cluster may take.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(15);
 
-/// Where a cluster is and how to talk to it: librdkafka's properties, `bootstrap.servers` among them.
+/// The librdkafka properties for connecting to a cluster, including `bootstrap.servers`.
 #[derive(Clone)]
 pub struct Cluster {
     properties: BTreeMap<String, String>,
@@ -27,13 +27,13 @@ impl std::fmt::Debug for Cluster {
     }
 }
 
-/// Why records or positions could not be read or written.
+/// A failure to read or write records or offsets.
 #[derive(Debug, Error)]
 #[error("the cluster did not {action}")]
 pub struct Error {
-    /// What was asked, as the end of "did not ...".
+    /// The failed operation; completes the phrase "did not ...".
     action: String,
-    /// What the client or the cluster said.
+    /// The error from the client or the cluster.
     #[source]
     source: Box<Cause>,
 }
@@ -80,14 +80,14 @@ impl Error {
         self.source.error.rdkafka_error_code() == Some(RDKafkaErrorCode::TopicAuthorizationFailed)
     }
 
-    /// Whether brokers refused a record for what it is.
+    /// Whether the broker rejected a record as invalid.
     pub fn is_invalid_record(&self) -> bool {
         self.source.error.rdkafka_error_code() == Some(RDKafkaErrorCode::InvalidRecord)
     }
 }
 
 impl Cluster {
-    /// A cluster with these properties of librdkafka.
+    /// Creates a cluster from librdkafka properties.
     pub fn new(properties: BTreeMap<String, String>) -> Self {
         Self { properties }
     }

@@ -12,39 +12,39 @@ use crate::write::NewRecord;
 const BATCH: usize = 500;
 const BATCH_BYTES: usize = 8 << 20;
 
-/// Makes copies of everything that a reader has.
+/// Copies all records of a reader.
 #[derive(Debug)]
 pub struct Copier {
     reader: Reader,
-    /// The offset behind the last record that was read of each partition.
+    /// For each partition, the offset after the last record that was read.
     behind: BTreeMap<PartitionId, i64>,
 }
 
-/// Copies that are written together.
+/// Copies that are produced together.
 #[derive(Debug, Default)]
 pub struct Batch {
     /// The records to write.
     pub copies: Vec<NewRecord>,
-    /// Of which record each of them is the copy.
+    /// The original of each copy.
     pub originals: Vec<Original>,
 }
 
-/// Where a record is that was copied.
+/// The location of a copied record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Original {
     /// Its partition.
     pub partition: PartitionId,
-    /// Its offset, and those before it that have no record.
+    /// Its offset, together with the preceding offsets that have no record.
     pub offsets: Range<i64>,
 }
 
 impl Copier {
-    /// Copies what `reader` has.
+    /// Creates a copier for the records of `reader`.
     pub fn new(reader: Reader) -> Self {
         Self { reader, behind: BTreeMap::new() }
     }
 
-    /// The next copies; none when everything was read. Records without a copy are left out.
+    /// Returns the next batch, or `None` at the end. Records for which `copied` returns `None` are skipped.
     pub async fn next(&mut self, copied: impl Fn(Record) -> Option<NewRecord>) -> Result<Option<Batch>, Error> {
         let (mut batch, mut bytes) = (Batch::default(), 0);
         while batch.copies.len() < BATCH

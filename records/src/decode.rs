@@ -1,4 +1,4 @@
-//! Bytes of records to values, by the schemas that records name.
+//! Deserializes keys and values with the schemas whose ids they carry.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use crate::misfit::Misfit;
 use crate::plain::{self, Payload};
 use crate::{avro, protobuf};
 
-/// Where schemas are looked up by the ids that records carry.
+/// Looks up schemas by id.
 pub trait Schemas {
     /// Why nothing can be looked up at all.
     type Error;
@@ -24,21 +24,21 @@ pub trait Schemas {
     fn schema(&mut self, id: u32) -> Result<Result<Document, String>, Self::Error>;
 }
 
-/// A key or a value as it was read.
+/// A deserialized key or value.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Part {
-    /// There is none: in a value, a tombstone.
+    /// A null key, or a tombstone.
     Null,
-    /// A value.
+    /// A successfully deserialized value.
     Value {
-        /// As JSON.
+        /// The value as JSON.
         value: Value,
-        /// The id of its schema, where it has one.
+        /// The schema id, if it has one.
         schema: Option<u32>,
     },
-    /// Bytes that cannot be read as what they should be.
+    /// Bytes that cannot be deserialized.
     Unreadable {
-        /// Why.
+        /// The deserialization error.
         reason: Misfit,
         /// The bytes.
         bytes: Vec<u8>,
@@ -46,7 +46,7 @@ pub enum Part {
 }
 
 impl Part {
-    /// The value; null where there is none or it cannot be read.
+    /// The value, or JSON null if it is null or cannot be deserialized.
     pub fn value(&self) -> &Value {
         match self {
             Self::Value { value, .. } => value,
@@ -55,7 +55,7 @@ impl Part {
     }
 }
 
-/// Reads keys and values, and remembers the schemas that it has met.
+/// Deserializes keys and values, and caches their schemas.
 #[derive(Debug)]
 pub struct Decoder<S> {
     schemas: S,
@@ -64,16 +64,16 @@ pub struct Decoder<S> {
 }
 
 impl<S: Schemas> Decoder<S> {
-    /// A decoder that has met no schema yet.
+    /// Creates a decoder with an empty schema cache.
     pub fn new(schemas: S) -> Self {
         Self { schemas, known: BTreeMap::new(), avro: BTreeMap::new() }
     }
 
-    /// Reads a key or a value.
+    /// Deserializes a key or a value.
     ///
     /// # Errors
     ///
-    /// When schemas cannot be looked up. Bytes that do not fit are a [`Part`].
+    /// If a schema lookup fails. Bytes that do not match their schema are returned as an unreadable [`Part`].
     pub fn read(&mut self, payload: Payload, bytes: Option<&[u8]>) -> Result<Part, S::Error> {
         let Some(bytes) = bytes else { return Ok(Part::Null) };
         let frame = Frame::of(bytes).filter(|_| matches!(payload, Payload::Schema | Payload::Unknown));

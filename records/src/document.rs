@@ -1,13 +1,13 @@
-//! A record as one JSON object: what `--format json` prints, what filters see, and what can be written again.
+//! Represents a record as a JSON object, for `--format json`, for filters and for producing it again.
 //!
-//! | member | what |
+//! | field | content |
 //! |---|---|
-//! | `topic`, `partition`, `offset` | where it is |
+//! | `topic`, `partition`, `offset` | the location |
 //! | `timestamp` | RFC 3339, in UTC |
-//! | `key`, `value` | as their schemas say; null where there is none, or where it cannot be read |
-//! | `headers` | texts by name; a list where a name comes several times; `{"base64": ".."}` where a value is no text |
-//! | `key_schema`, `value_schema` | ids in the registry; only where there are any |
-//! | `unreadable` | only where something is: by `key` and `value` the `reason` and the `bytes` in base64 |
+//! | `key`, `value` | deserialized; null if absent or unreadable |
+//! | `headers` | strings by name; a list for a repeated name; `{"base64": ".."}` for a value that is not UTF-8 |
+//! | `key_schema`, `value_schema` | schema ids, if any |
+//! | `unreadable` | if deserialization failed: under `key` or `value`, the `reason` and the `bytes` in base64 |
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
@@ -19,7 +19,7 @@ use crate::misfit::{Misfit, described};
 use crate::moment;
 use crate::read::Record;
 
-/// The object of a record whose key and value were read.
+/// Builds the JSON object for a record and its deserialized key and value.
 pub fn document(record: &Record, key: &Part, value: &Part) -> Value {
     let mut document = json!({
         "topic": record.place.topic,
@@ -69,11 +69,11 @@ fn header_value(bytes: Option<&[u8]>) -> Value {
     }
 }
 
-/// The headers that an object of [`document`] has.
+/// Parses the `headers` field of a [`document`].
 ///
 /// # Errors
 ///
-/// With the name of the header that is none.
+/// If a header has an unsupported value. The error names the header.
 pub fn read_headers(headers: &Value) -> Result<Vec<Header>, Misfit> {
     let members = match headers {
         Value::Null => return Ok(Vec::new()),

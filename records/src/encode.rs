@@ -1,4 +1,4 @@
-//! Values to the bytes of records: by a schema that a registry has, or without one.
+//! Serializes keys and values, with a registered schema or as a primitive type.
 
 use codec::dynamic::JsonCodec;
 use schema::{Document, json_schema as json, protobuf as protobuf_schema};
@@ -11,7 +11,7 @@ use crate::plain::{self, Payload};
 use crate::sample::Dice;
 use crate::{avro, json_schema, protobuf};
 
-/// How keys or values are written.
+/// A serializer for keys or values.
 #[derive(Clone, Debug)]
 pub struct Encoder {
     form: Form,
@@ -26,17 +26,17 @@ enum Form {
 }
 
 impl Encoder {
-    /// Without a schema.
+    /// Creates a serializer for a type without a schema.
     pub fn plain(payload: Payload) -> Self {
         Self { form: Form::Plain(payload) }
     }
 
-    /// As values of a schema, in the registry's framing. `message` is the full name of a Protobuf message; without it, the
-    /// first of the file is meant.
+    /// Creates a serializer for a schema, in the Schema Registry wire format. `message` is the full name of a Protobuf
+    /// message; the default is the first message of the file.
     ///
     /// # Errors
     ///
-    /// When no value can be held against the schema.
+    /// If the schema cannot be used to validate values.
     pub fn of(document: Document, id: u32, message: Option<String>) -> Result<Self, Misfit> {
         let form = match document {
             Document::Avro(document) => Form::Avro { id, codec: avro::codec(&document) },
@@ -49,7 +49,7 @@ impl Encoder {
         Ok(Self { form })
     }
 
-    /// What is written without a schema; none with one.
+    /// The primitive type, or `None` if the serializer has a schema.
     pub fn payload(&self) -> Option<Payload> {
         match self.form {
             Form::Plain(payload) => Some(payload),
@@ -57,11 +57,11 @@ impl Encoder {
         }
     }
 
-    /// The bytes of a value.
+    /// Serializes a value.
     ///
     /// # Errors
     ///
-    /// With the place in the value that does not fit.
+    /// If the value does not match the schema. The error has the path of the mismatch.
     pub fn write(&self, value: &Value) -> Result<Vec<u8>, Misfit> {
         let (schema, payload) = match &self.form {
             Form::Plain(payload) => return plain::write(*payload, value),
@@ -75,11 +75,11 @@ impl Encoder {
         Ok(Frame { schema, payload: &payload }.bytes())
     }
 
-    /// A made-up value, which [`write`](Self::write) takes. `name` says what it is for.
+    /// Generates a sample value that [`write`](Self::write) accepts. `name` is a hint for its content.
     ///
     /// # Errors
     ///
-    /// When the schema lacks the message.
+    /// If the schema does not define the message.
     pub fn sample(&self, name: &str, dice: &mut Dice) -> Result<Value, Misfit> {
         Ok(match &self.form {
             Form::Plain(Payload::Nothing) => Value::Null,

@@ -1,10 +1,11 @@
-//! Conditions on records: `value.amount > 10 && key == "a"`.
+//! Parses and evaluates record filters such as `value.amount > 10 && key == "a"`.
 //!
-//! Comparisons (`==`, `!=`, `<`, `<=`, `>`, `>=`, `contains`, `starts_with`) of parts of a record and literals, joined by
-//! `&&`, `||`, `!` and brackets. What a record does not have is null, and null is only equal to null.
+//! A filter compares parts of a record and literals with `==`, `!=`, `<`, `<=`, `>`, `>=`, `contains` and
+//! `starts_with`, and combines comparisons with `&&`, `||`, `!` and parentheses. A missing field is null, and null
+//! equals only null.
 //!
-//! * `token`: the text in pieces.
-//! * `parse`: pieces to an `Expression`, whose meaning is here.
+//! * `token`: the tokenizer.
+//! * `parse`: builds an `Expression`, which this module evaluates.
 
 mod parse;
 mod token;
@@ -55,20 +56,20 @@ enum Step {
     Item(usize),
 }
 
-/// What filters see of a record, by name.
+/// The parts of a record that a filter can refer to.
 pub const PARTS: [&str; 7] = ["key", "value", "headers", "partition", "offset", "timestamp", "unreadable"];
 
-/// Why a text is no filter, and where.
+/// A syntax error in a filter.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Mistake {
     text: String,
-    /// The byte at which it shows.
+    /// The byte offset of the error.
     at: usize,
     reason: String,
 }
 
 impl fmt::Display for Mistake {
-    /// The reason, and the text with a caret under the place.
+    /// Writes the reason, then the filter with a caret under the error.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let column = self.text[..self.at].chars().count();
         write!(f, "{}\n{}\n{:column$}^", self.reason, self.text.replace('\n', " "), "")
@@ -86,12 +87,12 @@ impl std::str::FromStr for Filter {
 }
 
 impl Filter {
-    /// Whether a record, an object with the [`PARTS`], meets the condition.
+    /// Whether a record, given as an object with the [`PARTS`], matches the filter.
     pub fn admits(&self, record: &Value) -> bool {
         self.expression.holds(record)
     }
 
-    /// The parts of records that it looks at, as they are written. What is null in every record may be misspelt.
+    /// The paths that the filter refers to. A path that is null in every record may be misspelled.
     pub fn parts(&self) -> Vec<Part> {
         let mut parts = Vec::new();
         self.expression.collect(&mut parts);
@@ -99,12 +100,12 @@ impl Filter {
     }
 }
 
-/// A part of records that a filter looks at.
+/// A path into a record that a filter refers to.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Part(Operand);
 
 impl Part {
-    /// Whether a record has it.
+    /// Whether the record has a value at this path.
     pub fn is_in(&self, record: &Value) -> bool {
         !self.0.value(record).is_null()
     }
@@ -183,8 +184,8 @@ fn is_equal(left: &Value, right: &Value) -> bool {
     left == right || order(left, right) == Some(Ordering::Equal)
 }
 
-/// Numbers by size, a text that is a number beside a number too: decimals are texts. Texts by their letters, which is
-/// right for times. Nothing else has an order.
+/// Compares numbers numerically, also with a numeric string, because decimals are strings. Compares strings
+/// lexicographically, which is correct for timestamps. Other values are unordered.
 fn order(left: &Value, right: &Value) -> Option<Ordering> {
     if let Some((left, right)) = texts(left, right) {
         return Some(left.cmp(right));

@@ -1,4 +1,4 @@
-//! The framing of schema registries: byte 0, the schema's id in four bytes, and the payload.
+//! The Schema Registry wire format: the magic byte 0, a 4-byte schema id, and the payload.
 
 /// The bytes in front of a payload.
 const HEAD: usize = 5;
@@ -6,21 +6,21 @@ const HEAD: usize = 5;
 /// A payload and the id of the schema that it was written with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Frame<'a> {
-    /// The schema's id.
+    /// The schema id.
     pub schema: u32,
-    /// What follows; Protobuf has the indexes of the message first.
+    /// The payload. In Protobuf, it starts with the message indexes.
     pub payload: &'a [u8],
 }
 
 impl<'a> Frame<'a> {
-    /// The frame of these bytes, if they have one.
+    /// Splits bytes into schema id and payload, if they are in the wire format.
     pub fn of(bytes: &'a [u8]) -> Option<Self> {
         let (head, payload) = bytes.split_first_chunk::<HEAD>()?;
         let [0, id @ ..] = head else { return None };
         Some(Self { schema: u32::from_be_bytes(*id), payload })
     }
 
-    /// The frame of a payload.
+    /// Encodes the schema id and the payload.
     pub fn bytes(self) -> Vec<u8> {
         [&[0], self.schema.to_be_bytes().as_slice(), self.payload].concat()
     }

@@ -1,7 +1,7 @@
-//! Notices partitions that a topic gets while it is read.
+//! Detects partitions that are added to a topic while it is read.
 //!
-//! The client tells nobody about them, so a thread asks now and then. It has a connection of its own, and ends soon after
-//! nobody wants to know any more.
+//! The client does not report new partitions, so a thread polls the metadata over a separate connection. The thread
+//! exits soon after its receiver is dropped.
 
 use std::collections::BTreeSet;
 use std::thread;
@@ -39,7 +39,7 @@ impl Growth {
 
 fn watch(partitions: &Partitions, topic: &str, mut known: BTreeSet<i32>, sender: &UnboundedSender<PartitionId>) {
     while !sender.is_closed() {
-        // A cluster that does not answer now is asked again, and whoever reads records hears of it.
+        // A failed request is retried at the next poll. The reader reports connection errors itself.
         for partition in partitions.of(topic).ok().flatten().unwrap_or_default() {
             if known.insert(partition) {
                 sender.send((topic.to_owned(), partition)).ok();

@@ -1,8 +1,7 @@
-//! The headers of records, whose names may be any bytes: the Rust client of librdkafka panics on those that are not UTF-8, and
-//! writes none.
+//! Reads and writes record headers whose names may be arbitrary bytes. The Rust wrapper of librdkafka panics on names
+//! that are not UTF-8, and cannot write them.
 //!
-//! Each call that is `unsafe` is one of librdkafka's documented functions, on pointers that the Rust client
-//! hands out and keeps alive.
+//! Each `unsafe` call is a documented librdkafka function, applied to pointers that the wrapper owns and keeps alive.
 #![expect(unsafe_code, reason = "librdkafka is a C library")]
 
 use std::borrow::Cow;
@@ -16,14 +15,14 @@ use rdkafka::types::RDKafkaRespErr;
 /// A header of a record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Header {
-    /// The bytes of its name; mostly a text.
+    /// The name, which is usually UTF-8.
     pub name: Vec<u8>,
     /// Its value, which may be null.
     pub value: Option<Vec<u8>>,
 }
 
 impl Header {
-    /// Its name for people; bytes that are not UTF-8 are replaced.
+    /// The name for display. Bytes that are not UTF-8 are replaced.
     pub fn name(&self) -> Cow<'_, str> {
         String::from_utf8_lossy(&self.name)
     }

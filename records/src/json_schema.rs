@@ -1,4 +1,4 @@
-//! JSON values held against a JSON Schema, and made-up ones.
+//! Validates JSON values against a JSON Schema, and generates sample values.
 
 use std::error::Error;
 
@@ -37,7 +37,7 @@ fn json(text: &str) -> Value {
     serde_json::from_str(text).unwrap_or_default()
 }
 
-/// The texts that a schema refers to, by their names.
+/// The referenced schemas, by name.
 struct Referenced {
     texts: Vec<(String, Value)>,
 }

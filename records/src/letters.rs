@@ -1,9 +1,8 @@
-//! Records that failed, and the headers that say what happened.
+//! The headers of failed records in dead-letter and retry topics.
 //!
-//! A group that keeps its dead letters has topics of its own for them, and for what it handles again. All hold records with the
-//! key, the value and the headers of the original, and behind those the nine `HEADERS`. A service reads its retry topic like
-//! the topics of the manifest, and takes a record there for the original: nobody else who reads the original topic sees it
-//! again.
+//! A group with a dead-letter queue has a dead-letter topic and retry topics. Their records have the key, value and
+//! headers of the original, followed by the nine `HEADERS`. A service consumes its retry topic like a declared topic
+//! and treats each record as the original, so other consumers of the original topic do not see it again.
 
 use codec::TimestampMillis;
 
@@ -12,7 +11,7 @@ use crate::point::Place;
 use crate::read::Record;
 use crate::write::NewRecord;
 
-/// The headers that a record gets when it is set aside. Services know it by their number and their order.
+/// The headers that are added to a failed record. Services recognize them by their count and order.
 const HEADERS: [&str; 9] = [
     "topology-topic",
     "topology-partition",
@@ -27,32 +26,32 @@ const HEADERS: [&str; 9] = [
 
 const TRIES: &str = "topology-tries";
 
-/// What the headers of a dead letter say.
+/// The failure details in the headers of a dead letter.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Letter {
-    /// Where the original is.
+    /// The location of the original record.
     pub origin: Place,
-    /// The original's timestamp, in milliseconds since 1970.
+    /// The timestamp of the original record, in epoch milliseconds.
     pub timestamp: Option<i64>,
-    /// How often it was tried in all.
+    /// The total number of attempts.
     pub tries: u32,
     /// `poison`, `rejected`, `failed`, `panicked`, `refused` or `oversized`.
     pub kind: String,
-    /// The message of the last try.
+    /// The error message of the last attempt.
     pub error: String,
-    /// The service that gave it up.
+    /// The service that dead-lettered the record.
     pub service: String,
-    /// When, in milliseconds since 1970.
+    /// The time of the failure, in epoch milliseconds.
     pub failed_at: Option<i64>,
 }
 
 impl Letter {
-    /// Whether the value was too large to be kept. Replayed, the record would be a tombstone.
+    /// Whether the value was dropped because it was too large. Replaying such a record would produce a tombstone.
     pub fn lacks_value(&self) -> bool {
         self.kind == "oversized"
     }
 
-    /// What the headers of a record say; none if it does not say where it is from.
+    /// Parses the headers of a record. Returns `None` if they do not identify an original record.
     pub fn of(record: &Record) -> Option<Self> {
         let text = |name: &str| {
             let is_meant = |header: &&Header| header.name.strip_prefix(b"topology-") == Some(name.as_bytes());
@@ -76,8 +75,8 @@ impl Letter {
     }
 }
 
-/// The record that makes a service handle another one again, once it is in its retry topic. An original gets the headers that
-/// say where it is; of a dead letter, which has them, all tries are forgotten.
+/// Builds the retry-topic record that makes a service process `record` again. An original record gets the headers with
+/// its location. A dead letter already has them, and its attempt count is reset.
 pub fn again(record: Record, service: &str, retry_topic: &str) -> NewRecord {
     let own = if Letter::of(&record).is_some() { Vec::new() } else { story(&record, service) };
     let Record { key, value, mut headers, .. } = record;

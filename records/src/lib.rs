@@ -1,22 +1,23 @@
-//! Records and positions of consumer groups: read, written and moved by hand.
+//! Reads and produces records, and reads and changes the committed offsets of consumer groups.
 //!
 //! In reading order:
-//! * [`point`]: a place in partitions, as people name it; [`moment`]: times.
-//! * [`misfit`]: why a value does not fit its schema, and where.
-//! * [`frame`], [`plain`]: what the bytes of keys and values are. `avro`, `protobuf` and `json_schema` hold values of
-//!   schemas that are only known when records come.
-//! * [`mod@decode`], [`encode`]: bytes to JSON and back; [`sample`]: made-up values; [`partial`]: some fields of a value.
-//! * [`filter`]: conditions on records.
-//! * [`cluster`]: a cluster as librdkafka reaches it.
-//! * [`partitions`], [`read`], [`headers`]: which records there are, and reading them; `growth`: partitions that are new.
+//! * [`point`]: a position in a partition, as given on the command line; [`moment`]: timestamps.
+//! * [`misfit`]: validation errors.
+//! * [`frame`], [`plain`]: the wire format and primitive types. `avro`, `protobuf` and `json_schema` handle schemas
+//!   that are known only at run time.
+//! * [`mod@decode`], [`encode`]: bytes to JSON and back; [`sample`]: sample values; [`partial`]: partial values in
+//!   tests.
+//! * [`filter`]: record filters.
+//! * [`cluster`]: client settings and errors.
+//! * [`partitions`], [`read`], [`headers`]: partition offsets and reading records; `growth`: new partitions.
 //! * [`partitioner`]: the partition of a key.
-//! * [`positions`]: where groups are, and where they go.
-//! * [`mod@document`]: a record as JSON; [`write`](mod@write): writing new ones; [`copy`](mod@copy): into another topic.
-//! * [`letters`]: records that failed, and how a group handles one again; [`mailbox`]: those of a group, and [`replayed`]:
-//!   which of them were handled again.
+//! * [`positions`]: committed offsets.
+//! * [`mod@document`]: a record as JSON; [`write`](mod@write): producing; [`copy`](mod@copy): copying to another topic.
+//! * [`letters`]: the headers of failed records; [`mailbox`]: the dead-letter queue of a group; [`replayed`]: which
+//!   dead letters were replayed.
 //!
-//! All above `cluster` is pure. This crate knows neither manifests nor registries: schemas are looked up by whoever uses
-//! it. It joins no group, and changes positions only where it is told to.
+//! The modules listed before `cluster` are pure. This crate does not depend on manifests or registries: the caller
+//! looks up schemas. It never joins a consumer group, and commits offsets only on request.
 
 pub mod point;
 pub mod moment;

@@ -1,4 +1,4 @@
-//! The dead letters of a group: reading them, handling them again, and deleting them.
+//! Reads, replays and deletes the records in the dead-letter queue of a group.
 
 use std::collections::BTreeMap;
 
@@ -14,22 +14,22 @@ use crate::partitions::{Bounds, PartitionId, Partitions};
 use crate::read::Range;
 use crate::replayed::{PADDING, Replayed};
 
-/// The dead letters of a group, and which of them were handled again.
+/// The dead-letter queue of a group, and which of its records were replayed.
 #[derive(Debug)]
 pub struct Mailbox {
     client: Partitions,
-    /// What there is of each partition.
+    /// The start and end offsets of each partition.
     pub bounds: BTreeMap<PartitionId, Bounds>,
-    /// What was handled again of each partition.
+    /// The replayed offsets of each partition.
     pub replayed: BTreeMap<PartitionId, Replayed>,
-    /// Whether the group has a topic for what it handles again.
+    /// Whether the group's retry topic exists.
     pub has_retry_topic: bool,
-    /// The longest metadata of a position that the cluster has taken so far.
+    /// The length of the longest offset metadata that the cluster has accepted so far.
     taken: Option<usize>,
 }
 
 impl Mailbox {
-    /// The dead letters in a topic; none if there is no such topic. `retry_topic` is where they are handled again.
+    /// Opens a dead-letter topic, or returns `None` if it does not exist. Records are replayed to `retry_topic`.
     pub fn open(cluster: &Cluster, topic: &str, retry_topic: &str) -> Result<Option<Self>, Error> {
         let client = Partitions::connect(cluster, Some(&format!("{topic}-replay")))?;
         let Some(numbers) = client.of(topic)? else { return Ok(None) };
@@ -40,19 +40,19 @@ impl Mailbox {
         Ok(Some(Self { client, bounds, replayed, has_retry_topic, taken: None }))
     }
 
-    /// Everything that there is now.
+    /// The current offset range of each partition.
     pub fn ranges(&self) -> BTreeMap<PartitionId, Range> {
         let range = |bounds: &Bounds| Range { from: bounds.first, to: Some(bounds.end) };
         self.bounds.iter().map(|(partition, bounds)| (partition.clone(), range(bounds))).collect()
     }
 
-    /// Whether a letter was handled again.
+    /// Whether a dead letter was replayed.
     pub fn is_replayed(&self, partition: &PartitionId, offset: i64) -> bool {
         self.replayed.get(partition).is_some_and(|replayed| replayed.contains(offset))
     }
 
-    /// How many of these letters, from the first on, can be remembered. The cluster is asked, so that no letter is sent and
-    /// forgotten: it limits how long the metadata of a position is, and who may commit one.
+    /// How many of these dead letters, counted from the first, can be recorded as replayed. The cluster limits the size
+    /// of offset metadata and who may commit, so this is checked with the cluster before any record is replayed.
     pub fn room(&mut self, letters: &[Original]) -> Result<usize, Error> {
         let (mut fitting, mut too_many, mut asked) = (0, letters.len() + 1, letters.len());
         while fitting + 1 < too_many {
@@ -79,7 +79,7 @@ impl Mailbox {
         Ok(true)
     }
 
-    /// Remembers that letters are handled again.
+    /// Records that these dead letters were replayed.
     pub fn remember(&mut self, letters: &[Original]) -> Result<(), Error> {
         for (partition, replayed) in self.with(letters) {
             self.client.save(&partition, &replayed, 0)?;
@@ -134,7 +134,7 @@ impl Partitions {
     }
 }
 
-/// Deletes the records of partitions before these offsets, for good.
+/// Permanently deletes the records before these offsets.
 pub async fn delete_before(cluster: &Cluster, offsets: &BTreeMap<PartitionId, i64>) -> Result<(), Error> {
     let listener = crate::cluster::Listener::default();
     let failed = |error| listener.error("delete the records", error);

@@ -1,23 +1,23 @@
-//! Why bytes are not what their schema says, or a JSON value is not: the place in the value, and the reason.
+//! The error for bytes or a JSON value that do not match their schema.
 
 use std::fmt;
 
-/// A value that does not fit its schema.
+/// A mismatch between a value and its schema.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Misfit {
-    /// From the outside in, such as `items[2].price`; empty for the whole value.
+    /// The path of the mismatch, such as `items[2].price`; empty for the whole value.
     place: String,
     reason: String,
     is_absence: bool,
 }
 
 impl Misfit {
-    /// The whole value does not fit. The reason is a phrase.
+    /// Creates an error for the whole value. The reason is a phrase.
     pub fn new(reason: impl Into<String>) -> Self {
         Self::at("", reason)
     }
 
-    /// The part at this place does not fit.
+    /// Creates an error for the part of the value at this path.
     pub fn at(place: impl Into<String>, reason: impl Into<String>) -> Self {
         Self { place: place.into(), reason: reason.into(), is_absence: false }
     }
@@ -27,12 +27,12 @@ impl Misfit {
         Self { is_absence: true, ..Self::new(reason) }
     }
 
-    /// Where in the value: from the outside in, such as `items[2].price`; empty for the whole.
+    /// The path of the mismatch, such as `items[2].price`; empty for the whole value.
     pub fn place(&self) -> &str {
         &self.place
     }
 
-    /// Why it does not fit there, as a phrase.
+    /// The reason, as a phrase.
     pub fn reason(&self) -> &str {
         &self.reason
     }

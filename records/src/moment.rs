@@ -1,4 +1,4 @@
-//! Moments as people write them, in milliseconds since 1970.
+//! Parses and formats timestamps in epoch milliseconds.
 
 use std::time::Duration;
 
@@ -6,8 +6,7 @@ use codec::TimestampMillis;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-/// The moment that a text names: a time of RFC 3339 such as `2026-03-01T09:30:00Z`, or a date, which begins at midnight
-/// in UTC.
+/// Parses an RFC 3339 timestamp such as `2026-03-01T09:30:00Z`, or a date, which means midnight UTC.
 pub fn parse(text: &str) -> Option<i64> {
     let nanos = nanos(text).or_else(|| nanos(&format!("{text}T00:00:00Z")))?;
     i64::try_from(nanos.div_euclid(1_000_000)).ok()
@@ -20,13 +19,13 @@ pub(crate) fn nanos(text: &str) -> Option<i128> {
     OffsetDateTime::parse(&text, &Rfc3339).ok().map(OffsetDateTime::unix_timestamp_nanos)
 }
 
-/// The moment this long ago.
+/// The current time minus `distance`.
 pub fn ago(distance: Duration) -> i64 {
     let now = TimestampMillis::now().0;
     now.saturating_sub(i64::try_from(distance.as_millis()).unwrap_or(i64::MAX))
 }
 
-/// A moment as RFC 3339 has it, in UTC.
+/// Formats a timestamp as RFC 3339, in UTC.
 pub fn text(millis: i64) -> String {
     TimestampMillis(millis).to_string()
 }

@@ -1,7 +1,7 @@
-//! Values of which only some fields are told, as tests do: held against a schema, and against whole values.
+//! Validates and compares partial values, which tests use to specify only some fields.
 //!
-//! A schema says what a field means and how it is written, and it knows whole values only. So a partial value is laid over a
-//! whole one: over made-up ones to see whether it fits, and over the one that came to see whether that changes anything.
+//! A schema can validate and normalize only complete values. A partial value is therefore merged into a complete one:
+//! into sample values to validate it, and into the actual value to check whether the two differ.
 
 use serde_json::{Map, Value};
 
@@ -16,11 +16,11 @@ const TRIES: u64 = 24;
 const ROUNDING: f64 = 1e-9;
 
 impl Encoder {
-    /// Whether there is a value with these fields.
+    /// Checks that some valid value has these fields.
     ///
     /// # Errors
     ///
-    /// With the place that does not fit.
+    /// If a field does not match the schema. The error has its path.
     pub fn check_part(&self, part: &Value) -> Result<(), Misfit> {
         let mut first = None;
         for seed in 0..TRIES {
@@ -36,7 +36,7 @@ impl Encoder {
     }
 }
 
-/// The whole value with what the part says in its place. A list has as many items as that of the part.
+/// Merges a partial value into a complete one. A list gets the length that it has in the partial value.
 pub fn laid_over(whole: &Value, part: &Value) -> Value {
     match (whole, part) {
         (Value::Object(whole), Value::Object(part)) => {
@@ -58,7 +58,7 @@ pub fn laid_over(whole: &Value, part: &Value) -> Value {
     }
 }
 
-/// Whether two values of one schema are the same, but for the rounding of sums.
+/// Whether two values of one schema are equal, allowing for floating-point rounding.
 pub fn is_same(one: &Value, other: &Value) -> bool {
     match (one, other) {
         (Value::Number(one), Value::Number(other)) => {

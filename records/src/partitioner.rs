@@ -1,11 +1,11 @@
-//! The partition that producers choose for a key: ours, and Java's.
+//! The default partitioner of generated services and of the Java client.
 #![expect(unsafe_code, reason = "librdkafka is a C library")]
 
 use std::ptr;
 
 use rdkafka::bindings;
 
-/// Which of `count` partitions that is; none if there are none.
+/// The partition of `key` among `count` partitions, or `None` if there are no partitions.
 pub fn partition_of(key: &[u8], count: i32) -> Option<i32> {
     let nobody = ptr::null_mut();
     // SAFETY: it reads the key and nothing else, and divides by a number above 0.

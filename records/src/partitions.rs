@@ -1,4 +1,4 @@
-//! Which records the partitions of a topic have, and which offsets points in them mean.
+//! Looks up the partitions of a topic and their offsets.
 
 use std::collections::BTreeMap;
 use std::thread::sleep;
@@ -14,19 +14,19 @@ use rdkafka::{Offset, TopicPartitionList};
 use crate::cluster::{Cluster, Error, Listener, PATIENCE};
 use crate::point::Point;
 
-/// A partition: its topic and its number.
+/// A topic name and a partition number.
 pub type PartitionId = (String, i32);
 
-/// The records that a partition has.
+/// The offset range of a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Bounds {
-    /// The offset of the first record that is kept.
+    /// The log start offset.
     pub first: i64,
-    /// The offset that the next record will get.
+    /// The end offset, which the next record will get.
     pub end: i64,
 }
 
-/// Asks a cluster about partitions, and about the positions of one group.
+/// A client for partition metadata, and for the committed offsets of one group.
 pub struct Partitions {
     pub(crate) client: BaseConsumer<Listener>,
     pub(crate) listener: Listener,
@@ -46,14 +46,14 @@ const END: i64 = -1;
 const PAUSE: Duration = Duration::from_millis(100);
 
 impl Partitions {
-    /// A connection, for this group where its positions matter. It never becomes a member.
+    /// Connects to a cluster. `group` selects whose committed offsets are used; the client never joins that group.
     pub fn connect(cluster: &Cluster, group: Option<&str>) -> Result<Self, Error> {
         let listener = Listener::default();
         let client = cluster.reading(group.unwrap_or("topology")).create_with_context(listener.clone());
         Ok(Self { client: client.map_err(|error| listener.error("accept the client settings", error))?, listener })
     }
 
-    /// The numbers of a topic's partitions; none if there is no such topic.
+    /// The partition numbers of a topic, or `None` if it does not exist.
     pub fn of(&self, topic: &str) -> Result<Option<Vec<i32>>, Error> {
         let failed = |error| self.listener.error(format!("return the partitions of `{topic}`"), error);
         let metadata = self.client.fetch_metadata(Some(topic), PATIENCE).map_err(failed)?;
@@ -76,7 +76,7 @@ impl Partitions {
         Ok(metadata.topics().iter().map(|topic| topic.name().to_owned()).collect())
     }
 
-    /// What these partitions have.
+    /// The start and end offsets of these partitions.
     pub fn bounds(&self, partitions: &[PartitionId]) -> Result<BTreeMap<PartitionId, Bounds>, Error> {
         let (first, end) = (self.offsets(partitions, FIRST)?, self.offsets(partitions, END)?);
         let bounds = first.into_iter().filter_map(|(partition, first)| {
@@ -86,7 +86,7 @@ impl Partitions {
         Ok(bounds.collect())
     }
 
-    /// The offset of the first record of each partition that is not older than a time; where all are, the end.
+    /// For each partition, the offset of the first record at or after a timestamp, or the end offset if there is none.
     pub fn at_time(
         &self,
         bounds: &BTreeMap<PartitionId, Bounds>,
@@ -102,7 +102,7 @@ impl Partitions {
         Ok(offsets)
     }
 
-    /// Where a point is in each partition; relative ones count from the end. Always within the bounds.
+    /// Resolves a point to an offset in each partition, clamped to its bounds. Relative points count from the end.
     pub fn resolve(
         &self,
         point: Point,

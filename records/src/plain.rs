@@ -1,4 +1,4 @@
-//! Keys and values without a schema: texts, numbers and bytes.
+//! Keys and values without a schema: strings, numbers and bytes.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
@@ -10,9 +10,9 @@ use crate::misfit::{Misfit, described};
 /// What the bytes of a key or value are, by the manifest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Payload {
-    /// Nothing: what is there is ignored by services, and shown here.
+    /// No type. Services ignore any bytes, but this crate shows them.
     Nothing,
-    /// Bytes as they are; base64 in JSON.
+    /// Raw bytes; base64 in JSON.
     Bytes,
     /// UTF-8 text.
     String,
@@ -20,9 +20,9 @@ pub enum Payload {
     Int,
     /// 64 bits, big endian.
     Long,
-    /// A value of a schema in the registry's framing.
+    /// A value with a schema, in the Schema Registry wire format.
     Schema,
-    /// Nobody says: framed values are recognised, UTF-8 is text, and all else is bytes.
+    /// Undeclared. The wire format is detected; otherwise valid UTF-8 is a string, and anything else is bytes.
     Unknown,
 }
 

@@ -1,26 +1,26 @@
-//! A place in partitions as people name it: `earliest`, `latest`, `1234`, `-10`, `10m`, `2026-03-01T09:30:00Z`.
+//! Parses positions in a partition: `earliest`, `latest`, `1234`, `-10`, `10m`, `2026-03-01T09:30:00Z`.
 
 use std::fmt;
 use std::str::FromStr;
 
 use crate::moment;
 
-/// A place in a partition.
+/// A position in a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Point {
-    /// The first record that is kept.
+    /// The log start offset.
     Earliest,
-    /// Behind the last record.
+    /// The end offset.
     Latest,
     /// The record with this offset.
     Offset(i64),
-    /// So many records further on (or back, below 0): from the end, or from where a group is.
+    /// A number of records forward, or backward if negative, from the end or from a group's committed offset.
     Relative(i64),
-    /// The first record that is not older than this, in milliseconds since 1970.
+    /// The first record at or after this timestamp, in epoch milliseconds.
     Time(i64),
 }
 
-/// A text names no place.
+/// The error for a string that is not a valid position.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnknownPoint;
 
@@ -53,7 +53,7 @@ impl FromStr for Point {
     }
 }
 
-/// A record of a topic, written `orders:3:1234`.
+/// The location of a record, written `orders:3:1234`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Place {
     /// The topic.

@@ -1,4 +1,4 @@
-//! Where consumer groups are, and where they go; committing is all that touches a cluster.
+//! Computes and commits new offsets for a consumer group. Only the commit contacts the cluster.
 
 mod metadata;
 
@@ -13,55 +13,56 @@ use crate::cluster::Error;
 use crate::partitions::{Bounds, PartitionId, Partitions};
 use crate::point::Point;
 
-/// A partition as a group sees it.
+/// The offsets of a group in one partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Position {
-    /// The records that there are.
+    /// The start and end offsets of the partition.
     pub bounds: Bounds,
-    /// The offset of the next record that the group handles; none if it has committed nothing yet.
+    /// The committed offset, if there is one.
     pub committed: Option<i64>,
-    /// Where the group begins without a commit.
+    /// The offset at which the group starts if it has no committed offset.
     pub begins: i64,
 }
 
-/// Why a group cannot go to an offset.
+/// Why a group cannot be moved to an offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum Unreachable {
-    /// No record has the offset yet.
+    /// The offset is beyond the end offset.
     #[error("offset {offset} is beyond the end offset {end}")]
     BeyondEnd {
-        /// The offset.
+        /// The requested offset.
         offset: i64,
-        /// The end.
+        /// The end offset.
         end: i64,
     },
-    /// Records of that time are deleted.
+    /// The record at the offset has been deleted.
     #[error("offset {offset} has been deleted: the log start offset is {first}")]
     Deleted {
-        /// The offset.
+        /// The requested offset.
         offset: i64,
-        /// The first that there is.
+        /// The log start offset.
         first: i64,
     },
 }
 
 impl Position {
-    /// The offset of the next record that the group handles, committed or not. What is deleted is passed over.
+    /// The offset of the next record that the group will consume, with or without a commit. Deleted records are
+    /// skipped.
     pub fn next(&self) -> i64 {
         self.committed.unwrap_or(self.begins).max(self.bounds.first)
     }
 
-    /// How many offsets the group is behind the end. Compacted topics have fewer records than that.
+    /// The lag in offsets. A compacted topic can have fewer records than that.
     pub fn lag(&self) -> i64 {
         (self.bounds.end - self.next()).max(0)
     }
 
-    /// The offset that a point means for this group: relative ones count from where it is, and stay within the bounds.
-    /// `at_time` is the offset for a point that is a time.
+    /// Resolves a point to an offset for this group. A relative point counts from the group's position and is clamped
+    /// to the bounds. `at_time` is the offset for a timestamp.
     ///
     /// # Errors
     ///
-    /// When a record is named by its offset that is not there any more, or not there yet.
+    /// If an explicit offset is before the log start offset or beyond the end offset.
     pub fn target(&self, point: Point, at_time: Option<i64>) -> Result<i64, Unreachable> {
         let Bounds { first, end } = self.bounds;
         match point {
@@ -76,17 +77,17 @@ impl Position {
     }
 }
 
-/// What became of a commit.
+/// The result of a commit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Commit {
-    /// All positions are those that were asked for.
+    /// All offsets were committed.
     Done,
-    /// Nothing has changed: somebody is in the group.
+    /// Nothing was committed, because the group has members.
     Refused,
 }
 
 impl Partitions {
-    /// Sets positions of the group that this connection is for, all in one request.
+    /// Commits offsets for this connection's group, in one request.
     pub fn commit(&self, offsets: &BTreeMap<PartitionId, i64>) -> Result<Commit, Error> {
         let failed = |error| self.listener.error("commit the offsets", error);
         let mut list = TopicPartitionList::with_capacity(offsets.len());

@@ -1,7 +1,7 @@
-//! Protobuf messages as JSON, by schemas that are only known when records come.
+//! Converts between Protobuf messages and JSON, with schemas that are known only at run time.
 //!
-//! The JSON is that of the Protobuf specification, with the names of the fields as the schema has them, whole numbers as
-//! numbers, and every field that has a default.
+//! The JSON follows the Protobuf JSON mapping, with the field names of the schema, integers as numbers, and default
+//! values included.
 
 use prost_reflect::{DynamicMessage, FieldDescriptor, Kind, MessageDescriptor, SerializeOptions};
 use schema::protobuf::Document;

@@ -1,4 +1,4 @@
-//! Reads records of topics, from offsets on, without a group.
+//! Reads records from given offsets, without a consumer group.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::{pending, poll_fn};
@@ -15,34 +15,34 @@ use crate::headers::{Header, headers};
 use crate::partitions::PartitionId;
 use crate::point::Place;
 
-/// A record as a broker has it.
+/// A record as the broker stores it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Record {
-    /// Where it is.
+    /// Its topic, partition and offset.
     pub place: Place,
-    /// Its timestamp, in milliseconds since 1970; none in topics of very old brokers.
+    /// Its timestamp in epoch milliseconds; `None` in very old message formats.
     pub timestamp: Option<i64>,
     /// The bytes of its key.
     pub key: Option<Vec<u8>>,
-    /// The bytes of its value; none in a tombstone.
+    /// The bytes of its value; `None` in a tombstone.
     pub value: Option<Vec<u8>>,
     /// Its headers, in order.
     pub headers: Vec<Header>,
 }
 
 impl Record {
-    /// Whether it is a control record with which a processor sends its watermark through an internal topic, and no data.
+    /// Whether this is a watermark record, which a processor sends through an internal topic and which carries no data.
     pub fn is_watermark(&self) -> bool {
         self.key.is_none() && self.headers.iter().any(|header| header.name == b"topology-watermark")
     }
 }
 
-/// The offsets of a partition that are read.
+/// The range of offsets to read from a partition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Range {
-    /// The first.
+    /// The first offset.
     pub from: i64,
-    /// The one behind the last; without it, reading goes on for ever.
+    /// The exclusive end. If `None`, reading continues indefinitely.
     pub to: Option<i64>,
 }
 
@@ -56,11 +56,11 @@ enum Received {
 
 /// Reads several partitions at once.
 pub struct Reader {
-    /// One for each topic that is not read to its end: the client says which partition has ended, but not of which topic.
+    /// One client for each unfinished topic, because the end-of-partition event does not name its topic.
     clients: BTreeMap<String, StreamConsumer<Listener>>,
     listener: Listener,
     ranges: BTreeMap<PartitionId, Range>,
-    /// Those whose last record has not come yet.
+    /// The partitions that have not been read to the end of their range.
     open: BTreeSet<PartitionId>,
     growth: Option<Growth>,
 }
@@ -72,7 +72,7 @@ impl std::fmt::Debug for Reader {
 }
 
 impl Reader {
-    /// Begins to read. Must be called inside of a tokio runtime.
+    /// Starts reading. Must be called inside a tokio runtime.
     pub fn open(cluster: &Cluster, ranges: BTreeMap<PartitionId, Range>) -> Result<Self, Error> {
         let listener = Listener::default();
         let failed = |error| listener.error("return the records", error);
@@ -93,7 +93,7 @@ impl Reader {
         Ok(Self { clients, listener, ranges, open, growth: None })
     }
 
-    /// Reads partitions too, from their beginning, that `topic` gets from now on. Then reading goes on for ever.
+    /// Also reads partitions that are added to `topic` later, from their start. Reading then continues indefinitely.
     pub fn with_new_partitions(mut self, cluster: &Cluster, topic: &str) -> Result<Self, Error> {
         let known = self.ranges.keys().filter(|(of, _)| of == topic).map(|(_, partition)| *partition).collect();
         self.growth = Some(Growth::of(cluster, topic, known)?);
@@ -103,8 +103,8 @@ impl Reader {
         Ok(self)
     }
 
-    /// The next record; none when all ranges are read. Offsets without a record, which compaction and transactions leave,
-    /// are passed over.
+    /// Returns the next record, or `None` when all ranges have been read. Offset gaps from compaction and transactions
+    /// are skipped.
     pub async fn next(&mut self) -> Result<Option<Record>, Error> {
         while !self.open.is_empty() || self.growth.is_some() {
             let growth = async {

@@ -1,13 +1,13 @@
-//! Which records of a partition were handled again already: all before an offset, and runs of them behind it.
+//! Tracks which records of a partition were replayed: all before an offset, and some ranges after it.
 //!
-//! It is kept as the committed position of a group that nobody joins. The runs are in the metadata of the commit, of which
-//! brokers take 4096 bytes by default (`offset.metadata.max.bytes`). There are two forms:
+//! The set is stored as the committed offset of a group that has no members. The ranges are in the offset metadata,
+//! which brokers limit to 4096 bytes by default (`offset.metadata.max.bytes`). There are two encodings:
 //!
-//! * Distances from the position, such as `2,5-7`: what releases wrote that know no other.
-//! * Where that is long, `~` and bits in base64: how many records were not handled again, how many were, and so on in turn,
-//!   each number as Elias' gamma code has it. That is one bit for a 1 and three for 2 and 3.
+//! * Distances from the committed offset, such as `2,5-7`. Earlier releases write only this encoding.
+//! * If that is long, `~` followed by a bit string in base64. It has the alternating lengths of unreplayed and replayed
+//!   ranges in Elias gamma code, which takes one bit for 1, and three bits for 2 and 3.
 //!
-//! In both, whoever handles the first record again that was not makes them no longer. So that is always possible.
+//! Replaying the first unreplayed record never lengthens either encoding, so it is always possible.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -23,22 +23,22 @@ const BITS: char = '~';
 /// What may follow either form, and says nothing.
 pub(crate) const PADDING: char = ',';
 
-/// The records of a partition that were handled again.
+/// The replayed offsets of a partition.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Replayed {
-    /// The offset of the first record that was not.
+    /// The offset of the first record that was not replayed.
     before: i64,
-    /// Those behind it that were: the first offset of each run, and the one behind its last.
+    /// The replayed ranges after that offset, from start offset to exclusive end.
     runs: BTreeMap<i64, i64>,
 }
 
 impl Replayed {
-    /// Everything before an offset.
+    /// The set of all offsets before `offset`.
     pub fn before(offset: i64) -> Self {
         Self { before: offset, runs: BTreeMap::new() }
     }
 
-    /// From a committed position and its metadata. What cannot be understood of it counts as nothing.
+    /// Decodes a committed offset and its metadata. Metadata that cannot be parsed is ignored.
     pub fn read(committed: i64, metadata: &str) -> Self {
         let metadata = metadata.trim_end_matches(PADDING);
         let runs = match metadata.strip_prefix(BITS) {
@@ -52,12 +52,12 @@ impl Replayed {
         replayed
     }
 
-    /// The position to commit.
+    /// The offset to commit.
     pub fn position(&self) -> i64 {
         self.before
     }
 
-    /// Its metadata.
+    /// The metadata to commit with the offset.
     pub fn metadata(&self) -> String {
         let mut text = String::new();
         for (first, behind) in &self.runs {
@@ -85,12 +85,12 @@ impl Replayed {
         bits.chunks(8).map(byte).collect()
     }
 
-    /// Whether the record at an offset was handled again.
+    /// Whether the record at an offset was replayed.
     pub fn contains(&self, offset: i64) -> bool {
         offset < self.before || self.runs.range(..=offset).next_back().is_some_and(|(_, behind)| offset < *behind)
     }
 
-    /// Notes that the records at these offsets are handled again.
+    /// Marks these offsets as replayed.
     pub fn insert(&mut self, offsets: Range<i64>) {
         let Range { mut start, mut end } = offsets;
         if start >= end {
@@ -110,7 +110,7 @@ impl Replayed {
         }
     }
 
-    /// Forgets what is deleted: the first record that is kept has this offset.
+    /// Drops the offsets before the log start offset `first`.
     pub fn trimmed(mut self, first: i64) -> Self {
         self.insert(self.before..first);
         self

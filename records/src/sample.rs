@@ -1,4 +1,4 @@
-//! Made-up values that look like the real ones: the same seed gives the same.
+//! Generates realistic sample values. The same seed gives the same values.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
@@ -22,14 +22,14 @@ const WORDS: &[(&str, &[&str])] = &[
 
 const ANY: &[&str] = &["amber", "birch", "cedar", "delta", "ember", "fjord"];
 
-/// Numbers that look random and follow from the seed (`SplitMix64`).
+/// A seeded pseudo-random number generator (`SplitMix64`).
 #[derive(Clone, Debug)]
 pub struct Dice {
     state: u64,
 }
 
 impl Dice {
-    /// Dice that fall as this seed says.
+    /// Creates a generator from a seed.
     pub fn new(seed: u64) -> Self {
         Self { state: seed }
     }
@@ -55,7 +55,7 @@ impl Dice {
         usize::try_from(1 + self.below(3)).unwrap_or(1)
     }
 
-    /// One of several, which are not none.
+    /// Picks one of `choices`, which must not be empty.
     pub fn one_of<'a, T>(&mut self, choices: &'a [T]) -> &'a T {
         let length = u64::try_from(choices.len()).unwrap_or(1).max(1);
         &choices[usize::try_from(self.below(length)).unwrap_or_default()]
@@ -79,7 +79,7 @@ impl Dice {
         f64::from(cents) / 100.0
     }
 
-    /// A text for a field of this name.
+    /// Generates a string that suits a field of this name.
     pub(crate) fn text(&mut self, name: &str) -> String {
         let lower = name.to_lowercase();
         if lower == "id" || lower.ends_with("_id") || name.ends_with("Id") {

@@ -1,4 +1,4 @@
-//! Writes records, and says where each one landed.
+//! Produces records and reports their offsets.
 
 use std::collections::VecDeque;
 
@@ -9,7 +9,7 @@ use crate::cluster::{Cluster, Error, Listener};
 use crate::headers::{Header, written};
 use crate::point::Place;
 
-/// How many records may be under way.
+/// The maximum number of records in flight.
 const WINDOW: usize = 1000;
 
 /// A record to write.
@@ -17,13 +17,13 @@ const WINDOW: usize = 1000;
 pub struct NewRecord {
     /// The topic.
     pub topic: String,
-    /// The partition. Default: the one that the key leads to, as Java's clients have it; without a key, any.
+    /// The partition. Default: chosen from the key as the Java client does, or any partition if there is no key.
     pub partition: Option<i32>,
-    /// In milliseconds since 1970. Default: now.
+    /// The timestamp in epoch milliseconds. Default: now.
     pub timestamp: Option<i64>,
     /// The bytes of the key.
     pub key: Option<Vec<u8>>,
-    /// The bytes of the value; none is a tombstone.
+    /// The bytes of the value; `None` is a tombstone.
     pub value: Option<Vec<u8>>,
     /// The headers, in order.
     pub headers: Vec<Header>,
@@ -36,7 +36,7 @@ impl NewRecord {
     }
 }
 
-/// A connection that writes as services do: once, and acknowledged by all in-sync replicas.
+/// An idempotent producer with `acks=all`, as services use.
 pub struct Writer {
     producer: FutureProducer<Listener>,
     listener: Listener,
@@ -49,18 +49,18 @@ impl std::fmt::Debug for Writer {
 }
 
 impl Writer {
-    /// A connection to a cluster.
+    /// Connects to a cluster.
     pub fn connect(cluster: &Cluster) -> Result<Self, Error> {
         let listener = Listener::default();
         let producer = cluster.writing().create_with_context(listener.clone());
         Ok(Self { producer: producer.map_err(|error| listener.error("accept the client settings", error))?, listener })
     }
 
-    /// Writes records in their order and tells where each landed, in the same order.
+    /// Produces records in order, and calls `landed` with the location of each in the same order.
     ///
     /// # Errors
     ///
-    /// At the first record that is refused. Those before it have landed; of up to 1000 after it, it is not known.
+    /// If a record is rejected. All earlier records were written, and up to 1000 later ones may have been.
     pub async fn write(&self, records: &[NewRecord], mut landed: impl FnMut(Place)) -> Result<(), Error> {
         let mut under_way = VecDeque::with_capacity(WINDOW.min(records.len()));
         for record in records {

@@ -1,10 +1,9 @@
-//! The rights on a cluster that follow from the manifest, each with the line that it comes from.
+//! Derives the ACLs that a manifest needs, each with the line that causes it.
 //!
-//! These are what the clients of generated services ask brokers for, and no more. Who may read, write or delete may describe
-//! too, so that right is here only where it is the only one; and who may write any topic may write it once, for which Kafka
-//! before 3.0 had a right of its own.
-//! `acl` has the bindings that these come to, and those that `access.acls` lists.
-//! What a cluster has granted is the business of `provision`.
+//! These are exactly the operations that the clients of generated services request. Read, Write and Delete imply
+//! Describe, so Describe is listed only where it is the only operation. Write on any topic implies idempotent writes,
+//! which needed a separate ACL before Kafka 3.0. `acl` has the resulting bindings and those that `access.acls` lists.
+//! `provision` compares them with a cluster.
 
 use std::fmt;
 use std::time::Duration;
@@ -21,35 +20,35 @@ mod tests;
 
 pub use acl::{Acl, DeclaredAcl, declared, listed};
 
-/// A right that somebody needs.
+/// An ACL that a principal needs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Need {
-    /// Who.
+    /// The principal.
     pub principal: PrincipalName,
-    /// What they need to do.
+    /// The operation and the resource.
     pub right: Right,
     /// The service that needs it; none for a grant.
     pub service: Option<ServiceName>,
     /// Why: a phrase.
     pub reason: String,
-    /// The place in the manifest that it comes from.
+    /// The location in the manifest that causes it.
     pub place: Location,
 }
 
-/// Something that can be done on a cluster.
+/// An operation on a resource pattern.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Right {
-    /// What it is done to.
+    /// The resource type.
     pub resource: Resource,
-    /// The name of that, or how it begins.
+    /// The resource name or prefix.
     pub name: String,
-    /// Which of the two.
+    /// The pattern type.
     pub pattern: Pattern,
-    /// What is done.
+    /// The operation.
     pub operation: Operation,
 }
 
-/// A kind of thing that rights are about.
+/// An ACL resource type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[expect(missing_docs, reason = "these are Kafka's words")]
@@ -62,17 +61,17 @@ pub enum Resource {
     User,
 }
 
-/// Whether a name is meant as it is.
+/// An ACL pattern type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Pattern {
-    /// It is; `*` is every name.
+    /// Matches the name exactly; `*` matches every name.
     Literal,
-    /// It is the beginning of those that are meant.
+    /// Matches every name with this prefix.
     Prefixed,
 }
 
-/// What can be done.
+/// An ACL operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[expect(missing_docs, reason = "these are Kafka's words")]
@@ -93,8 +92,8 @@ pub enum Operation {
     TwoPhaseCommit,
 }
 
-/// What services and grants of a topology need, in the order of the manifest's sections. A right comes once for each place that
-/// it follows from.
+/// The ACLs that the services and grants of a topology need, in manifest order. An ACL appears once for each location
+/// that causes it.
 pub fn needs(topology: &Topology) -> Vec<Need> {
     let mut needs = Vec::new();
     for service in &topology.services {
@@ -178,7 +177,8 @@ fn relays(holder: &mut Holder<'_, '_>, producer: &Producer) {
     }
 }
 
-/// Whoever sends commands to an aggregate can wait for what becomes of them, and finds it by the notes of its group.
+/// A producer of commands can wait for their results, and finds the aggregate's instances through the offset metadata
+/// of its group.
 fn asks(holder: &mut Holder<'_, '_>, producer: &Producer) {
     for (topic, aggregate) in holder.topology.asked(producer) {
         if let Some(group) = aggregate.group() {
@@ -241,12 +241,12 @@ fn decides(holder: &mut Holder<'_, '_>) {
 }
 
 impl Right {
-    /// One to this very resource.
+    /// An operation on the resource with exactly this name.
     pub fn of(resource: Resource, name: &str, operation: Operation) -> Self {
         Self { resource, name: name.to_owned(), pattern: Pattern::Literal, operation }
     }
 
-    /// One to this topic.
+    /// An operation on a topic.
     pub fn topic(operation: Operation, name: &impl fmt::Display) -> Self {
         Self::of(Resource::Topic, &name.to_string(), operation)
     }
@@ -269,7 +269,7 @@ impl Right {
             }
     }
 
-    /// Whether a principal that has it can do all that `other` allows.
+    /// Whether allowing this implies everything that `other` allows.
     pub fn allows(&self, other: &Self) -> bool {
         use Operation::{All, Alter, AlterConfigs, Delete, Describe, DescribeConfigs, Read, Write};
         let is_implied = match other.operation {
@@ -280,7 +280,7 @@ impl Right {
         self.is_about(other) && (self.operation == All || self.operation == other.operation || is_implied)
     }
 
-    /// Whether a principal that it is denied to can no longer do all that `other` allows.
+    /// Whether denying this denies any part of what `other` allows.
     pub fn denies(&self, other: &Self) -> bool {
         let is_within =
             self.resource == other.resource && other.pattern == Pattern::Prefixed && self.name.starts_with(&other.name);

@@ -1,7 +1,7 @@
-//! Findings that the manifest allows, with a reason, where they stand.
+//! Suppresses the findings that the manifest allows.
 //!
-//! An allowance covers the entry that it is written in, with everything below it, and the file of a schema. One that
-//! covers nothing is a finding itself: what it was for has been mended, or it has a new cause elsewhere.
+//! An `allow` entry covers the declaration that contains it, everything nested in it, and the file of a schema. An
+//! entry that matches no finding is reported itself, because the finding was fixed or has moved.
 
 use std::collections::BTreeMap;
 

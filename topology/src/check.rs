@@ -1,4 +1,4 @@
-//! Every finding about a project: those of reading it and those of `lint`, less what the manifest allows.
+//! Collects all findings of a project: those of loading and of `lint`, except the allowed ones.
 
 use crate::allowance;
 use crate::compatibility;
@@ -6,7 +6,7 @@ use crate::diagnostic::{Diagnostic, Severity};
 use crate::lint::lint;
 use crate::load::Loaded;
 
-/// Everything that is to be said of a manifest, in the order of the places that it is about.
+/// Returns all findings about a manifest, in source order.
 pub fn check(loaded: &Loaded) -> Vec<Diagnostic> {
     let mut findings = loaded.diagnostics.clone();
     let Some(topology) = &loaded.topology else { return findings };

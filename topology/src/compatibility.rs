@@ -1,7 +1,8 @@
-//! A compatibility report as findings in the texts that were compared.
+//! Converts a compatibility report to findings in the compared files.
 //!
-//! The engine speaks of readers and writers; people think in old and new, and in the services that would fail. This
-//! module translates, and tells the same difference to several versions once. `against` compares whole topologies.
+//! The engine reports on reader and writer schemas, while users think of old and new schemas and of the services that
+//! would fail. This module translates between the two, and reports a difference once even if it affects several
+//! versions. `against` compares whole topologies.
 
 mod abandoned;
 mod against;
@@ -39,19 +40,19 @@ pub(crate) const CODES: [&str; 8] = [
     KEYS_MOVE,
 ];
 
-/// The code of two schemas that are not of one format.
+/// The code for two schemas with different formats.
 pub const FORMAT_CHANGED: &str = "schema::format-changed";
 
-/// Where the texts of a comparison are among the sources. Text 0 is the schema, the others are what it refers to.
+/// The source files of a comparison. In each list, file 0 is the schema and the others are its references.
 #[derive(Clone, Copy, Debug)]
 pub struct Texts<'a> {
     /// The new schema.
     pub new: &'a [FileId],
-    /// Every earlier version with its texts; a version without texts is named and not shown.
+    /// Every earlier version with its files. A version without files is named but not shown.
     pub old: &'a [(u32, Vec<FileId>)],
 }
 
-/// Everything that the report found: what breaks as errors, then hazards as warnings.
+/// Converts a report to findings: breaking changes as errors, then hazards as warnings.
 pub fn findings(report: &Report, texts: Texts<'_>, audience: &Audience) -> Vec<Diagnostic> {
     let mut findings = Vec::new();
     for (failures, severity) in [(&report.failures, Severity::Error), (&report.warnings, Severity::Warning)] {
@@ -72,7 +73,7 @@ struct Group<'a> {
     versions: BTreeMap<Direction, Vec<u32>>,
 }
 
-/// The same difference to several versions is told once, and so is one that is the same whoever reads.
+/// Groups a difference that affects several versions, or both directions, so that it is reported once.
 fn grouped(failures: &[Failure]) -> Vec<Group<'_>> {
     let mut groups: Vec<Group<'_>> = Vec::new();
     let mut known = BTreeMap::new();
@@ -181,7 +182,7 @@ impl Group<'_> {
     }
 }
 
-/// A version in a registry that cannot be read here, so that nobody can say whether the new schema fits it.
+/// The finding for a registered version that cannot be parsed, and is therefore not checked.
 pub fn version_not_compared(subject: &str, version: u32, reason: &str, new: &[FileId]) -> Diagnostic {
     let message =
         format!("cannot parse version {version} of subject `{subject}`, so it is not checked for compatibility");
@@ -196,7 +197,7 @@ fn located(place: Place, files: &[FileId]) -> Option<Location> {
     files.get(place.file).map(|file| Location { file: *file, span: place.span })
 }
 
-/// A label at the beginning of the new text, for what has no place of its own.
+/// A label at the start of the new schema, for findings without a more precise location.
 fn start(files: &[FileId]) -> Option<crate::diagnostic::Label> {
     let location = located(Place { file: 0, span: schema::Span::default() }, files)?;
     Some(crate::diagnostic::Label { location, text: "in this schema".to_owned() })

@@ -1,13 +1,13 @@
-//! Files of other tools, as a project of this one.
+//! Converts the files of other tools to a project.
 //!
-//! Each tool has a file here that knows its format. All give a `draft` of the same kind, which [`import`] writes as
-//! it writes what a cluster has. What is skipped is reported with its place and the reason; a value that
-//! cannot be read is marked as unresolved in the manifest.
+//! Each tool has a module that knows its format. All of them produce a `draft`, which [`import`] writes in the same way
+//! as the contents of a cluster. Skipped items are reported with their location and the reason, and a value that cannot
+//! be read is marked as unresolved in the manifest.
 //!
-//! * `node`: what a file says, read key by key, so that no key gets lost; `number`: numbers in it.
-//! * `draft`: what it comes to, and what of it no manifest can say.
-//! * `acls`, `quotas`, `subjects`: the parts that several tools have.
-//! * `paths`: files that other files refer to.
+//! * `node`: reads a file key by key, so that no key is silently ignored; `number`: parses numbers.
+//! * `draft`: the result, and what a manifest cannot express.
+//! * `acls`, `quotas`, `subjects`: parts that several tools share.
+//! * `paths`: referenced files.
 
 mod node;
 mod number;
@@ -39,7 +39,7 @@ use crate::syntax;
 /// A tool whose files can be read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Tool {
-    /// JulieOps, once the Kafka Topology Builder.
+    /// JulieOps, formerly Kafka Topology Builder.
     Julie,
     /// kafka-gitops.
     KafkaGitops,
@@ -53,56 +53,56 @@ pub enum Tool {
     Asyncapi,
 }
 
-/// A project for what the files declare.
+/// A project that was converted from another tool's files.
 #[derive(Clone, Debug)]
 pub struct Converted {
     /// The manifest and the schemas, by their paths.
     pub files: BTreeMap<String, String>,
-    /// How many topics there are.
+    /// The number of topics.
     pub topics: usize,
-    /// How many ACLs there are.
+    /// The number of ACLs.
     pub acls: usize,
-    /// How many users there are.
+    /// The number of users.
     pub users: usize,
-    /// How many quotas there are.
+    /// The number of quotas.
     pub quotas: usize,
-    /// What is not in it, in the order of the files and of the places in them.
+    /// The skipped items, in source order.
     pub left_out: Vec<LeftOut>,
     /// The values that could not be read, in the same order. Each is a lint error in the manifest.
     pub unresolved: Vec<LeftOut>,
 }
 
-/// Something that could not be carried over.
+/// An item that could not be converted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LeftOut {
-    /// The file that says it.
+    /// The file that contains it.
     pub file: String,
     /// The line, from 1.
     pub line: usize,
-    /// What it is.
+    /// A description of the item.
     pub what: String,
-    /// What it says something about; empty where it stands for itself.
+    /// The declaration that it belongs to; empty for a top-level item.
     pub of: String,
-    /// Why it is left out.
+    /// Why it was skipped.
     pub why: String,
 }
 
-/// Files that cannot be read as the tool's.
+/// The error for files that are not valid for the selected tool.
 #[derive(Debug)]
 pub struct Unreadable {
     /// The files.
     pub sources: Sources,
-    /// What is wrong with them.
+    /// The errors.
     pub diagnostics: Vec<Diagnostic>,
 }
 
-/// Writes a project for the files of another tool, given by name.
+/// Converts the named files of another tool to a project.
 ///
-/// `read` gives the bytes of a file that they refer to, by its path from where the names of the files begin.
+/// `read` returns the bytes of a referenced file. Its path has the same base directory as the names of the files.
 ///
 /// # Errors
 ///
-/// Where a file cannot be read, or has nothing of this tool.
+/// If a file cannot be parsed, or has no declarations of this tool.
 pub fn convert(
     tool: Tool,
     name: &TopologyName,
@@ -216,7 +216,7 @@ fn gaps(mut unresolved: Vec<(Slot, Omission)>, sources: &Sources) -> (Gaps, Vec<
     (gaps, list)
 }
 
-/// Adds a file to the sources, and returns its text without a byte order mark.
+/// Adds a file to the sources, and returns its contents without a byte order mark.
 fn decode(name: String, bytes: Vec<u8>, sources: &mut Sources) -> Result<(FileId, String), Vec<Diagnostic>> {
     let (text, fault) = encoding::decode(bytes);
     let text = without_mark(text);
@@ -300,7 +300,7 @@ impl Tool {
     pub const ALL: [Self; 6] =
         [Self::Julie, Self::KafkaGitops, Self::Jikkou, Self::Terraform, Self::Strimzi, Self::Asyncapi];
 
-    /// The word for `--from`.
+    /// The value for `--from`.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Julie => "julie",

@@ -1,17 +1,17 @@
-//! What a system costs a month, by provider.
+//! Estimates the monthly cost of a system for each provider.
 //!
-//! A topology and its `traffic` come to a [`Load`]; a load and [`Prices`] come to an [`Estimate`] for each [`Provider`]. Every
-//! line of it is a quantity times a price that has a date and a source, so an estimate explains itself. What nobody publishes
-//! is not guessed: the line has no upper bound then, and neither has the sum.
+//! A topology and its `traffic` give a [`Load`]. A load and [`Prices`] give an [`Estimate`] for each [`Provider`].
+//! Every line of an estimate is a quantity times a price with a date and a source. An unpublished price is not guessed:
+//! the line then has no upper bound, and neither has the total.
 //!
 //! In reading order:
-//! * [`load`]: what the system has to carry; [`change`]: the same with one thing changed.
-//! * [`price`]: what providers ask.
+//! * [`load`]: throughput and storage; [`change`]: what-if variations of a load.
+//! * [`price`]: the prices of providers.
 //! * [`bill`]: quantities times prices.
-//! * [`brokers`]: how many brokers a load needs, and why.
-//! * [`provider`]: what each asks money for; `services`: what services run on.
+//! * [`brokers`]: cluster sizing.
+//! * [`provider`]: the billing model of each provider; `services`: the cost of running the services.
 //!
-//! It does not know what was measured, nor discounts, taxes and support plans.
+//! This module takes no measurements, and ignores discounts, taxes and support plans.
 
 pub mod bill;
 pub mod brokers;
@@ -37,25 +37,25 @@ use bill::{Bill, Quantity, Share};
 /// The hours of a month, as providers count them.
 const HOURS: Quantity = (730.0, "hours");
 
-/// What a system costs a month at one provider.
+/// The monthly cost of a system at one provider.
 #[derive(Clone, Debug)]
 pub struct Estimate {
     /// The provider.
     pub provider: Provider,
-    /// The region whose prices were taken.
+    /// The region whose prices were used.
     pub region: String,
-    /// What it runs on, in a few words such as `6 × m7g.large`.
+    /// A short description of the cluster, such as `6 × m7g.large`.
     pub runs_on: String,
-    /// The brokers, where their number is a matter of the load.
+    /// The brokers, if their number depends on the load.
     pub brokers: Option<Brokers>,
     /// The bill.
     pub lines: Vec<Line>,
-    /// What whoever chooses should know.
+    /// Caveats about the provider or the estimate.
     pub remarks: Vec<&'static str>,
 }
 
-/// The estimate of a load at a provider; none where there are no prices of it in the region. Without a region it is that of
-/// the published prices.
+/// Estimates the cost of a load at a provider; `None` if the provider has no prices in the region. The default region
+/// is that of the published prices.
 pub fn estimate(provider: Provider, load: &Load, prices: &Prices, region: Option<&str>) -> Option<Estimate> {
     let region = region.unwrap_or(provider.default_region());
     if !provider.is_in(region, prices) {
@@ -74,17 +74,17 @@ pub fn estimate(provider: Provider, load: &Load, prices: &Prices, region: Option
 }
 
 impl Estimate {
-    /// All of it.
+    /// The total cost.
     pub fn total(&self) -> Amount {
         self.lines.iter().map(Line::amount).sum()
     }
 
-    /// What one part of it comes to.
+    /// The cost of one category.
     pub fn part(&self, part: Part) -> Amount {
         self.lines.iter().filter(|line| line.part == part).map(Line::amount).sum()
     }
 
-    /// How many dollars more another estimate of the same provider comes to; none where what differs has no price.
+    /// How many dollars more another estimate for the same provider costs; `None` if a line that differs has no price.
     pub fn difference(&self, other: &Self) -> Option<f64> {
         let without_price = |estimate: &Self| {
             let lines = estimate.lines.iter().filter(|line| line.price.is_none());
@@ -94,7 +94,8 @@ impl Estimate {
         is_priced.then(|| other.total().least - self.total().least)
     }
 
-    /// What each topic of the load comes to, as far as prices are known. What services run on belongs to none.
+    /// The cost of each topic of the load, as far as prices are known. The cost of running services is not attributed
+    /// to topics.
     pub fn by_topic(&self, load: &Load) -> Vec<f64> {
         let mut costs = vec![0.0; load.topics.len()];
         for line in self.lines.iter().filter(|line| line.share != Share::Services) {
@@ -109,7 +110,7 @@ impl Estimate {
         costs
     }
 
-    /// What the topics of each owner come to, as far as prices are known; `None` stands for those of nobody.
+    /// The cost of each owner's topics, as far as prices are known. The key `None` has the topics without an owner.
     pub fn by_owner<'a>(&self, load: &'a Load) -> BTreeMap<Option<&'a str>, f64> {
         let mut owners = BTreeMap::new();
         let costs = load.topics.iter().zip(self.by_topic(load));

@@ -4,7 +4,7 @@
 
 use crate::source::Location;
 
-/// How much a finding matters.
+/// The severity of a finding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Severity {
     /// Worth knowing; never changes the exit code.
@@ -20,50 +20,50 @@ pub enum Severity {
 pub struct Diagnostic {
     /// The stable code, such as `topic::too-many-replicas`; `topology explain` tells more about it.
     pub code: &'static str,
-    /// How much it matters.
+    /// The severity.
     pub severity: Severity,
     /// What is wrong: one lower-case phrase without a period that names the kind of thing and backticks the thing.
     pub message: String,
-    /// The places, the exact one first, then its causes.
+    /// The labelled locations: the primary one first, then its causes.
     pub labels: Vec<Label>,
     /// Why it matters, in full sentences.
     pub note: Option<String>,
     /// What to do, in the imperative.
     pub help: Option<String>,
-    /// The edit that does it, where it is certain.
+    /// An automatic fix, if one is certain to be right.
     pub fix: Option<Fix>,
 }
 
-/// A place and what is to be seen there.
+/// A location with a message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Label {
-    /// The place.
+    /// The location.
     pub location: Location,
-    /// What is there.
+    /// The message.
     pub text: String,
 }
 
-/// A certain mend: the bytes at `location` become `replacement`.
+/// An automatic fix: the bytes at `location` are replaced with `replacement`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Fix {
     /// The bytes to replace.
     pub location: Location,
-    /// Their new text.
+    /// The replacement.
     pub replacement: String,
 }
 
 impl Diagnostic {
-    /// A finding of severity error, without places yet.
+    /// Creates an error without labels.
     pub fn error(code: &'static str, message: impl Into<String>) -> Self {
         Self::new(Severity::Error, code, message)
     }
 
-    /// A finding of severity warning, without places yet.
+    /// Creates a warning without labels.
     pub fn warning(code: &'static str, message: impl Into<String>) -> Self {
         Self::new(Severity::Warning, code, message)
     }
 
-    /// A finding of severity advice, without places yet.
+    /// Creates advice without labels.
     pub fn advice(code: &'static str, message: impl Into<String>) -> Self {
         Self::new(Severity::Advice, code, message)
     }
@@ -72,7 +72,7 @@ impl Diagnostic {
         Self { code, severity, message: message.into(), labels: Vec::new(), note: None, help: None, fix: None }
     }
 
-    /// Adds a place; the first one added is where the finding is reported.
+    /// Adds a label. The first label is the primary location of the finding.
     pub fn label(mut self, location: Location, text: impl Into<String>) -> Self {
         self.labels.push(Label { location, text: text.into() });
         self
@@ -90,7 +90,7 @@ impl Diagnostic {
         self
     }
 
-    /// Offers the edit that does it.
+    /// Adds an automatic fix.
     pub fn fix(mut self, location: Location, replacement: impl Into<String>) -> Self {
         self.fix = Some(Fix { location, replacement: replacement.into() });
         self

@@ -1,4 +1,4 @@
-//! Bytes of a file as text.
+//! Decodes the bytes of a file as UTF-8.
 
 use schema::Span;
 
@@ -14,7 +14,7 @@ pub(crate) struct Fault {
     announced: Option<&'static str>,
 }
 
-/// The text, in which bytes that are no UTF-8 are replaced, and where the first of them is.
+/// Decodes bytes, replacing those that are not UTF-8. Also returns the position of the first such byte.
 pub(crate) fn decode(bytes: Vec<u8>) -> (String, Option<Fault>) {
     let announced = match bytes.get(..2) {
         Some([0xff, 0xfe]) => Some("UTF-16, little endian"),

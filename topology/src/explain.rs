@@ -1,7 +1,7 @@
-//! What each finding means: what it finds, why it matters, an example, the fix.
+//! The explanation of each finding: what it detects, why it matters, an example and the fix.
 //!
-//! Every code that any check of the project reports has a [`Rule`] here; a test compares them with the sources. The
-//! rules of `lint` stand beside their checks, those of reading and of the compiler stand in the tables below.
+//! Every code that any check reports has a [`Rule`] here, which a test verifies against the sources. The rules of
+//! `lint` are defined beside their checks. The rules of loading and of the compiler are in the submodules.
 
 mod compiler;
 mod import;
@@ -19,21 +19,21 @@ mod tests;
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::{alias, allowance, lint};
 
-/// What one code means.
+/// The explanation of one code.
 #[derive(Clone, Copy, Debug)]
 pub struct Rule {
     /// The code, such as `topic::too-many-replicas`.
     pub code: &'static str,
-    /// How much a finding of it matters.
+    /// The severity.
     pub severity: Severity,
     /// What it finds, as one sentence.
     pub summary: &'static str,
     /// Why that matters, as sentences.
     pub why: &'static str,
-    /// The smallest text that it finds something in: a part of a manifest, an Avro schema, or a JSON Schema (which
-    /// starts with its `$schema`). Empty where no text shows it.
+    /// A minimal example that triggers the finding: part of a manifest, an Avro schema, or a JSON Schema (which starts
+    /// with its `$schema`). Empty if there is no such example.
     pub example: &'static str,
-    /// The same text mended.
+    /// The corrected example.
     pub fix: &'static str,
 }
 
@@ -54,7 +54,7 @@ pub fn explain(code: &str) -> Option<&'static Rule> {
     rules().find(|rule| rule.code == code)
 }
 
-/// Every rule, in the order of reading a manifest.
+/// Every rule, in the order in which a manifest is checked.
 pub fn rules() -> impl Iterator<Item = &'static Rule> {
     yaml::RULES
         .iter()

@@ -17,17 +17,17 @@ pub(crate) use variable::state_variable;
 /// A Rust expression and where it was written.
 #[derive(Clone, Debug)]
 pub struct Expression {
-    /// The expression as Rust sees it: the YAML scalar with its escapes and folds resolved.
+    /// The Rust source: the YAML scalar with its escapes and folds resolved.
     pub text: String,
     /// The whole scalar in the manifest, with its quotes.
     pub location: Location,
-    /// Where the letters of `text` are in the file. Where they cannot be found (escapes such as `\x20`), only the whole
-    /// scalar can be pointed at.
+    /// The positions of the characters of `text` in the file. If they cannot be determined (escapes such as `\x20`),
+    /// findings point at the whole scalar.
     pub verbatim: Option<Verbatim>,
 }
 
 impl Expression {
-    /// The expression as syntax, unless it is none or nests too deep for the parser.
+    /// Parses the expression. Fails if it is not valid Rust or is nested too deeply.
     pub fn parse(&self) -> syn::Result<syn::Expr> {
         match self.excess() {
             Some(excess) => Err(syn::Error::new(proc_macro2::Span::call_site(), excess)),
@@ -35,7 +35,7 @@ impl Expression {
         }
     }
 
-    /// Its text without spaces: the same however it is laid out.
+    /// The expression without whitespace, which is independent of formatting.
     pub fn words(&self) -> String {
         self.text.split_whitespace().collect()
     }
@@ -49,7 +49,7 @@ impl Expression {
         }
     }
 
-    /// The place in the manifest of a range of bytes of `text`.
+    /// Maps a byte range of `text` to its location in the manifest.
     pub fn locate(&self, range: Range<usize>) -> Location {
         let Some(verbatim) = &self.verbatim else {
             return self.location;

@@ -1,7 +1,7 @@
 //! Collects the findings of one run.
 //!
-//! A broken value is reported once, where it is written, however often an alias repeats it. When the text of the
-//! manifest breaks off, what is absent may stand behind the break: findings about absence are then left out.
+//! An incorrect value is reported once, where it is written, however often an alias repeats it. After a syntax error
+//! the rest of the manifest is unread, so findings about missing declarations are suppressed.
 
 use indexmap::IndexSet;
 use schema::near::Search;
@@ -22,7 +22,7 @@ pub(crate) struct Findings {
 }
 
 impl Findings {
-    /// No findings yet, about a text that is complete as far as is known.
+    /// Creates an empty collection for a manifest that is assumed to be complete.
     pub(crate) fn new() -> Self {
         let near = Search::default();
         let (list, concealed) = (Vec::new(), Vec::new());
@@ -47,7 +47,7 @@ impl Findings {
         }
     }
 
-    /// Notes a secret that stands in the text: no finding may show it.
+    /// Marks a secret in the source, so that no finding shows it.
     pub(crate) fn conceal(&mut self, place: Location) {
         self.concealed.push(place);
     }
@@ -62,14 +62,14 @@ impl Findings {
         self.list.is_empty()
     }
 
-    /// Adds a finding about something that is not there, unless the text breaks off.
+    /// Adds a finding about a missing declaration, unless a syntax error has cut the manifest short.
     pub(crate) fn push_absence(&mut self, finding: Diagnostic) {
         if self.is_complete {
             self.push(finding);
         }
     }
 
-    /// The candidate that somebody likely meant by `word`.
+    /// The candidate that is most similar to `word`, for a "did you mean" hint.
     pub(crate) fn nearest<'c>(&mut self, word: &str, candidates: impl Iterator<Item = &'c str>) -> Option<&'c str> {
         self.near.nearest(word, candidates)
     }

@@ -1,14 +1,14 @@
-//! A picture of the whole system: who runs where, who writes and reads what, with which schema.
+//! Draws diagrams of a system: its infrastructure, its services, and the topics and schemas between them.
 //!
 //! In reading order:
-//! * [`graph()`] has everything, and [`data_flow()`] only who writes and reads what. The order is that of the manifest, so that
-//!   a picture changes where the manifest did.
-//! * `environment`: brokers, who coordinates them, and the registry.
-//! * [`system()`]: what runs in an environment, and who talks to whom.
-//! * `trace`: the part of the data flow that has to do with one thing.
+//! * [`graph()`] has everything, and [`data_flow()`] only services and topics. Nodes are in manifest order, so that a
+//!   diagram changes only where the manifest did.
+//! * `environment`: brokers, controllers and the registry.
+//! * [`system()`]: the deployment of an environment.
+//! * `trace`: lineage and impact analysis.
 //! * [`flow()`]: the stages of one processor.
-//! * `mermaid`, `dot`, `json`, `svg`, `page`: write a picture down, and decide nothing about it.
-//! * `layers`, `letters`: where things are in `svg`, and how much room their texts take.
+//! * `mermaid`, `dot`, `json`, `svg`, `page`: the output formats.
+//! * `layers`, `letters`: layout and text measurement for `svg`.
 
 mod environment;
 mod system;
@@ -41,7 +41,7 @@ pub use trace::{Entry, impact, lineage};
 /// Nodes in groups, and the edges between them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Graph {
-    /// The title of the picture.
+    /// The title of the diagram.
     pub title: String,
     /// The nodes.
     pub groups: Vec<Group>,
@@ -54,50 +54,50 @@ pub struct Graph {
 pub struct Group {
     /// Its identifier, which no node has.
     pub id: &'static str,
-    /// The title of the box around them; none where there is no box.
+    /// The title of the box around the nodes; `None` if there is no box.
     pub title: Option<String>,
-    /// What is in it.
+    /// Its nodes.
     pub nodes: Vec<Node>,
 }
 
-/// One thing in the picture.
+/// A node of a diagram.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Node {
-    /// Its identifier, made of letters, digits and underscores; unique in the picture.
+    /// Its identifier, made of letters, digits and underscores; unique in the diagram.
     pub id: String,
-    /// What it is.
+    /// Its kind.
     pub kind: NodeKind,
-    /// Its name, and a second line about it.
+    /// Its name, and a second line with details.
     pub label: [String; 2],
-    /// What sets it apart from others.
+    /// Its highlight, if any.
     pub mark: Option<Mark>,
 }
 
-/// What sets a node apart from others. Every picture says it in words, too.
+/// A highlight of a node. Every format also states it in words.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Mark {
-    /// It is what somebody asked about.
+    /// The node that was selected.
     Asked,
-    /// What somebody asked about touches it without anything in between.
+    /// A node that the selected node affects directly.
     Touched,
-    /// It is declared, and not there.
+    /// Declared, but missing from the cluster.
     Absent,
-    /// It is there, and not declared.
+    /// On the cluster, but not declared.
     Undeclared,
 }
 
-/// What a node is.
+/// The kind of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum NodeKind {
-    /// A broker, or a cluster whose brokers are not known one by one.
+    /// A broker, or a cluster whose individual brokers are unknown.
     Broker,
-    /// Who coordinates the brokers.
+    /// The KRaft quorum or the ZooKeeper ensemble.
     Coordination,
     /// A schema registry.
     Registry,
-    /// Something that watches the others.
+    /// A monitoring component.
     Monitoring,
     /// A schema.
     Schema,
@@ -116,21 +116,21 @@ pub enum NodeKind {
 /// An arrow between two nodes or groups.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Edge {
-    /// The identifier of what it starts at.
+    /// The identifier of its source.
     pub from: String,
-    /// The identifier of what it points to.
+    /// The identifier of its target.
     pub to: String,
-    /// What flows: the schema of the values.
+    /// The schema of the values.
     pub label: String,
-    /// How much flows, or waits to; empty if that is not known.
+    /// The throughput or the lag; empty if unknown.
     pub amount: String,
-    /// What kind of arrow.
+    /// Its kind.
     pub kind: EdgeKind,
-    /// The nodes that all of it comes from, where it starts at a service that reads others, too. Otherwise empty.
+    /// If the edge starts at a service and carries records of only some of its inputs, those inputs. Otherwise empty.
     pub only_from: Vec<String>,
 }
 
-/// What an arrow means.
+/// The kind of an edge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum EdgeKind {
@@ -140,7 +140,7 @@ pub enum EdgeKind {
     Control,
 }
 
-/// The picture of a topology in one of its environments.
+/// The diagram of a topology in one of its environments.
 pub fn graph(topology: &Topology, environment: &Environment) -> Graph {
     let mut groups = vec![cluster(environment)];
     groups.extend(registry(environment));
@@ -152,7 +152,7 @@ pub fn graph(topology: &Topology, environment: &Environment) -> Graph {
     Graph { title: format!("{} on {}", topology.name, environment.name), groups, edges }
 }
 
-/// The same without what the cluster runs on: who writes and reads what.
+/// The diagram of services and topics only, without infrastructure.
 pub fn data_flow(topology: &Topology) -> Graph {
     let nodes = topology.topics().map(topic).chain(services(topology)).collect();
     let groups = vec![Group { id: "flow", title: None, nodes }];
@@ -160,32 +160,32 @@ pub fn data_flow(topology: &Topology) -> Graph {
 }
 
 impl Graph {
-    /// The picture as SVG, which browsers show.
+    /// Renders the diagram as SVG.
     pub fn svg(&self) -> String {
         svg::write(self, svg::Place::File)
     }
 
-    /// The picture as a page that needs no other file: with a search, the lineage of what is chosen, and a table of the same.
+    /// Renders the diagram as a self-contained HTML page, with search, lineage highlighting and a table view.
     pub fn html(&self) -> String {
         page::write(self)
     }
 
-    /// What such a page shows, for another page that has [`STYLE`] and [`SCRIPT`].
+    /// Renders the content of that page, for embedding in a page that includes [`STYLE`] and [`SCRIPT`].
     pub fn fragment(&self) -> String {
         page::fragment(self)
     }
 
-    /// The picture as a JSON document, for scripts.
+    /// Renders the diagram as JSON.
     pub fn json(&self) -> String {
         json::write(self)
     }
 
-    /// The picture as a Mermaid flowchart.
+    /// Renders the diagram as a Mermaid flowchart.
     pub fn mermaid(&self) -> String {
         mermaid::write(self)
     }
 
-    /// The picture in Graphviz' DOT language.
+    /// Renders a diagram in Graphviz's DOT language.
     pub fn dot(&self) -> String {
         dot::write(self)
     }

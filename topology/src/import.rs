@@ -1,11 +1,11 @@
-//! A manifest for a system that runs already, as a person would write it.
+//! Generates a readable manifest for an existing cluster.
 //!
-//! [`import`] is pure: it sees what a cluster and its registry have. What a manifest cannot express is skipped, with the reason,
-//! if that changes nothing on the cluster. Anything else is marked as unresolved.
+//! [`import`] is a pure function of the contents of a cluster and its registry. Anything that a manifest cannot express
+//! is skipped with a reason, if that changes nothing on the cluster. Anything else is marked as unresolved.
 //!
-//! * `schemas`: subjects as schemas with their files.
-//! * `settings`: settings of topics in the manifest's words.
-//! * `services`: who reads and writes them, as far as that is known.
+//! * `schemas`: converts subjects to schemas and their files.
+//! * `settings`: converts topic configs to manifest keys.
+//! * `services`: the known producers and consumers.
 //! * `clients`: users and quotas; `acls`: grants and ACLs.
 //! * `unresolved`: values that could not be read.
 
@@ -31,97 +31,97 @@ use crate::access::Acl;
 use crate::name::TopologyName;
 use crate::yaml::{Style, Yaml};
 
-/// What a cluster and its registry have, or what files of another tool say that they should have.
+/// The contents of a cluster and its registry, or the declarations of another tool.
 #[derive(Clone, Debug, Default)]
 pub struct Found {
     /// The topics by name.
     pub topics: BTreeMap<String, FoundTopic>,
     /// The newest version of each subject.
     pub subjects: BTreeMap<String, FoundSubject>,
-    /// The services, of which no cluster knows.
+    /// The services. Only other tools' files declare any.
     pub services: Vec<FoundService>,
-    /// Who may do what, can log in, and how much they may use.
+    /// The ACLs, users and quotas.
     pub access: FoundAccess,
 }
 
-/// A topic as it is.
+/// An existing topic.
 #[derive(Clone, Debug, Default)]
 pub struct FoundTopic {
-    /// How many partitions it has.
+    /// The number of partitions.
     pub partitions: u32,
-    /// How many copies there are of each.
+    /// The replication factor.
     pub replication_factor: u32,
-    /// The settings that it has itself, as Kafka writes them.
+    /// Its config overrides, in Kafka's notation.
     pub config: BTreeMap<String, String>,
-    /// The manifest's word for keys that have no schema; `bytes` where nobody knows.
+    /// The primitive type of keys without a schema; `bytes` if unknown.
     pub key: Option<String>,
     /// The same for values.
     pub value: Option<String>,
-    /// What it is for.
+    /// Its description.
     pub doc: Option<String>,
-    /// Who answers for it.
+    /// Its owner.
     pub owner: Option<String>,
-    /// Whether it is never to be deleted.
+    /// Whether it is protected from deletion.
     pub protected: bool,
 }
 
-/// Who reads and writes topics.
+/// A service that consumes or produces topics.
 #[derive(Clone, Debug)]
 pub struct FoundService {
     /// The name.
     pub name: String,
-    /// What it does.
+    /// Its description.
     pub doc: Option<String>,
     /// The topics that it reads.
     pub reads: Vec<String>,
     /// The topics that it writes.
     pub writes: Vec<String>,
-    /// The consumer group that it reads as.
+    /// Its consumer group.
     pub group: Option<String>,
 }
 
 /// The newest version of a subject.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FoundSubject {
-    /// How it is written.
+    /// The schema format.
     pub format: Format,
-    /// The text.
+    /// The schema definition.
     pub schema: String,
-    /// The names in the text that mean something else, each with the subject that has it.
+    /// The schema references: each name with its subject.
     pub references: Vec<(String, String)>,
-    /// What the subject says itself, by the keys of a manifest's schema.
+    /// The subject-level settings, by their manifest keys.
     pub settings: Vec<(String, String)>,
 }
 
-/// Where a system runs, for `environments`.
+/// The cluster to declare under `environments`.
 #[derive(Clone, Debug)]
 pub enum Place {
-    /// The text of another manifest.
+    /// YAML copied from another manifest.
     Written(String),
     /// Addresses without secrets.
     At {
         /// The addresses of brokers.
         bootstrap_servers: Vec<String>,
-        /// How many brokers there are.
+        /// The number of brokers.
         brokers: u32,
-        /// The registry, if there is one, and whether it asks for a name and a password.
+        /// The registry, if there is one, and whether it requires basic authentication.
         registry: Option<(String, bool)>,
     },
     /// The embedded cluster, with as many brokers as topics need.
     Here {
-        /// The most copies that a topic has.
+        /// The highest replication factor of any topic.
         brokers: u32,
     },
 }
 
-/// A project for what was found.
+/// An imported project.
 #[derive(Clone, Debug)]
 pub struct Imported {
     /// The manifest and the schemas, by their paths.
     pub files: BTreeMap<String, String>,
-    /// The subjects that are not in it, each with the reason.
+    /// The skipped subjects, each with the reason.
     pub left_out: Vec<(String, String)>,
-    /// The principals, users and quotas that are not in it, each with the reason.
+    /// The skipped principals, users and quotas, each with the reason.
     pub unnamed: Vec<(String, String)>,
 }
 
@@ -135,7 +135,7 @@ pub struct Details {
     pub unreadable: Vec<String>,
 }
 
-/// Writes a project for what was found at a place.
+/// Generates a project from the contents of a cluster.
 pub fn import(name: &TopologyName, place: &Place, found: &Found) -> Imported {
     import_detailed(name, place, found, &Details::default())
 }

@@ -1,8 +1,8 @@
-//! The resolved topology: the one value that lint, code generation, provisioning, graph and launch read.
+//! The resolved topology, which lint, code generation, provisioning, graph and launch all read.
 //!
-//! References are ids into the arenas of [`Topology`], defaults are explicit, units are typed, and every node knows
-//! where it was written. A value that resolution could not make is not here: it is a finding, and the node that
-//! needed it is left out, so that later rules speak only of what exists.
+//! References are ids into the arenas of [`Topology`], defaults are explicit, units are typed, and every node has its
+//! source location. A value that cannot be resolved is reported as a finding, and the node that needs it is omitted, so
+//! that later rules see only valid nodes.
 
 mod access;
 mod user;
@@ -67,7 +67,7 @@ pub use user::{Credentials, PasswordSource, ScramMechanism, User};
 pub struct Topology {
     /// The prefix of crates and consumer groups.
     pub name: Spanned<TopologyName>,
-    /// Where generated services take the runtime from.
+    /// The source of the runtime for generated services.
     pub runtime: RuntimeSource,
     /// The clusters that it can run on; never empty, the first is the default.
     pub environments: Vec<Environment>,
@@ -75,17 +75,17 @@ pub struct Topology {
     pub schemas: Vec<Schema>,
     /// The files of those schemas and every file that they import.
     pub files: BTreeMap<FileId, SchemaFile>,
-    /// Every Avro type of those files. Their places are those of [`Topology::avro_files`].
+    /// Every Avro type of those files. Their places refer to [`Topology::avro_files`].
     pub avro: schema::avro::Schemas,
     /// The Avro files in the order of the places in [`Topology::avro`]; see [`Topology::avro_location`].
     pub avro_files: Vec<FileId>,
-    /// The lists of schemas that keys and values of topics are.
+    /// The schema lists of topics whose keys or values have several schemas.
     pub choices: Vec<Choice>,
     /// The topics of `topics`.
     pub topics: Vec<Topic>,
-    /// Who may do what, if the manifest decides that.
+    /// The `access` section, if there is one.
     pub access: Option<Access>,
-    /// What it may cost, if that is written.
+    /// The cost budget, if there is one.
     pub budget: Option<Budget>,
     /// The findings that the manifest allows.
     pub allowances: Vec<Allowance>,
@@ -137,11 +137,11 @@ id! {
 /// A finding that the manifest allows.
 #[derive(Clone, Debug)]
 pub struct Allowance {
-    /// The code of the finding, which is known and no error.
+    /// The code of the finding: a known code that is not an error.
     pub code: Spanned<String>,
     /// Why it is accepted.
     pub reason: String,
-    /// The entry that it stands in.
+    /// The declaration that contains the `allow` entry.
     pub scope: Location,
 }
 
@@ -150,7 +150,7 @@ pub struct Allowance {
 pub enum RuntimeSource {
     /// Their source is written into `generated/`. The default.
     Vendored,
-    /// A folder, relative to the manifest, that holds `runtime/` and `codec/`.
+    /// A directory, relative to the manifest, that contains `runtime/` and `codec/`.
     Path(String),
 }
 
@@ -159,15 +159,15 @@ pub enum RuntimeSource {
 pub struct Environment {
     /// Its name.
     pub name: EnvironmentName,
-    /// Where its name is written.
+    /// The location of its name.
     pub declared: Location,
-    /// The platform that the cluster is on, where the manifest says so.
+    /// The platform of the cluster, if declared.
     pub profile: Option<Spanned<Platform>>,
     /// The cluster.
     pub cluster: Cluster,
     /// The schema registry.
     pub registry: Registry,
-    /// What it says of the settings of services.
+    /// The values that it gives to the settings of services.
     pub settings: Vec<EnvironmentSetting>,
 }
 
@@ -180,27 +180,27 @@ pub struct EnvironmentSetting {
     pub setting: String,
     /// Its value.
     pub value: Template,
-    /// Where its name is written.
+    /// The location of its name.
     pub declared: Location,
 }
 
 /// A Kafka cluster.
 #[derive(Clone, Debug)]
 pub enum Cluster {
-    /// This program's own cluster for development, started by `up` as one process.
+    /// The embedded development cluster, which `up` starts as one process.
     Embedded(EmbeddedCluster),
     /// Apache Kafka on this machine, started by `up`.
     Kafka(KafkaCluster),
-    /// A cluster that somebody else runs.
+    /// An externally managed cluster.
     External(ExternalCluster),
 }
 
-/// This program's own cluster: one process that answers as all brokers, each in a rack of its own.
+/// The embedded cluster: one process that acts as all brokers, each in its own rack.
 #[derive(Clone, Debug)]
 pub struct EmbeddedCluster {
-    /// How many brokers it answers as. Default: 3.
+    /// The number of brokers. Default: 3.
     pub brokers: Spanned<NonZeroU32>,
-    /// Whether its data lives in memory only and is gone when it stops. Default: no.
+    /// Whether its data is only in memory, and is lost when it stops. Default: false.
     pub ephemeral: bool,
 }
 
@@ -209,13 +209,13 @@ pub struct EmbeddedCluster {
 pub struct KafkaCluster {
     /// The version, such as `4.3.1`.
     pub version: Spanned<String>,
-    /// How many brokers. Default: 3.
+    /// The number of brokers. Default: 3.
     pub brokers: Spanned<NonZeroU32>,
-    /// Who coordinates them. Default: KRaft.
+    /// The coordination mode. Default: KRaft.
     pub coordination: Spanned<Coordination>,
 }
 
-/// Who coordinates the brokers of a local cluster.
+/// The coordination mode of a local cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Coordination {
     /// A Raft quorum of the brokers themselves (KIP-500).
@@ -224,18 +224,18 @@ pub enum Coordination {
     Zookeeper,
 }
 
-/// A cluster that somebody else runs.
+/// An externally managed cluster.
 #[derive(Clone, Debug)]
 pub struct ExternalCluster {
     /// `host:port` of at least one broker.
     pub bootstrap_servers: Spanned<Vec<String>>,
-    /// How to talk to it.
+    /// The security settings.
     pub security: Security,
-    /// How many brokers it has, where the manifest says so (`brokers`), for checks against replication.
+    /// The number of brokers, if declared (`brokers`), for checking replication factors.
     pub brokers: Option<Spanned<NonZeroU32>>,
 }
 
-/// How clients talk to brokers.
+/// The security settings of clients.
 #[derive(Clone, Debug)]
 pub struct Security {
     /// `security.protocol`. Default: plaintext.
@@ -284,16 +284,16 @@ pub enum SaslMechanism {
 /// A schema registry.
 #[derive(Clone, Debug)]
 pub enum Registry {
-    /// Ours, started by `up` over the environment's cluster.
+    /// The built-in registry, which `up` starts on the environment's cluster.
     Local,
-    /// One that somebody else runs.
+    /// An externally managed registry.
     External {
         /// Its base URL.
         url: Spanned<String>,
         /// Basic authentication.
         credentials: Option<(Template, Template)>,
     },
-    /// None: schemas are not registered. Only where no topic needs one.
+    /// No registry. Valid only if no topic has a schema.
     Absent,
 }
 
@@ -302,25 +302,25 @@ pub enum Registry {
 pub struct Topic {
     /// Its name.
     pub name: TopicName,
-    /// Where its name is written.
+    /// The location of its name.
     pub declared: Location,
-    /// What people should know.
+    /// Its description.
     pub doc: Option<String>,
-    /// The producer or team that answers for it.
+    /// The owning producer or team.
     pub owner: Option<Spanned<String>>,
-    /// Its earlier name: what a topic of that name has is copied to it.
+    /// Its previous name. The records of that topic are copied to this one.
     pub was: Option<Spanned<TopicName>>,
-    /// What keys are.
+    /// The key type.
     pub key: Spanned<Payload>,
-    /// What values are.
+    /// The value type.
     pub value: Spanned<Payload>,
     /// How the subjects of keys are named. Default: by topic.
     pub key_strategy: Spanned<SubjectNameStrategy>,
     /// How the subjects of values are named. Default: by topic.
     pub value_strategy: Spanned<SubjectNameStrategy>,
-    /// Where the manifest asks for brokers to refuse records that are not of the schema (`validate: true`).
+    /// The location of `validate: true`, which makes brokers reject records that do not match the schema.
     pub validate: Option<Location>,
-    /// Whether it is never deleted, not even after it left the manifest. Default: false.
+    /// Whether it is protected from deletion, even after it is removed from the manifest. Default: false.
     pub protected: bool,
     /// Whether values may be null (tombstones): true exactly if `cleanup.policy` holds `compact`.
     pub tombstones: bool,
@@ -330,16 +330,16 @@ pub struct Topic {
     pub replication_factor: Spanned<NonZeroU32>,
     /// Kafka's topic configuration, keys and values as Kafka writes them, from `config`, `retention` and `cleanup`.
     pub config: IndexMap<String, Spanned<String>>,
-    /// How much it has to carry, where the manifest says so.
+    /// The expected traffic, if declared.
     pub traffic: Option<Traffic>,
 }
 
-/// What the bytes of a key or value are.
+/// The type of a key or value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Payload {
     /// Nothing: always null. The default for keys.
     Nothing,
-    /// Bytes as they are.
+    /// Raw bytes.
     Bytes,
     /// UTF-8 text.
     String,
@@ -347,9 +347,9 @@ pub enum Payload {
     Int,
     /// 64 bits, big endian (Kafka's `LongSerializer`).
     Long,
-    /// A record of a schema in the registry's framing.
+    /// A record of a schema, in the Schema Registry wire format.
     Schema(SchemaId),
-    /// A record of one of several schemas in the registry's framing.
+    /// A record of one of several schemas, in the Schema Registry wire format.
     OneOf(ChoiceId),
 }
 

@@ -1,34 +1,34 @@
-//! Text to resolved topology, and every pure question about it.
+//! Parses and resolves a manifest, and provides all pure analyses of the resulting topology.
 //!
 //! In reading order:
-//! * [`source`]: the texts and places in them.
+//! * [`source`]: source files and locations.
 //! * [`diagnostic`]: a finding, as a value.
-//! * [`name`]: names with the rules that Kafka and Rust set.
+//! * [`name`]: validated names.
 //! * [`alias`]: the old names of manifest keys and lint codes.
-//! * [`template`]: text with variables of the process environment; secrets.
-//! * [`verbatim`]: where the letters of a YAML scalar are in the file.
+//! * [`template`]: strings with environment variables; secrets.
+//! * [`verbatim`]: maps positions in a YAML scalar to the file.
 //! * [`expression`]: a Rust expression written in the manifest.
-//! * [`platform`]: what the platforms that people rent Kafka on cannot do.
+//! * [`platform`]: the restrictions of managed Kafka platforms.
 //! * [`ir`]: the resolved topology, which everything downstream reads.
-//! * `encoding`: bytes as text.
-//! * `findings`: what is wrong, collected over a run.
-//! * `syntax`: a manifest as a tree whose every node knows its place.
-//! * `resolve`: that tree to a resolved topology, with everything that is wrong on the way.
-//! * [`mod@load`]: the door: from the bytes of a manifest to findings and a topology.
-//! * [`rust`]: the Rust names and types of schemas, as generated code has them.
-//! * [`fn@lint`]: what a topology says that cannot work, loses data or is likely a mistake.
-//! * `allowance`: which findings the manifest allows.
-//! * [`fn@check`]: all of them together: every finding about a project.
-//! * [`mod@explain`]: what each finding means.
-//! * [`compatibility`]: what is found between two versions of a schema.
-//! * [`mod@graph`]: a picture of the whole system.
-//! * [`cost`]: what it costs a month, by provider.
+//! * `encoding`: UTF-8 decoding.
+//! * `findings`: collects the findings of a run.
+//! * `syntax`: parses YAML to a tree with source locations.
+//! * `resolve`: resolves that tree to a topology, and reports errors.
+//! * [`mod@load`]: the entry point, from the bytes of a manifest to findings and a topology.
+//! * [`rust`]: the Rust names and types of schemas in generated code.
+//! * [`fn@lint`]: finds declarations that cannot work, lose data or are likely mistakes.
+//! * `allowance`: suppresses allowed findings.
+//! * [`fn@check`]: collects all findings of a project.
+//! * [`mod@explain`]: the explanation of each finding.
+//! * [`compatibility`]: compares two versions of a schema or a topology.
+//! * [`mod@graph`]: diagrams of the system.
+//! * [`cost`]: monthly cost estimates.
 //! * [`yaml`]: the YAML writer, for imports and exports.
-//! * [`mod@import`]: a manifest for a system that is there already.
-//! * [`mod@convert`]: the same for files of other tools.
-//! * [`access`]: who needs which rights on the cluster, and why.
+//! * [`mod@import`]: generates a manifest from an existing cluster.
+//! * [`mod@convert`]: generates a manifest from the files of other tools.
+//! * [`access`]: derives the ACLs that services need.
 //!
-//! This crate touches memory only: no network, no files, no clock.
+//! This crate uses no network, no files and no clock.
 
 #[cfg(test)]
 mod testing;

@@ -1,8 +1,8 @@
-//! Finds what a topology says that cannot work, loses data or is likely a mistake.
+//! Finds declarations that cannot work, lose data or are likely mistakes.
 //!
-//! Each module is a family of rules and holds their explanations. A rule sees the resolved topology only and returns
-//! its findings as values; rules do not know each other, and what a manifest must be to have a meaning at all is the
-//! business of `resolve`. One cause is one finding: topics that share a default are named together.
+//! Each module is a family of rules, with their explanations. A rule sees only the resolved topology and returns its
+//! findings as values. Rules are independent of each other, and `resolve` reports the errors that prevent resolution.
+//! One cause gives one finding: topics that share a default are reported together.
 
 mod flows;
 mod usage;
@@ -41,9 +41,9 @@ use crate::ir::{Topic, Topology};
 pub(crate) use config::{needs_external_cluster, refusal};
 pub(crate) use topics::is_internal;
 
-/// Every finding about a topology, in the order of the places that they are about.
+/// Returns all lint findings about a topology, in source order.
 ///
-/// If reading the manifest found errors, findings about what is absent may follow from what could not be read.
+/// If the manifest had errors, findings about missing declarations may be caused by those errors.
 pub fn lint(topology: &Topology) -> Vec<Diagnostic> {
     let mut findings = Vec::new();
     let flows = flows::Flows::of(topology);

@@ -1,7 +1,7 @@
 //! Reads a manifest and the files that it names.
 //!
-//! This is the door of the crate: from bytes to findings and a topology in one call. It reads other files through
-//! the function that it is given, so that a project can be on disk, in a git revision or in a test.
+//! This is the entry point of the crate: one call turns bytes into findings and a topology. Other files are read
+//! through a callback, so that a project can be on disk, in a git revision or in a test.
 
 use std::io;
 
@@ -20,18 +20,18 @@ use crate::syntax::{self, limit};
 pub struct Loaded {
     /// The manifest and every schema file that was read.
     pub sources: Sources,
-    /// What could be understood; nothing if the manifest is no mapping.
+    /// The parts of the topology that could be resolved; `None` if the manifest is not a mapping.
     ///
-    /// It holds no node that a finding of severity error left without meaning. It is whole exactly if there is no
-    /// such finding ([`Loaded::is_whole`]): only then may anything be generated or applied from it, and only then do
-    /// checks for what is *absent* (a topic without a consumer) make sense.
+    /// Nodes that an error made unresolvable are omitted. The topology is complete exactly if there is no error
+    /// ([`Loaded::is_whole`]). Only then may anything be generated or applied from it, and only then are checks for
+    /// *missing* declarations (a topic without a consumer) meaningful.
     pub topology: Option<Topology>,
-    /// Everything that is wrong, in the order of the files and of the places in them.
+    /// All findings, in source order.
     pub diagnostics: Vec<Diagnostic>,
 }
 
 impl Loaded {
-    /// Whether the topology is all that the manifest says: no finding is an error.
+    /// Whether the topology is complete, because no finding is an error.
     pub fn is_whole(&self) -> bool {
         self.topology.is_some() && self.diagnostics.iter().all(|finding| finding.severity < Severity::Error)
     }
@@ -39,8 +39,8 @@ impl Loaded {
 
 /// Reads a manifest.
 ///
-/// `name` is how findings call the manifest. `read` gives the bytes of another file of the project by its path
-/// relative to the manifest, with `/` between folders.
+/// `name` identifies the manifest in findings. `read` returns the bytes of another project file, given its path
+/// relative to the manifest with `/` as the separator.
 pub fn load(name: &str, text: impl Into<Vec<u8>>, read: &dyn Fn(&str) -> io::Result<Vec<u8>>) -> Loaded {
     let mut sources = Sources::default();
     let bytes = text.into();

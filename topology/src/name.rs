@@ -1,11 +1,11 @@
-//! Names, each with the rule that Kafka or Rust sets for it.
+//! Validated names, each with the rule that Kafka or Rust imposes.
 
 use std::fmt;
 use std::str::FromStr;
 
 use thiserror::Error;
 
-/// What a name breaks; the text finishes "it ...".
+/// Why a name is not valid. The message completes the phrase "it ...".
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error("{0}")]
 pub struct NameError(String);
@@ -17,7 +17,7 @@ macro_rules! name {
         pub struct $name(Box<str>);
 
         impl $name {
-            /// The name as text.
+            /// The name as a string.
             pub fn as_str(&self) -> &str {
                 &self.0
             }
@@ -93,12 +93,12 @@ name! {
 }
 
 name! {
-    /// Who a client is to brokers: `User:` and 1 to 249 characters, without quotes and what does not show. Not `User:*`, which
-    /// is everybody.
+    /// A principal: `User:` and 1 to 249 characters, without quotes or invisible characters. The wildcard `User:*` is
+    /// not allowed.
     PrincipalName, principal_name
 }
 name! {
-    /// The name that a client logs in with: what comes after `User:` in a [`PrincipalName`], by the same rule.
+    /// A user name: the part of a [`PrincipalName`] after `User:`, with the same rule.
     UserName, user_name
 }
 

@@ -1,14 +1,14 @@
-//! What the platforms that people rent Kafka on cannot do, as data: each fact with the page of the maker that says so, and its day.
-//! What no maker says is not here.
+//! The restrictions of managed Kafka platforms, as data. Each has the vendor's page that documents it, and a date.
+//! Undocumented restrictions are not listed.
 //!
-//! This module decides nothing; see `lint` for what a manifest asks of its platforms.
+//! This module makes no decisions; `lint` checks a manifest against it.
 
 use crate::ir::SaslMechanism;
 
-/// Who runs a cluster, by the word of the manifest's `profile`.
+/// A Kafka platform, as named by `profile` in the manifest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Platform {
-    /// Amazon MSK with brokers of one's own.
+    /// Amazon MSK with provisioned brokers.
     Msk,
     /// Amazon MSK Serverless.
     MskServerless,
@@ -23,7 +23,7 @@ pub enum Platform {
 }
 
 impl Platform {
-    /// What its makers call it.
+    /// The vendor's name for the platform.
     pub fn name(self) -> &'static str {
         match self {
             Self::Msk => "Amazon MSK",
@@ -43,7 +43,7 @@ pub(crate) struct Fact {
     pub(crate) lack: Lack,
     /// The page that says so.
     pub(crate) source: &'static str,
-    /// The day of the text that was read; of one without a date, the day on which it was read.
+    /// The date of the page or, if it has none, the date on which it was read.
     pub(crate) read: &'static str,
 }
 
@@ -63,7 +63,7 @@ pub(crate) enum Lack {
     OddReplicas,
     /// Clients log in with one of these mechanisms; why, where it is none that a manifest has.
     Logins(&'static [SaslMechanism], &'static str),
-    /// Kafka's rights have no effect or do not stay; what does instead.
+    /// Kafka ACLs are ignored or removed. The string names the alternative.
     NoRights(&'static str),
     /// Users are not made by Kafka's own requests; what makes them instead.
     NoUsers(&'static str),

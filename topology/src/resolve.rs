@@ -1,21 +1,21 @@
-//! Turns the spanned tree of a manifest into a [`Topology`]: names to ids, defaults made explicit, schemas attached.
+//! Resolves the syntax tree of a manifest to a [`Topology`]: names become ids, defaults become explicit, and schemas
+//! are attached.
 //!
-//! Every mistake of a run is reported, each at its place. A node with a mistake that leaves it without meaning is
-//! left out, and references to it are followed silently, so that one mistake is one finding. A mistake in an
-//! optional value leaves the default in its place.
-//! Here is only what a manifest must be to have a meaning; whether the meaning is wise is the business of `lint`.
+//! All errors are reported in one run, each at its location. A node that an error makes unresolvable is omitted, and
+//! references to it are not reported, so that one mistake gives one finding. An incorrect optional value is replaced by
+//! its default. This module checks only what resolution needs; `lint` checks the rest.
 //!
 //! In reading order:
 //! * [`fields`]: reads keys by name and values by type.
-//! * [`word`], [`mod@unit`], [`mod@time`]: fixed words; durations and sizes.
+//! * [`word`], [`mod@unit`], [`mod@time`]: enumerated values; durations and sizes.
 //! * [`declared`]: names and references to them.
-//! * [`allowance`]: `allow`, wherever it stands.
+//! * [`allowance`]: `allow` entries.
 //! * [`setting`]: settings of services.
-//! * [`environment`], [`contract`] (schemas), [`topic`], [`service`] (producers, consumers), [`flow`] (processors, aggregates):
-//!   the sections.
-//! * [`access`]: who may do what.
-//! * [`budget`]: what the system may cost.
-//! * [`price`]: price files, which are no part of a manifest and are read like one.
+//! * [`environment`], [`contract`] (schemas), [`topic`], [`service`] (producers, consumers), [`flow`] (processors,
+//!   aggregates): the sections.
+//! * [`access`]: grants, ACLs, users and quotas.
+//! * [`budget`]: the cost budget.
+//! * [`price`]: price files, which are not part of a manifest but are read in the same way.
 
 mod fields;
 mod word;

@@ -1,17 +1,17 @@
 //! The Rust names and types of schemas.
 //!
-//! Generated code, lint and the code of services must agree on what a field is called and what type it has; they ask
-//! here. It is a pass of its own because names are where generators break: keywords, two names that become one in
-//! Rust's case, a record called `String`.
+//! Generated code, lint and service code must agree on the name and type of each field, so all of them use this module.
+//! It is a separate pass because names are where generators break: keywords, two names that collide after case
+//! conversion, a record called `String`.
 //!
-//! * [`ident`]: one name from one case to another, and names that are taken.
+//! * [`ident`]: case conversion and name collisions.
 //! * [`shape`]: the Rust type of each field; unions become enums named after the field.
-//! * [`traits`]: which types can be `Copy` and `Eq`, and which contain themselves.
+//! * [`traits`]: which types can be `Copy` and `Eq`, and which are recursive.
 //! * [`json`]: the types of JSON Schemas.
-//! * [`default`]: which defaults of Avro have a value in Rust.
+//! * [`default`]: which Avro defaults can be expressed in Rust.
 //! * [`record`]: the fields of records of every format.
 //!
-//! The result depends on the names of the types only, not on the order of the files. This module writes no code.
+//! The result depends only on the names of the types, not on the order of the files. This module writes no code.
 
 pub mod ident;
 pub mod shape;
@@ -31,7 +31,7 @@ use traits::Traits;
 
 use crate::name::ServiceName;
 
-/// What an aggregate is called, in the crate that has the trait for its rules beside it.
+/// The type name of an aggregate in its generated crate, which also has the `Aggregate` trait.
 pub fn aggregate(name: &ServiceName) -> String {
     let of_rules = ["Aggregate", "Option", "Rejection", "Result", "Rules", "Vec"];
     let of_library = ["Duration", "ExitCode", "OnError", "Processor", "ServiceInfo", "Start", "Then"];
@@ -39,7 +39,7 @@ pub fn aggregate(name: &ServiceName) -> String {
     ident::allocate(&[name.as_str()], ident::upper_camel_case, &taken).remove(0)
 }
 
-/// What every Avro type of a project is in Rust.
+/// The Rust type of every Avro type of a project.
 #[derive(Clone, Debug)]
 pub struct RustTypes {
     paths: BTreeMap<TypeId, TypePath>,
@@ -50,7 +50,7 @@ pub struct RustTypes {
 }
 
 impl RustTypes {
-    /// Names everything.
+    /// Assigns Rust names to all types.
     pub fn new(avro: &Schemas) -> Self {
         let recursion = traits::recursion(avro);
         let mut shapes = shape::shapes(avro, &recursion);

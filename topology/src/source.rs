@@ -1,4 +1,4 @@
-//! The texts that a topology was read from, and places in them.
+//! The source files of a topology, and locations in them.
 
 use std::fmt;
 use std::sync::OnceLock;
@@ -8,12 +8,12 @@ use schema::Span;
 /// How many bytes are counted at once.
 const STRIDE: usize = 1024;
 
-/// One file of the project: its name as the user knows it, and its text.
+/// One file of the project: its display name and its contents.
 #[derive(Clone, Debug)]
 pub struct Source {
     /// The path as given or as written in the manifest, for messages.
     pub name: String,
-    /// The whole text.
+    /// The file contents.
     pub text: String,
     /// The offset of each line's first byte, found when first asked for.
     line_starts: OnceLock<Vec<usize>>,
@@ -26,11 +26,11 @@ pub struct Source {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct FileId(u32);
 
-/// Every text that was read. The first is the manifest.
+/// All source files. The first is the manifest.
 #[derive(Clone, Debug, Default)]
 pub struct Sources(Vec<Source>);
 
-/// A place in one of the [`Sources`].
+/// A range in one of the [`Sources`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Location {
     /// The file.
@@ -39,12 +39,12 @@ pub struct Location {
     pub span: Span,
 }
 
-/// A value and the place where it was written; for a default, the place that caused it.
+/// A value with its source location. A default has the location of the declaration that caused it.
 #[derive(Clone, Debug)]
 pub struct Spanned<T> {
     /// The value.
     pub value: T,
-    /// Its place.
+    /// Its location.
     pub location: Location,
 }
 
@@ -58,7 +58,7 @@ pub struct LineColumn {
 }
 
 impl Sources {
-    /// Adds a text.
+    /// Adds a file.
     ///
     /// # Panics
     ///
@@ -74,23 +74,23 @@ impl Sources {
         id
     }
 
-    /// The text of an id of this set.
+    /// The file with this id.
     pub fn get(&self, id: FileId) -> &Source {
         &self.0[id.0 as usize]
     }
 
-    /// Every text with its id.
+    /// Every file with its id.
     pub fn iter(&self) -> impl Iterator<Item = (FileId, &Source)> {
         (0..).map(FileId).zip(&self.0)
     }
 
-    /// The text at a location; shorter where the location passes the end.
+    /// The source at a location, truncated at the end of the file.
     pub fn slice(&self, location: Location) -> &str {
         let text = &self.get(location.file).text;
         text.get(location.span.range()).unwrap_or_default()
     }
 
-    /// Puts asterisks in place of a text, so that nobody who shows it shows a secret. Lines and bytes stay where they are.
+    /// Replaces a secret with asterisks, so that no excerpt shows it. Line numbers and byte offsets are preserved.
     pub(crate) fn conceal(&mut self, location: Location) {
         let source = &mut self.0[location.file.0 as usize];
         let hidden: String = self::hidden(source.text.get(location.span.range()).unwrap_or_default());
@@ -115,7 +115,7 @@ fn hidden(text: &str) -> String {
 }
 
 impl Source {
-    /// The line and column of a byte; of the end of the text if the byte lies behind it.
+    /// The line and column of a byte offset, clamped to the end of the file.
     pub fn line_column(&self, byte: usize) -> LineColumn {
         let mut byte = byte.min(self.text.len());
         while !self.text.is_char_boundary(byte) {
@@ -144,14 +144,14 @@ impl Source {
         let stride = byte / STRIDE;
         match sums.get(stride) {
             Some(before) => before + count(&bytes[stride * STRIDE..byte]),
-            // The end of a text that fills its last stride.
+            // The end of a file whose last stride is full.
             None => sums.last().map_or(0, |before| before + count(&bytes[(stride - 1) * STRIDE..byte])),
         }
     }
 }
 
 impl Location {
-    /// Whether another place lies in this one.
+    /// Whether this location contains another.
     pub fn contains(self, other: Self) -> bool {
         self.file == other.file && self.span.start <= other.span.start && other.span.end <= self.span.end
     }
@@ -163,7 +163,7 @@ impl Location {
 }
 
 impl<T> Spanned<T> {
-    /// A value and its place.
+    /// Pairs a value with its location.
     pub fn new(value: T, location: Location) -> Self {
         Self { value, location }
     }

@@ -1,14 +1,13 @@
-//! The manifest as a tree whose every key and value knows where it is written.
+//! Parses a manifest to a tree in which every key and value has its source location.
 //!
-//! Parsing never fails: what breaks a rule of YAML is a finding, and what could be read is in the tree, so that the
-//! mistakes before a broken line are reported together with it. Nodes live in one arena and aliases refer to the
-//! node of their anchor, which keeps an alias bomb as small in memory as it is on disk.
-//! This module is the only one that knows the YAML parser. It knows nothing of what a manifest may say; see
-//! [`resolve`](crate::resolve) for that.
+//! Parsing never fails: a YAML error is a finding, and the tree has everything that could be read, so that earlier
+//! mistakes are reported in the same run. Nodes are stored in one arena and an alias refers to the node of its anchor,
+//! which keeps an alias bomb as small in memory as it is on disk. Only this module uses the YAML parser. It does not
+//! know the manifest's keys; see [`resolve`](crate::resolve).
 //!
-//! * [`build`]: the parser's events to the tree.
-//! * [`limit`]: how much a manifest may ask for.
-//! * [`mishap`]: the parser's errors as findings.
+//! * [`build`]: builds the tree from the parser's events.
+//! * [`limit`]: size limits.
+//! * [`mishap`]: converts parser errors to findings.
 
 mod build;
 pub(crate) mod limit;
@@ -68,7 +67,7 @@ struct Entry {
 /// A scalar with its escapes and folds resolved.
 #[derive(Debug)]
 pub(crate) struct Scalar<'t> {
-    /// The text.
+    /// The content of the scalar.
     pub(crate) text: Cow<'t, str>,
     /// Whether it is written without quotes, so that `null`, `true` and `12` are not text.
     pub(crate) is_plain: bool,
@@ -149,7 +148,7 @@ impl<'t> Value<'t> {
         }
     }
 
-    /// The text of a scalar as written, even one that is `null`; empty for other values.
+    /// The content of a scalar as written, even if it is `null`; empty for other values.
     pub(crate) fn text(self) -> &'t str {
         match &self.node().content {
             Content::Scalar(scalar) => &scalar.text,

@@ -1,7 +1,7 @@
-//! Text with `${VARIABLE}`s of the process environment.
+//! Strings with `${VARIABLE}` references to environment variables.
 //!
-//! Secrets are written as variables so that a manifest can be committed; they are filled in by whoever connects and
-//! are never printed, planned or logged.
+//! Secrets are written as variables so that a manifest can be committed. They are substituted when a client connects,
+//! and never appear in output, plans or logs.
 
 use std::fmt;
 
@@ -9,15 +9,14 @@ use thiserror::Error;
 
 use crate::source::Location;
 
-/// A text that may hold `${VARIABLE}`s. It is a secret as far as printing goes: `Debug` shows the names of its
-/// variables only.
+/// A string that may contain `${VARIABLE}`s. It is treated as a secret: `Debug` shows only the names of its variables.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Template {
     text: String,
     location: Location,
 }
 
-/// A `${VARIABLE}` that the process environment does not have.
+/// The error for a `${VARIABLE}` that is not set.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error("the environment variable `{name}` is not set")]
 pub struct MissingVariable {
@@ -26,12 +25,12 @@ pub struct MissingVariable {
 }
 
 impl Template {
-    /// The text as written and its place.
+    /// Creates a template from a string and its location.
     pub fn new(text: impl Into<String>, location: Location) -> Self {
         Self { text: text.into(), location }
     }
 
-    /// Where it is written.
+    /// Its source location.
     pub fn location(&self) -> Location {
         self.location
     }
@@ -41,7 +40,7 @@ impl Template {
         self.text.split("${").skip(1).filter_map(|rest| rest.split_once('}').map(|(name, _)| name))
     }
 
-    /// The text with every variable replaced by what `lookup` says.
+    /// Replaces every variable with the value that `lookup` returns.
     pub fn fill(&self, lookup: impl Fn(&str) -> Option<String>) -> Result<String, MissingVariable> {
         let mut pieces = self.text.split("${");
         let mut filled = pieces.next().unwrap_or_default().to_owned();

@@ -1,16 +1,16 @@
-//! Where the letters of a YAML scalar are in the file.
+//! Maps positions in a YAML scalar to positions in the file.
 //!
-//! YAML folds lines, strips indentation and resolves escapes, so that the text of a scalar is not always a piece of
-//! the file. A finding about one word of it must point at that word all the same.
+//! YAML folds lines, strips indentation and resolves escapes, so the content of a scalar is not always a substring of
+//! the file. A finding about one word must still point at that word.
 
 use std::ops::Range;
 
 use schema::Span;
 
-/// The places in the file of a scalar's text: it stands there in pieces, letter for letter.
+/// The positions in the file of a scalar's content, which appears there in verbatim pieces.
 ///
-/// Each piece is where its text begins in the scalar, and where it begins in the file. There is at least one, and the
-/// first begins at 0.
+/// Each piece is a start offset in the scalar and a start offset in the file. There is at least one piece, and the
+/// first starts at 0.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Verbatim {
     first: u32,
@@ -52,12 +52,12 @@ impl Verbatim {
         Some(Self { first, others: pieces.into_iter().skip(1).collect() })
     }
 
-    /// Whether the text stands in the file in one piece.
+    /// Whether the content appears in the file in one piece.
     pub fn is_unbroken(&self) -> bool {
         self.others.is_empty()
     }
 
-    /// The places of a part of the text.
+    /// The positions of a part of the content.
     pub(crate) fn part(&self, range: Range<usize>) -> Self {
         let within = |(text, _): &&(u32, u32)| (*text as usize) > range.start && (*text as usize) < range.end;
         let start = u32::try_from(range.start).unwrap_or(u32::MAX);
@@ -65,7 +65,7 @@ impl Verbatim {
         Self { first: self.offset(range.start), others }
     }
 
-    /// The bytes in the file of a range of bytes of the text: from its first letter to its last.
+    /// Maps a byte range of the content to the range in the file from its first character to its last.
     pub(crate) fn span(&self, range: Range<usize>) -> Span {
         let start = self.offset(range.start);
         // The end belongs to the piece of the last letter: the next piece may begin lines below.
@@ -105,7 +105,7 @@ fn after_escape(written: &str, letter: char, quotes: Quotes) -> &str {
 mod tests {
     use super::{Quotes, Verbatim};
 
-    /// What stands in the file for a part of the text.
+    /// The source in the file of a part of the content.
     fn shown<'w>(text: &str, written: &'w str, quotes: Quotes, part: &str) -> Option<&'w str> {
         let start = text.find(part).expect("the text has the part");
         let found = Verbatim::find(text, written, 0, quotes)?;

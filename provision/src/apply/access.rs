@@ -1,4 +1,4 @@
-//! Creates and deletes ACLs after assessing their risks again, and waits until every broker knows.
+//! Reassesses the risks of ACL changes, applies them, and waits until every broker has them.
 
 use std::collections::BTreeSet;
 

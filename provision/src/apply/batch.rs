@@ -1,7 +1,7 @@
-//! Cuts steps into requests that the controller accepts.
+//! Splits steps into requests that the controller accepts.
 //!
-//! A controller refuses a request that would write more than 10,000 metadata records, and then refuses every item of
-//! it. A topic costs a record for itself, one for each partition and one for each override.
+//! A controller rejects an entire request that would write more than 10,000 metadata records. A topic needs one record
+//! for itself, one for each partition and one for each override.
 
 /// The most metadata records that one request may cause; Kafka's own limit is 10,000.
 pub(super) const RECORDS_PER_REQUEST: usize = 8_000;

@@ -1,7 +1,8 @@
-//! Lets the cluster remember what a plan makes.
+//! Writes the ownership records for a plan.
 //!
-//! What comes into being is claimed before it is there, so that whoever is interrupted finds it in the next plan; once the steps
-//! have an outcome, claims are put right, and what may have come stays claimed. Where a cluster does not take claims, the steps run all the same.
+//! A resource is claimed before it is created, so that the next plan finds it if the run is interrupted. Claims are
+//! corrected once the steps have finished; a resource whose creation may have succeeded stays claimed. If the cluster
+//! rejects the claims, the steps still run.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! Changes settings of topics, and waits until brokers know them.
+//! Changes topic configs, and waits until the brokers have them.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Tells of each step while a plan runs, and keeps what came of it: here for the report, and on the cluster for later.
+//! Reports the progress of each step, and records its outcome in the report and on the cluster.
 
 use std::collections::{HashMap, HashSet};
 
@@ -56,7 +56,7 @@ impl<'a> Journal<'a> {
         Ok(())
     }
 
-    /// Returns if somebody else may change the cluster now.
+    /// Resolves when the lease is lost.
     pub(super) fn lost(&self) -> impl Future<Output = ()> + Send + use<> {
         let lost = self.recorder.as_ref().map(Recorder::lost);
         async move {
@@ -131,7 +131,7 @@ impl<'a> Journal<'a> {
         }
     }
 
-    /// Gives up what is left, since somebody else may change the cluster now.
+    /// Abandons the remaining steps, because the lease is lost.
     pub(super) fn abandon(&mut self) {
         let plan = self.plan;
         let open: Vec<&Step> = plan.steps.iter().filter(|step| !self.outcomes.contains_key(step.id.as_str())).collect();

@@ -1,6 +1,6 @@
-//! Takes the lease of a cluster, and writes to its memory for as long as that holds.
+//! Acquires the lease on a cluster, and writes run records while it is held.
 //!
-//! Who may have it is decided in [`runs::lease`](crate::runs::lease); this asks, waits and renews.
+//! [`runs::lease`](crate::runs::lease) decides which run gets the lease. This module requests it, waits and renews it.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, SystemTime};
@@ -24,11 +24,11 @@ pub(super) struct Hold {
     until: Deadline,
 }
 
-/// The lease has run out: somebody else may change the cluster now.
+/// The lease has expired, so another run may change the cluster.
 #[derive(Debug)]
 pub(super) struct Lost;
 
-/// A moment by two clocks. One of them stands still while the machine sleeps, and somebody may set the other.
+/// A deadline on two clocks: the monotonic clock stops while the machine sleeps, and the wall clock can be changed.
 #[derive(Clone, Copy, Debug)]
 struct Deadline(Instant, SystemTime);
 

@@ -1,4 +1,4 @@
-//! Gives topics more partitions, and waits until clients can use what is new.
+//! Adds partitions to topics, and waits until clients can use them.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,7 +1,7 @@
-//! Writes down what a run does, before it does it and after that was answered, so that the cluster remembers it.
+//! Records each step of a run on the cluster, before it is sent and after its response.
 //!
-//! A task of its own writes and keeps the lease: steps wait until the cluster knows that they are about to be sent, and never for
-//! what came of them to be written. A run that loses its lease stops.
+//! A separate task writes the records and renews the lease. A step waits until its start is recorded, but not for its
+//! outcome to be recorded. A run that loses its lease stops.
 
 use std::collections::HashMap;
 
@@ -78,7 +78,7 @@ impl Recorder {
         let (written, known) = oneshot::channel();
         drop(self.pages.send(Page::Sent { steps, written }));
         if known.await.is_err() {
-            // The lease is lost, and whoever waits for that ends this.
+            // The lease is lost. The task that waits for this cancels this future.
             std::future::pending::<()>().await;
         }
     }
@@ -173,7 +173,7 @@ impl Scribe {
         let interrupted = book.unfinished(&errand.manifest);
         let found = to_bytes(&End { at: now(), found_by: Some(self.hold.run.clone()) });
         lines.extend(interrupted.into_iter().map(|run| (Key::RunEnd(run.id).to_bytes(), Some(found.clone()))));
-        // Whoever had these is dead, or this run would not have begun.
+        // The runs that held these leases are dead, or this run could not have started.
         let leases = earlier(book, &self.hold.run).map(|(run, ..)| (Key::Lease(run.clone()).to_bytes(), None));
         lines.extend(leases.chain(book.outdated().iter().map(|key| (key.to_bytes(), None))));
         lines

@@ -1,8 +1,8 @@
-//! Copies a topic to its new name, partition by partition, and gives groups their positions there.
+//! Copies a topic to its new name partition by partition, and translates the committed offsets of its groups.
 //!
-//! Records go in batches, and after each the cluster notes how far that is in both topics. What a run that was killed has written
-//! since its last note is found by reading it, and not written again. A batch ends where a group is: then the end of the new
-//! partition is that group's position.
+//! Records are copied in batches, and the progress in both topics is committed after each batch. Records that a killed
+//! run wrote after its last commit are detected by reading them, and are not written again. A batch ends at a group's
+//! committed offset, so the end offset of the new partition is the translated offset.
 
 use super::journal::Journal;
 use super::recheck::{admit, reader};
@@ -61,7 +61,7 @@ pub(super) async fn carry_out<'a>(
     }
 }
 
-/// Copies all that is left. Returns who uses the old topic, if somebody does: a phrase.
+/// Copies the remaining records. If the old topic is still in use, returns a phrase that says by whom.
 async fn copy(cluster: &Cluster, change: &CopyRecords, tell: &(impl Fn(u64) + Sync)) -> Result<Option<String>, Error> {
     let (old, new) = (change.from.as_str(), change.topic.as_str());
     let found = cluster.look_again(&[old, new]).await?;

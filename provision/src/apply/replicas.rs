@@ -1,7 +1,7 @@
-//! Reassigns partitions and follows them until they have arrived.
+//! Reassigns partitions and waits until the reassignments complete.
 //!
-//! Copying takes minutes or days, so it begins before everything else and is waited for after it. Whoever stops waiting stops
-//! nothing: the next run finds the reassignment and follows it.
+//! Copying can take minutes or days, so it starts before all other steps and is awaited after them. Interrupting the
+//! wait does not cancel a reassignment: the next run finds it and resumes waiting.
 
 use std::time::Duration;
 
@@ -62,7 +62,7 @@ pub(super) async fn begin<'a>(
     }
 }
 
-/// Gives up what is being reassigned. What has arrived in the meantime stays where it is.
+/// Cancels ongoing reassignments. Partitions that have already moved stay on their new brokers.
 async fn cancel(cluster: &Cluster, throttler: &mut Throttler<'_>, change: &CancelReassignment) -> Result<(), Answer> {
     let running = cluster.targets().await.map_err(|error| Answer::untold(&error))?;
     let places = change.partitions.iter().map(|partition| (change.topic.clone(), partition.partition));
@@ -119,7 +119,7 @@ async fn send<'a>(
     under_way
 }
 
-/// Waits until all have arrived, and takes back what held while they copied.
+/// Waits until all reassignments complete, then reverts the settings that applied while they ran.
 pub(super) async fn finish<'a>(
     cluster: &Cluster,
     throttler: &mut Throttler<'_>,

@@ -1,4 +1,4 @@
-//! Carries out a plan: its steps by kind, each kind after those that it needs.
+//! Executes the steps of a plan by kind, in dependency order.
 
 use super::claims::Memory;
 use super::journal::Journal;

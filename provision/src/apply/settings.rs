@@ -1,4 +1,4 @@
-//! Changes what holds for subjects: levels, modes and other settings.
+//! Changes the compatibility level, mode and other settings of subjects.
 
 use serde_json::{Map, Value};
 use topology::ir::Mode;
@@ -35,7 +35,7 @@ fn setting(value: &Override) -> Value {
     }
 }
 
-/// Changes settings of a subject. One that has no others left is rid of all: old registries know no `null`.
+/// Changes the settings of a subject. If none remain, deletes its config, because old registries do not support `null`.
 fn set(client: &Client, subject: &Subject, settings: Map<String, Value>) -> Result<Said, Refusal> {
     let scope = Scope::Subject(subject.as_str());
     if settings.values().any(|value| !value.is_null()) {

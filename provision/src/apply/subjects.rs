@@ -1,4 +1,4 @@
-//! Carries out what concerns subjects of the registry: one request for each step, side by side as far as they allow.
+//! Executes the steps for registry subjects, with one request per step, concurrently where dependencies allow.
 
 use std::collections::{HashMap, HashSet};
 

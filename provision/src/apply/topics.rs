@@ -1,4 +1,4 @@
-//! Sends changes of topics to the controller, many of one kind together, and creates topics.
+//! Creates topics, and sends batches of topic changes to the controller.
 
 use std::time::Duration;
 
@@ -25,8 +25,8 @@ pub(super) trait TopicChange: Sized {
     /// Sends these in one request; an answer for each.
     async fn send(cluster: &Cluster, changes: &[&Self]) -> Vec<Answer>;
 
-    /// Where this answer leaves open if the wish is fulfilled, how the topic tells: somebody else, or an earlier attempt
-    /// whose answer was lost, may have done the same.
+    /// If this response leaves the outcome open, returns how to determine it from the topic. Another client, or an
+    /// earlier attempt whose response was lost, may have made the same change.
     fn in_doubt(answer: &Answer) -> Option<Tell<Self>>;
 }
 

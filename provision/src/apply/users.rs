@@ -1,4 +1,4 @@
-//! Lets users log in, and keeps them from it.
+//! Creates, updates and deletes SCRAM users.
 
 use std::collections::VecDeque;
 

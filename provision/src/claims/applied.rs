@@ -1,4 +1,4 @@
-//! What is remembered of users and quotas as they were applied last.
+//! The last applied state of users and quotas, as stored in their claims.
 
 use serde::{Deserialize, Serialize};
 use topology::ir::{Credentials, Limits};
@@ -7,19 +7,19 @@ use super::{Claim, Claimed};
 use crate::desired::Desired;
 use crate::observed::Observed;
 
-/// A user or a quota as it was applied last.
+/// A user or a quota as last applied.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Applied {
     /// A user.
     User {
-        /// How it can log in.
+        /// Its SCRAM mechanisms and iterations.
         credentials: Credentials,
-        /// Which password it has; absent where the manifest does not say.
+        /// The revision of its password, if the manifest declares one.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         revision: Option<u32>,
     },
-    /// How much clients may use.
+    /// A client quota.
     Quota {
         /// The limits.
         limits: Limits,

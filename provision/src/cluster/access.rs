@@ -1,7 +1,7 @@
-//! Who may do what: reads, grants and revokes rights, which Kafka calls ACLs.
+//! Describes, creates and deletes ACLs.
 //!
-//! The client library has other numbers for patterns than Kafka, and would change other rights than were meant. So what is in
-//! these requests is written in `wire`, and only their frames are the library's.
+//! The client library numbers pattern types differently from Kafka, and would change the wrong ACLs. The request bodies
+//! are therefore encoded in `wire`, and the library only frames them.
 
 use std::time::Duration;
 
@@ -59,7 +59,7 @@ impl Cluster {
         }
     }
 
-    /// Grants rights in one request, which the caller keeps below the controller's limit; an answer for each.
+    /// Creates ACLs in one request, which the caller keeps below the controller's limit. Returns one result per ACL.
     pub(crate) async fn grant(&self, rights: &[&ObservedRight]) -> Vec<Answer> {
         self.change(ApiKey::CreateAcls, rights, wire::granted).await
     }
@@ -103,7 +103,8 @@ impl Cluster {
         true
     }
 
-    /// Asks the first broker that can be reached: each has all rights, and hands changes on to the controller.
+    /// Sends a request to the first reachable broker. Every broker has all ACLs, and forwards changes to the
+    /// controller.
     async fn ask(&self, api: ApiKey, question: &[u8]) -> Result<Bytes, KrafkaError> {
         send(&*self.any_broker().await?, api, question).await
     }

@@ -1,4 +1,4 @@
-//! Asks one named broker, for what a cluster as a whole cannot answer: whether that very broker is ready.
+//! Sends requests to a specific broker, to check whether that broker is ready.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

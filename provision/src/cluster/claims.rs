@@ -1,4 +1,4 @@
-//! Reads and writes what a cluster remembers of manifests: who has made what, and which runs have not come to their end.
+//! Reads and writes ownership records, and reads unfinished runs.
 
 use std::collections::{BTreeMap, BTreeSet};
 

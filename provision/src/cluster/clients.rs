@@ -1,4 +1,4 @@
-//! What is asked of users and quotas, and why a cluster may not answer.
+//! Shared requests and errors for users and quotas.
 
 use krafka::error::{ErrorCode, KrafkaError, ProtocolErrorKind};
 

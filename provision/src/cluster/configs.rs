@@ -1,4 +1,4 @@
-//! Settings of topics: reads and changes what is set on the topics themselves.
+//! Reads and changes topic-level configs.
 
 use std::collections::{BTreeMap, HashMap};
 

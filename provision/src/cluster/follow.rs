@@ -1,8 +1,8 @@
-//! Reads how far every group is, again and again, at little cost to the brokers.
+//! Polls the lag of every consumer group, at little cost to the brokers.
 //!
-//! A look takes each broker one question for its groups and one for their positions, and each leader one for the ends of its
-//! partitions, however many there are. Who is in a group takes more: that is asked when its state has changed, and otherwise
-//! so seldom that it is little beside the rest.
+//! A poll sends each broker one request for its groups and one for their committed offsets, and each leader one for its
+//! end offsets, regardless of the number of groups and partitions. Describing members costs more, so it is done when a
+//! group's state changes, and otherwise rarely.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::{Duration, Instant};
@@ -25,7 +25,7 @@ const GROUPS_PER_REQUEST: usize = 500;
 /// Who is in groups is asked again after so many times as long as the answer took.
 const REST: u32 = 100;
 
-/// Who was in the groups, and when somebody asked for all of them.
+/// The cached members of the groups, and when they were last described in full.
 #[derive(Debug, Default)]
 pub(crate) struct Members {
     known: BTreeMap<String, Result<Described, KrafkaError>>,

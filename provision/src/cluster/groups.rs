@@ -1,4 +1,4 @@
-//! Reads how far consumer groups are.
+//! Reads the state and lag of consumer groups.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
@@ -41,8 +41,9 @@ impl Cluster {
             .collect())
     }
 
-    /// The groups that are called as those of these services, and what those have read that are of no service, or of one that
-    /// lacks topics for what it keeps. Groups are asked about for advice only: where the cluster does not tell, there are none.
+    /// Lists the groups whose names follow the pattern of these services. Reads the topics of those that belong to no
+    /// service, or to a service whose changelogs are missing. The result is only used for advice, so it is empty if the
+    /// cluster refuses.
     pub(crate) async fn groups_of(&self, readers: &[DesiredReader], present: &BTreeSet<&str>) -> Vec<ObservedGroup> {
         let prefixes: BTreeSet<&str> = readers.iter().map(|reader| reader.prefix.as_str()).collect();
         if prefixes.is_empty() {

@@ -1,4 +1,4 @@
-//! Reads which broker has what.
+//! Reads the brokers and their replicas.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Reads how much is in topics.
+//! Reads the sizes of topics.
 
 use std::collections::{BTreeMap, BTreeSet};
 

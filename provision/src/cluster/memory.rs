@@ -1,4 +1,4 @@
-//! Reads and writes the topic in which a cluster remembers what manifests have made, and in which runs.
+//! Reads and writes the topic that stores ownership records and run records.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -127,7 +127,8 @@ impl Cluster {
                     return Err(fail(Reason::Other(format!("cannot create topic {CLAIMS_TOPIC}: {why}"))));
                 }
             }
-            // It is hidden from this principal, or somebody has just made it: to write will tell.
+            // The topic is hidden from this principal, or another client has just created it. The write will show
+            // which.
             Some(Answer::Exists) | None => {}
             Some(Answer::Done) => {
                 let topic = BTreeMap::from([(CLAIMS_TOPIC.to_owned(), 1)]);

@@ -1,4 +1,4 @@
-//! Asks a coordinator for the positions of many groups in one request, which the client library does for one at a time.
+//! Fetches the committed offsets of many groups in one request; the client library fetches one group at a time.
 
 use std::collections::{BTreeMap, HashMap};
 

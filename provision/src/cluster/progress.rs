@@ -1,4 +1,4 @@
-//! How far partitions are that are on their way to other brokers.
+//! Reads the progress of partition reassignments.
 
 use super::{Cluster, Place};
 use crate::error::Error;

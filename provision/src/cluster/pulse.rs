@@ -1,6 +1,7 @@
-//! Asks every broker again and again whether it is there, over a connection that stays open.
+//! Polls the liveness of every broker over a persistent connection.
 //!
-//! A cluster notices only after seconds that a broker is gone, and a frozen one keeps its port. So each is asked for itself.
+//! A cluster takes seconds to notice that a broker is gone, and a frozen broker keeps its port open. Each broker is
+//! therefore polled directly.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -15,10 +16,10 @@ use crate::connection::Connection;
 use crate::error::Reason;
 use crate::observed::{BrokerPulse, Pulse};
 
-/// Whoever does not answer in this time is away, or too busy to be of use.
+/// A broker that does not respond within this time is down, or too busy to be useful.
 const PATIENCE: Duration = Duration::from_secs(2);
 
-/// For so long a broker is told that the cluster does not count any more: then somebody has taken it away.
+/// How long a broker is still reported after it has left the cluster metadata. After that it counts as decommissioned.
 const MEMORY: Duration = Duration::from_mins(10);
 
 /// The brokers of a cluster, and connections to them.
@@ -141,7 +142,7 @@ async fn ask(
         {
             return Ok((told, line));
         }
-        // It may have begun anew since.
+        // The broker may have restarted since the last poll.
         let line = broker::connect(&address, &connection.security, PATIENCE).await?;
         Ok((broker::metadata(&line, Vec::new()).await?, line))
     };

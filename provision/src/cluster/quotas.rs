@@ -1,4 +1,4 @@
-//! How much clients may use. Quotas of addresses are nothing that a manifest says, and are passed over.
+//! Reads and changes client quotas. IP quotas cannot be declared in a manifest, and are ignored.
 
 use std::collections::BTreeMap;
 

@@ -1,7 +1,8 @@
-//! Reads and writes how far a topic has been copied to its new name, and the positions of groups in both.
+//! Reads and writes the copy progress of a topic rename, and the committed offsets of groups in both topics.
 //!
-//! That is kept as the positions of a group that nobody joins: in each old partition the next record to copy, and in the new
-//! one where that goes. The group is called after the id of the new topic, so one that is made again begins anew.
+//! The progress is stored as the committed offsets of a group that has no members: for each old partition the next
+//! offset to copy, and for each new partition the offset that it gets. The group is named after the id of the new
+//! topic, so the copy restarts if that topic is recreated.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Which brokers have the partitions of topics: reads it, reassigns partitions, elects their leaders.
+//! Reads replica assignments, reassigns partitions, and elects leaders.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;

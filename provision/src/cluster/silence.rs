@@ -1,4 +1,4 @@
-//! Which brokers do not answer: asked while something takes long, to say what it waits for.
+//! Finds unresponsive brokers, to explain why an operation is slow.
 
 use std::fmt;
 
@@ -6,16 +6,16 @@ use super::Beats;
 use crate::connection::Connection;
 use crate::error::Reason;
 
-/// A broker that does not answer.
+/// A broker that does not respond.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SilentBroker {
-    /// Its id; absent where no broker answers, and only addresses are known.
+    /// The broker id; `None` if no broker responds, so that only addresses are known.
     pub id: Option<i32>,
     /// `host:port`.
     pub server: String,
-    /// Whether it is the controller, or the broker that clients take for it: every change goes there.
+    /// Whether it is the controller, or the broker that clients use as the controller. All changes go through it.
     pub is_controller: bool,
-    /// What happened when it was asked.
+    /// How the request failed.
     pub reason: Reason,
 }
 

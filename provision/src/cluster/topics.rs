@@ -1,4 +1,4 @@
-//! Topics of a cluster: reads them, creates them, gives them partitions and deletes them.
+//! Describes, creates and deletes topics, and adds partitions.
 
 use std::collections::{BTreeMap, HashMap};
 

@@ -1,7 +1,7 @@
-//! Waits until what was changed can be seen through every broker.
+//! Waits until a change is visible through every broker.
 //!
-//! Kafka answers a change as soon as the controller has it; brokers learn of it a moment later, one by one. A service
-//! that starts within that moment would be told that its topic is unknown, and a plan would ask for the same again.
+//! Kafka responds as soon as the controller has a change, and brokers learn of it shortly afterwards. A service that
+//! starts in between would not find its topic, and a new plan would repeat the change.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

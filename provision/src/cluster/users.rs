@@ -1,4 +1,4 @@
-//! Who can log in with a password. A cluster tells the names and the mechanisms, and keeps of a password only what proves it.
+//! Reads and changes SCRAM users. A cluster returns names and mechanisms, and stores only salted hashes of passwords.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -44,7 +44,7 @@ pub(crate) type CredentialChange<'a> = (&'a str, Credential<'a>);
 impl Cluster {
     /// Every user with a password, and how it can log in.
     pub(crate) async fn users(&self) -> Result<Reply<BTreeMap<String, Credentials>>, Error> {
-        // No list means everybody too, but Apache Kafka does not answer then where it would refuse.
+        // A null list also means all users, but Apache Kafka then sends no response instead of an authorization error.
         let everybody = Some(Vec::new());
         let asked =
             self.admin.describe_user_scram_credentials(everybody, DescribeUserScramCredentialsOptions::default());

@@ -1,4 +1,4 @@
-//! Reads what would be lost with a topic: its records, and the place of those who read it.
+//! Reads what deleting a topic would lose: its records and the committed offsets of its consumers.
 
 use std::collections::{BTreeMap, BTreeSet};
 

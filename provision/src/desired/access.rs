@@ -1,4 +1,4 @@
-//! The rights that principals of the manifest shall have, with users and quotas.
+//! The desired ACLs, users and quotas.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,47 +11,48 @@ use topology::source::Sources;
 
 use super::{Desired, DesiredUser};
 
-/// What the manifest says of rights.
+/// The ACLs, users and quotas that a manifest declares.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DesiredAccess {
-    /// What each principal needs; sorted, and each right once.
+    /// The ACLs that each principal needs, sorted and deduplicated.
     pub rights: Vec<DesiredRight>,
     /// The other ACLs of `access.acls`, each with its reason.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty", with = "without_reasons")]
     pub acls: BTreeMap<Acl, String>,
-    /// Who shall be able to log in.
+    /// The SCRAM users.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub users: BTreeMap<UserName, DesiredUser>,
-    /// How much clients may use.
+    /// The client quotas.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub quotas: Vec<Quota>,
-    /// Whether rights go that these principals have and do not need. That is no declaration but a wish, and no part of the digest.
+    /// Whether unneeded ACLs of these principals are deleted. This is an option of the command, so it is not part of
+    /// the digest.
     #[serde(skip)]
     pub revokes: bool,
 }
 
-/// A right that a principal shall have.
+/// An ACL that a principal needs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DesiredRight {
-    /// Who.
+    /// The principal.
     pub principal: PrincipalName,
-    /// What they need to do.
+    /// The operation and the resource.
     #[serde(flatten)]
     pub right: Right,
-    /// Why, with the line of the manifest. It changes when lines move, so it is no part of the digest.
+    /// Why it is needed, with the line of the manifest. Lines can move, so this is not part of the digest.
     #[serde(skip)]
     pub reason: String,
 }
 
 impl Desired {
-    /// The same with the rights that follow from the manifest, if it decides about them.
+    /// Adds the ACLs that the manifest implies, if it manages access.
     #[must_use]
     pub fn with_access(self, topology: &Topology, sources: &Sources) -> Self {
         let access = topology.access.as_ref().map(|access| DesiredAccess::of(topology, access, sources));
         Self { access, ..self }
     }
 
-    /// The same without users, for a cluster where nobody logs in.
+    /// Removes the users, for a cluster without authentication.
     #[must_use]
     pub fn without_users(mut self) -> Self {
         if let Some(access) = &mut self.access {
@@ -60,7 +61,7 @@ impl Desired {
         self
     }
 
-    /// The same, where rights go that principals of the manifest do not need.
+    /// Also deletes the ACLs that the manifest's principals do not need.
     #[must_use]
     pub fn revoking(mut self) -> Self {
         if let Some(access) = &mut self.access {
@@ -71,7 +72,7 @@ impl Desired {
 }
 
 impl DesiredAccess {
-    /// Every ACL that the cluster shall have, once, with its reason: those of services and grants, then the listed ones.
+    /// Every desired ACL once, with its reason: first those of services and grants, then the explicitly listed ones.
     pub fn all(&self) -> impl Iterator<Item = (Acl, &str)> {
         let needed = self.rights.iter();
         let needed = needed.map(|need| (Acl::granted(need.principal.as_str(), need.right.clone()), &*need.reason));

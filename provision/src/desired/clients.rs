@@ -1,4 +1,4 @@
-//! Who shall be able to log in.
+//! The desired SCRAM users.
 
 use serde::{Deserialize, Serialize};
 use topology::ir::{Credentials, PasswordSource, User};
@@ -6,11 +6,11 @@ use topology::ir::{Credentials, PasswordSource, User};
 /// A user as declared.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DesiredUser {
-    /// How it can log in.
+    /// Its SCRAM mechanisms and iterations.
     pub credentials: Credentials,
-    /// Where its password is.
+    /// The source of its password.
     pub password: PasswordSource,
-    /// Which password it is; absent where only the first one is set.
+    /// The revision of its password. If absent, only the initial password is set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revision: Option<u32>,
 }

@@ -1,4 +1,4 @@
-//! What has become of users and quotas.
+//! Detects drift in users and quotas.
 
 use std::collections::BTreeMap;
 

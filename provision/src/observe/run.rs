@@ -1,4 +1,4 @@
-//! Reads what has become of what a run has changed.
+//! Reads the current state of the resources that a run changed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,11 +12,12 @@ use crate::plan::{Change, ReplicaChange};
 use crate::registry::Client;
 use crate::runs::Run;
 
-/// What the cluster and the registry have of what a run has changed, with what there is to lose in topics that it has made.
+/// Reads the current state of the resources that a run changed, and the records and consumers of the topics that it
+/// created.
 ///
 /// # Errors
 ///
-/// If one of the two cannot be reached, or the registry is not the one that the run has changed.
+/// If the cluster or the registry cannot be reached, or the registry is not the one that the run changed.
 pub async fn observe_run(connection: &Connection, run: &Run) -> Result<(Observed, Claims), Error> {
     let cluster = Cluster::connect(connection).await?;
     let mut observed = cluster.overview();

@@ -1,34 +1,34 @@
-//! Who may do what on a cluster, as it says itself.
+//! The ACLs of a cluster.
 
 use serde::{Deserialize, Serialize};
 use topology::access::{Acl, Right};
 
-/// What a cluster says when it is asked for all rights.
+/// The result of listing all ACLs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ObservedAccess {
-    /// These are all.
+    /// All ACLs.
     Told(Vec<ObservedRight>),
-    /// Nothing, for this reason: a phrase.
+    /// Not available to this principal, for this reason: a phrase.
     Withheld(String),
 }
 
 /// An ACL binding on a cluster.
 pub type ObservedRight = Acl;
 
-/// What somebody can do on a cluster.
+/// The result of authorizing an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Decision {
-    /// It is allowed, though maybe only from some addresses.
+    /// An ACL allows it, possibly only from some hosts.
     Allowed,
-    /// Nothing allows it.
+    /// No ACL allows it.
     NotAllowed,
-    /// It is denied, whatever allows it.
+    /// An ACL denies it, which overrides any that allow it.
     Denied,
 }
 
-/// What a cluster with these rights decides, for a principal that is no super user.
+/// Evaluates these ACLs for a principal that is not a super user.
 pub fn decision(rights: &[ObservedRight], principal: &str, right: &Right) -> Decision {
     let allows = |row: &ObservedRight| !row.is_denial && row.is_about(principal) && row.right.allows(right);
     if rights.iter().any(|row| row.keeps(principal, right)) {

@@ -1,34 +1,34 @@
-//! Who can log in on a cluster, and how much clients may use of it.
+//! The SCRAM users and client quotas of a cluster.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use topology::ir::{Credentials, Quota};
 
-/// What a cluster says of its clients.
+/// The SCRAM users and client quotas of a cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ObservedClients {
-    /// The users that can log in with a password. What that is, no cluster tells.
+    /// The SCRAM users. A cluster never returns passwords.
     pub users: Reply<BTreeMap<String, Credentials>>,
     /// The quotas of users and client ids.
     pub quotas: Reply<Vec<Quota>>,
 }
 
-/// What comes of a question.
+/// The result of an optional request.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Reply<T> {
-    /// Nobody has asked.
+    /// Not requested.
     #[default]
     Unasked,
-    /// This is all.
+    /// The complete response.
     Told(T),
-    /// Nothing, for this reason: a phrase.
+    /// Not available to this principal, for this reason: a phrase.
     Withheld(String),
 }
 
 impl<T> Reply<T> {
-    /// What was told, if something was.
+    /// The response, if there is one.
     pub fn told(&self) -> Option<&T> {
         if let Self::Told(told) = self { Some(told) } else { None }
     }

@@ -1,58 +1,58 @@
-//! Consumer groups as they are.
+//! The current state of consumer groups.
 
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-/// A consumer group and what it has read.
+/// A consumer group and the topics that it has consumed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ObservedGroup {
     /// Its id.
     pub name: String,
-    /// The topics in which it has committed something; empty for groups of declared services, which nobody asks about.
+    /// The topics for which it has committed offsets. Not read for the groups of declared services.
     pub topics: BTreeSet<String>,
 }
 
-/// How far a consumer group is.
+/// The state and lag of a consumer group.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GroupStatus {
     /// Its id.
     pub group: String,
-    /// Kafka's word for its state, such as `Stable`, `Empty` or `PreparingRebalance`; `Absent` if Kafka does not know it.
+    /// The group state, such as `Stable`, `Empty` or `PreparingRebalance`; `Absent` if the group does not exist.
     pub state: String,
-    /// How many consumers are in it.
+    /// The number of members.
     pub members: usize,
-    /// Those consumers.
+    /// The members.
     #[serde(default)]
     pub consumers: Vec<GroupMember>,
-    /// Each partition that it committed or has assigned, sorted.
+    /// The partitions that are assigned or have a committed offset, sorted.
     pub partitions: Vec<PartitionLag>,
-    /// Records that are not yet committed, over all partitions; absent if no partition has both offsets.
+    /// The total lag; `None` if no partition has both a committed offset and an end offset.
     pub lag: Option<u64>,
-    /// Why something is missing above: a phrase.
+    /// Why other fields are incomplete: a phrase.
     pub problem: Option<String>,
 }
 
-/// A consumer that is in a group.
+/// A member of a consumer group.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct GroupMember {
-    /// The `client.id` that it gave itself.
+    /// Its `client.id`.
     pub client_id: String,
     /// The address that the brokers see.
     pub host: String,
 }
 
-/// How far a consumer group is on one partition.
+/// The lag of a consumer group on one partition.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct PartitionLag {
     /// The topic.
     pub topic: String,
     /// The partition, from 0.
     pub partition: i32,
-    /// The offset of the next record to handle; absent if none was committed yet.
+    /// The committed offset, if there is one.
     pub committed: Option<i64>,
-    /// The offset that the next record written will get; absent if the leader does not answer.
+    /// The end offset; `None` if the leader does not respond.
     pub end: Option<i64>,
-    /// `end` minus `committed`, at least 0. Without a commit, a [`Follower`](crate::Follower) may know how many records wait.
+    /// `end` minus `committed`, at least 0. A [`Follower`](crate::Follower) may report lag even without a commit.
     pub lag: Option<u64>,
 }

@@ -1,4 +1,4 @@
-//! Brokers, and what each of them has.
+//! The brokers of a cluster and their replicas.
 
 use std::collections::BTreeMap;
 
@@ -7,42 +7,42 @@ use serde::{Serialize, Serializer};
 /// The brokers of a cluster and every partition.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Layout {
-    /// The cluster's own id.
+    /// The cluster id.
     pub cluster_id: String,
-    /// The brokers that live, by id.
+    /// The live brokers, ordered by id.
     pub brokers: Vec<Broker>,
-    /// Who controls them; none where the cluster does not tell.
+    /// The controllers; `None` if the cluster does not report them.
     pub controllers: Option<Controllers>,
-    /// Every topic with its partitions, in the order of their numbers. A map for each would take a kilobyte at least.
+    /// The partitions of every topic, ordered by number. A map per topic would take at least a kilobyte.
     #[serde(serialize_with = "by_number")]
     pub topics: BTreeMap<String, Vec<Partition>>,
-    /// The partitions that are on their way to other brokers, as far as the cluster tells.
+    /// The ongoing reassignments that the cluster reports.
     pub reassignments: Vec<Reassignment>,
 }
 
-/// Who controls a cluster.
+/// The controllers of a cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Controllers {
-    /// The node that does it now.
+    /// The active controller.
     pub leader: i32,
-    /// The nodes of the quorum, which need not be brokers; none where `ZooKeeper` coordinates.
+    /// The voters of the controller quorum, which need not be brokers; empty with `ZooKeeper`.
     pub voters: Vec<i32>,
 }
 
-/// A partition on its way to other brokers.
+/// An ongoing partition reassignment.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Reassignment {
     /// Its topic.
     pub topic: String,
     /// Its number.
     pub partition: i32,
-    /// The brokers that had it.
+    /// The original replicas.
     pub before: Vec<i32>,
-    /// The brokers that will have it.
+    /// The target replicas.
     pub after: Vec<i32>,
-    /// How many bytes have been copied.
+    /// The number of bytes copied so far.
     pub copied: u64,
-    /// How many there are to copy.
+    /// The total number of bytes to copy.
     pub bytes: u64,
 }
 
@@ -55,28 +55,28 @@ pub struct Broker {
     pub host: String,
     /// The port that clients use.
     pub port: i32,
-    /// Its rack, if it says so.
+    /// Its rack, if it has one.
     pub rack: Option<String>,
-    /// Whether clients take it for the controller. With a quorum, Kafka names any broker; see [`Layout::controllers`].
+    /// Whether metadata names it as the controller. With a quorum this can be any broker; see [`Layout::controllers`].
     pub is_controller: bool,
-    /// The release of Apache Kafka that it speaks as, such as `4.1`, if it tells.
+    /// The Apache Kafka release that its API versions correspond to, such as `4.1`, if known.
     pub release: Option<String>,
-    /// The folders with its partitions.
+    /// Its log directories.
     pub folders: Vec<Folder>,
-    /// Why something is missing above: a phrase.
+    /// Why other fields are incomplete: a phrase.
     pub problem: Option<String>,
 }
 
-/// A folder in which a broker keeps partitions.
+/// A log directory of a broker.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Folder {
     /// Its path.
     pub path: String,
-    /// The bytes of its partitions.
+    /// The size of its partitions, in bytes.
     pub bytes: u64,
-    /// The bytes of the disk, if the broker tells.
+    /// The size of the disk in bytes, if the broker reports it.
     pub disk_bytes: Option<u64>,
-    /// How many of these are free.
+    /// The free space of the disk, in bytes.
     pub free_bytes: Option<u64>,
 }
 
@@ -86,17 +86,17 @@ pub struct Partition {
     /// Its number, from 0.
     #[serde(skip)]
     pub number: i32,
-    /// The broker that leads it; none while nobody does.
+    /// The leader; `None` while the partition is offline.
     pub leader: Option<i32>,
-    /// The brokers that shall have it, the preferred leader first.
+    /// The replicas, with the preferred leader first.
     pub replicas: Vec<i32>,
-    /// Those that have all of it.
+    /// The in-sync replicas.
     pub in_sync: Vec<i32>,
-    /// The offset of its first record, if its leader answers.
+    /// The log start offset, if the leader responds.
     pub first: Option<i64>,
-    /// The offset that the next record will get.
+    /// The end offset.
     pub end: Option<i64>,
-    /// Its bytes on all brokers together.
+    /// The total size of all replicas, in bytes.
     pub bytes: u64,
 }
 

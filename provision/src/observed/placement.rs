@@ -1,16 +1,16 @@
-//! Which brokers have the partitions of topics.
+//! The replica assignments that a plan needs.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-/// The brokers of a cluster, and where those topics are whose partitions are not as they are declared.
+/// The brokers of a cluster, and the replica assignments of topics that differ from the manifest.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Placement {
     /// The live brokers, by id.
     pub brokers: BTreeMap<i32, PlacedBroker>,
-    /// Topics of which a partition has more or fewer replicas than declared, or is being reassigned; their partitions in the
-    /// order of their numbers.
+    /// The topics with a partition that is being reassigned or has another replica count than declared. Partitions are
+    /// ordered by number.
     pub topics: BTreeMap<String, Vec<PlacedPartition>>,
     /// Whether any partition of the cluster is being reassigned.
     pub is_reassigning: bool,
@@ -19,39 +19,39 @@ pub struct Placement {
     pub throttled: BTreeSet<String>,
 }
 
-/// A broker that can get partitions.
+/// A broker to which replicas can be assigned.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlacedBroker {
-    /// Its rack, if it says so.
+    /// Its rack, if it has one.
     pub rack: Option<String>,
-    /// How many replicas it has, of all topics.
+    /// Its number of replicas, across all topics.
     pub replicas: usize,
 }
 
-/// The brokers of a partition.
+/// The replica assignment of a partition.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlacedPartition {
-    /// The brokers that have it once its reassignment is done, the preferred leader first.
+    /// The replicas after any ongoing reassignment, with the preferred leader first.
     pub replicas: Vec<i32>,
-    /// Those of them that are still copying it.
+    /// The replicas that are being added.
     pub adding: Vec<i32>,
-    /// Those that have it until then.
+    /// The replicas that are being removed.
     pub removing: Vec<i32>,
-    /// The broker that leads it; none while nobody does.
+    /// The leader; `None` while the partition is offline.
     pub leader: Option<i32>,
-    /// Those that have all of it.
+    /// The in-sync replicas.
     pub in_sync: Vec<i32>,
-    /// The bytes of one copy, if brokers tell.
+    /// The size of one replica in bytes, if the brokers report it.
     pub bytes: Option<u64>,
 }
 
 impl PlacedPartition {
-    /// Whether replicas are on their way.
+    /// Whether a reassignment is in progress.
     pub fn is_reassigning(&self) -> bool {
         !self.adding.is_empty() || !self.removing.is_empty()
     }
 
-    /// The brokers that had it before its reassignment; now, if there is none.
+    /// The replicas before the ongoing reassignment, or the current replicas if there is none.
     pub fn before(&self) -> Vec<i32> {
         let stays = self.replicas.iter().filter(|broker| !self.adding.contains(broker));
         stays.chain(&self.removing).copied().collect()

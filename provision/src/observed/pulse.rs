@@ -1,23 +1,23 @@
-//! Whether brokers answer.
+//! Broker liveness.
 
 use serde::Serialize;
 
-/// Whether the brokers of a cluster answer at this moment.
+/// The current liveness of the brokers of a cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Pulse {
-    /// Every broker that the cluster has, or had a while ago, by id.
+    /// Every current or recently seen broker, ordered by id.
     pub brokers: Vec<BrokerPulse>,
 }
 
-/// Whether a broker answers.
+/// The liveness of a broker.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct BrokerPulse {
     /// Its id.
     pub id: i32,
-    /// Where clients reach it.
+    /// Its advertised address.
     pub address: String,
-    /// Why it does not answer: a phrase.
+    /// Why it does not respond: a phrase.
     pub problem: Option<String>,
-    /// For how long it has not answered, in milliseconds.
+    /// How long it has been unresponsive, in milliseconds.
     pub silent_ms: u64,
 }

@@ -1,18 +1,18 @@
-//! Topics with an earlier name: what is there under that name, and how much of it has been copied.
+//! The state of topic renames: the old topic, and how much of it has been copied.
 
 use serde::{Deserialize, Serialize};
 
 use super::ObservedTopic;
 use crate::claims::TopicUse;
 
-/// A topic under its earlier name, seen from the one that takes its place.
+/// The old topic of a rename, and the copy progress.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ObservedRename {
     /// The old partitions, in their order.
     pub partitions: Vec<Stretch>,
     /// Whether a transaction is open in one of them.
     pub is_in_transaction: bool,
-    /// Who reads the old topic.
+    /// The size and the consumers of the old topic.
     pub seen: TopicUse,
     /// Whether the new topic has records.
     pub is_new_in_use: bool,
@@ -22,7 +22,7 @@ pub struct ObservedRename {
     /// Its settings.
     #[serde(default)]
     pub old: ObservedTopic,
-    /// How many of its records were copied and have since been deleted from the new topic, about.
+    /// The approximate number of copied records that have since been deleted from the new topic.
     #[serde(default)]
     pub deleted_copies: u64,
 }
@@ -30,32 +30,32 @@ pub struct ObservedRename {
 /// The offsets of an old partition.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Stretch {
-    /// That of its first record.
+    /// The log start offset.
     pub begin: i64,
-    /// That which the next record would get.
+    /// The end offset.
     pub end: i64,
-    /// That of the next record to copy; absent where copying has not begun.
+    /// The offset of the next record to copy; `None` if copying has not started.
     pub copied: Option<i64>,
 }
 
 impl ObservedRename {
-    /// Whether something is left to copy, to a topic that is empty or that copying has begun with.
+    /// Whether records remain to be copied, and the new topic is empty or copying has already started.
     pub fn is_due(&self) -> bool {
         let has_begun = self.partitions.iter().any(|partition| partition.copied.is_some());
         !self.is_complete() && (has_begun || !self.is_new_in_use)
     }
 
-    /// Whether all has been copied.
+    /// Whether all records have been copied.
     pub fn is_complete(&self) -> bool {
         self.partitions.iter().all(|partition| partition.copied.is_some_and(|copied| copied >= partition.end))
     }
 
-    /// How many records are still to be copied, about.
+    /// The approximate number of records that remain to be copied.
     pub fn left(&self) -> u64 {
         self.partitions.iter().map(|partition| (partition.end - partition.next()).unsigned_abs()).sum()
     }
 
-    /// Where the old partitions end.
+    /// The end offsets of the old partitions.
     pub fn ends(&self) -> Vec<i64> {
         self.partitions.iter().map(|partition| partition.end).collect()
     }

@@ -1,4 +1,4 @@
-//! Subjects of a schema registry as they are.
+//! The current state of registry subjects.
 
 use std::collections::BTreeMap;
 
@@ -9,57 +9,57 @@ use topology::ir::{Metadata, RuleSet};
 
 use crate::desired::Subject;
 
-/// A registry as it is.
+/// The current state of a registry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ObservedRegistry {
     /// Its base URL, without credentials.
     pub url: String,
-    /// The level of subjects that have none of their own.
+    /// The global compatibility level.
     pub compatibility: Level,
-    /// How JSON Schemas of subjects without a policy of their own are compared.
+    /// The global compatibility policy for JSON Schemas.
     #[serde(default)]
     pub policy: Policy,
-    /// The declared subjects that exist or have a level.
+    /// The declared subjects that exist or have a compatibility level.
     pub subjects: BTreeMap<Subject, ObservedSubject>,
 }
 
-/// A subject as it is.
+/// The current state of a subject.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ObservedSubject {
     /// Its newest version.
     pub latest: Option<Registered>,
-    /// The version that the declared schema is, if it is registered. The registry decides what is the same.
+    /// The version that matches the declared schema, if the registry finds one.
     pub declared_version: Option<u32>,
     /// The format of the newest version, if it is not the declared one.
     pub other_format: Option<String>,
-    /// Its own level, if it has one.
+    /// The subject-level compatibility level, if any.
     pub compatibility: Option<Level>,
-    /// Its own policy, if it has one.
+    /// The subject-level compatibility policy, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub policy: Option<Policy>,
-    /// The property that parts its versions into groups, if it has one.
+    /// The metadata property that defines compatibility groups, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group: Option<String>,
-    /// Whether it normalises schemas, if it says so itself.
+    /// The subject-level `normalize` setting, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub normalize: Option<bool>,
-    /// Its own mode, if it has one and the manifest declares one.
+    /// The subject-level mode, if it has one and the manifest declares one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mode: Option<String>,
-    /// The mode that counts for it, if the declared schema is not registered.
+    /// The effective mode, if the declared schema is not registered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub effective_mode: Option<String>,
-    /// The subject that the registry takes its name for, if it is an alias.
+    /// The target subject, if this subject is an alias.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub alias: Option<String>,
-    /// The versions that a declared schema that is not registered is compared with, oldest first: the newest, and those
-    /// that it must fit.
+    /// The versions that an unregistered declared schema is compared with, oldest first: the latest version, and all
+    /// that it must be compatible with.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub earlier: Vec<Earlier>,
-    /// What the registry itself thinks of that schema, if it was asked.
+    /// The result of the registry's own compatibility check, if it was requested.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub verdict: Option<Verdict>,
-    /// Why the registry keeps it, or one that it refers to, from this principal: a phrase. Then there is nothing above.
+    /// Why this principal cannot read the subject or one of its references: a phrase. All other fields are then empty.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub withheld: Option<String>,
 }
@@ -78,26 +78,26 @@ pub struct Registered {
     pub id: u32,
     /// The version within the subject, from 1.
     pub version: u32,
-    /// The text.
+    /// The schema definition.
     pub schema: String,
-    /// What is stored beside it.
+    /// The schema metadata.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metadata: Option<Metadata>,
-    /// What serializers do.
+    /// The rule set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rules: Option<RuleSet>,
 }
 
-/// A version of a subject with everything that is needed to understand it.
+/// A version of a subject, with everything needed to parse it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Earlier {
     /// The version.
     pub version: u32,
-    /// How it is written.
+    /// The schema format.
     pub format: Format,
-    /// The text.
+    /// The schema definition.
     pub schema: String,
-    /// The texts that it refers to, each after those that it refers to itself.
+    /// Its direct and transitive references, in dependency order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub references: Vec<EarlierReference>,
     /// The properties of its metadata.
@@ -105,25 +105,25 @@ pub struct Earlier {
     pub properties: BTreeMap<String, String>,
 }
 
-/// A text that an [`Earlier`] version refers to.
+/// A schema that an [`Earlier`] version references.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EarlierReference {
-    /// The name in the texts.
+    /// The name that the referencing schema uses.
     pub name: String,
     /// The subject.
     pub subject: String,
     /// Its version.
     pub version: u32,
-    /// The text.
+    /// The schema definition.
     pub schema: String,
 }
 
-/// A registry's opinion about a schema.
+/// The result of a registry's compatibility check.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Verdict {
     /// Whether it may be registered.
     pub is_compatible: bool,
-    /// Why not, word by word.
+    /// The registry's messages, verbatim.
     #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "none_or_some")]
     pub messages: Vec<String>,
 }

@@ -1,4 +1,4 @@
-//! Topics as they are.
+//! The current state of topics.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -7,24 +7,24 @@ use serde::{Deserialize, Serialize};
 
 use crate::setting::is_implied_before_3_6;
 
-/// A topic as it is.
+/// The current state of a topic.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ObservedTopic {
     /// The number of partitions.
     pub partitions: u32,
-    /// The number of replicas; of the partition with the fewest.
+    /// The lowest replica count of its partitions.
     pub replication_factor: u32,
-    /// Whether Kafka says that it keeps the topic for itself.
+    /// Whether Kafka marks the topic as internal.
     pub internal: bool,
     /// The dynamic overrides of the topic; defaults of the broker are not here.
     pub config: BTreeMap<String, String>,
-    /// The values that hold where the topic has no override, as far as the cluster tells. Most topics share them.
+    /// The defaults that apply without an override, as far as the cluster reports them. Most topics share them.
     #[serde(default)]
     pub defaults: Defaults,
-    /// Whether the cluster keeps its settings from this principal; then there are none above.
+    /// Whether this principal may not read the topic's configs, which are then empty.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub withheld: bool,
-    /// Kafka's id of the topic, which no other topic of the same name has; absent where the cluster gives none.
+    /// Kafka's topic id, which changes when a topic is recreated; `None` if the cluster reports none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub id: Option<String>,
 }
@@ -37,13 +37,13 @@ impl ObservedTopic {
     }
 }
 
-/// What holds for topics without an override, by the names of settings. A copy costs nothing: thousands of topics have the same.
+/// The default topic configs, by name. Cheap to clone, because thousands of topics share them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(from = "BTreeMap<String, String>", into = "BTreeMap<String, String>")]
 pub struct Defaults(Arc<BTreeMap<String, String>>);
 
 impl Defaults {
-    /// The value of a setting, if the cluster tells it.
+    /// The value of a config, if the cluster reports it.
     pub fn get(&self, key: &str) -> Option<&String> {
         self.0.get(key)
     }
@@ -61,14 +61,14 @@ impl From<Defaults> for BTreeMap<String, String> {
     }
 }
 
-/// How much is in a topic, over all its partitions.
+/// The size of a topic, across all partitions.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct TopicLog {
-    /// How many records have been written to it since it exists, with those that are gone.
+    /// The number of records ever written, including deleted ones.
     pub written: u64,
-    /// How many of them it still has, about: compaction leaves gaps.
+    /// The approximate number of retained records; compaction leaves offset gaps.
     pub kept: u64,
-    /// The bytes of one copy.
+    /// The size of one replica, in bytes.
     pub bytes: u64,
 }
 

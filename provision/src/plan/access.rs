@@ -1,7 +1,7 @@
-//! Compares the rights of the principals that the manifest names. Those of others are nobody's business here.
+//! Compares the ACLs of the principals that the manifest names. Other principals are ignored.
 //!
-//! An ACL that such a principal has and does not need is listed. It is deleted only on request, and only if this manifest created
-//! or adopted it: any other was granted by an operator or another tool, and an application may depend on it.
+//! An unneeded ACL of such a principal is listed. It is deleted only on request, and only if this manifest created or
+//! adopted it: any other was granted by an operator or another tool, and an application may depend on it.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Gives reassignments up: partitions go back to the brokers that had them.
+//! Plans the cancellation of reassignments, which returns partitions to their original replicas.
 
 use std::collections::BTreeSet;
 
@@ -12,16 +12,16 @@ use crate::claims::Claims;
 use crate::desired::Desired;
 use crate::observed::{Observed, PlacedPartition};
 
-/// A topic whose partitions stay where they were.
+/// Cancels the reassignment of a topic.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CancelReassignment {
     /// Its name.
     pub topic: String,
-    /// The partitions, from where they were on their way to back to where they came from.
+    /// The partitions, each going from its target replicas back to its original replicas.
     pub partitions: Vec<ReassignedPartition>,
 }
 
-/// The steps that give up what is being reassigned; of these topics, or of all if there are none.
+/// Plans the cancellation of the reassignments of these topics, or of all topics if `topics` is empty.
 pub fn cancel(observed: &Observed, topics: &BTreeSet<String>) -> Plan {
     let mut findings = Findings::default();
     for (topic, partitions) in chosen(observed, topics, &mut findings) {

@@ -1,7 +1,7 @@
-//! What a step does, as plain data: a type for each kind of change, with the state before and after it.
+//! The changes that steps make, as plain data: one type for each kind, with the state before and after.
 //!
-//! A new kind is a type here, a variant of [`Change`], a file of its own under `plan` that finds it and under `apply`
-//! that carries it out, and a line in `reversal` with what undoes it: none of them compiles before it is handled.
+//! A new kind needs a type here, a variant of [`Change`], a file under `plan` that detects it, a file under `apply`
+//! that executes it, and its inverse in `reversal`. The crate does not compile until all of them handle it.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ mod access;
 
 pub use access::{LimitChange, SetQuota, SetUser};
 
-/// What a step does.
+/// The change that a step makes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
 #[non_exhaustive]
@@ -29,11 +29,11 @@ pub enum Change {
     CreateTopic(CreateTopic),
     /// Adds partitions to a topic.
     AddPartitions(AddPartitions),
-    /// Gives partitions of a topic other brokers, or other leaders.
+    /// Reassigns the partitions of a topic, or elects their leaders.
     Replicas(ReplicaChange),
     /// Sets and resets overrides of a topic, together.
     AlterConfig(AlterConfig),
-    /// Copies the records of a topic to its new name, and gives groups their positions there.
+    /// Copies the records of a topic to its new name, and translates the committed offsets of its groups.
     CopyRecords(CopyRecords),
     /// Sets or resets a subject's compatibility level.
     SetCompatibility(SetCompatibility),
@@ -43,27 +43,27 @@ pub enum Change {
     SetMode(SetMode),
     /// Registers a schema as the newest version of a subject.
     RegisterSchema(RegisterSchema),
-    /// Lets a principal do something.
+    /// Creates an ACL.
     GrantRight(ObservedRight),
-    /// Takes such a right away.
+    /// Deletes an ACL.
     RevokeRight(ObservedRight),
-    /// Lets a user log in, in another way or with another password, or no longer.
+    /// Creates, updates or deletes a SCRAM user.
     SetUser(SetUser),
-    /// Sets and removes limits of what clients may use, together.
+    /// Sets and removes the limits of a client quota, together.
     SetQuota(SetQuota),
-    /// Keeps a topic from being deleted, or lets it be again.
+    /// Enables or disables the deletion protection of a topic.
     ProtectTopic(ProtectTopic),
-    /// Says whose something is.
+    /// Changes the owner of a resource.
     HandOver(HandOver),
-    /// Deletes a topic that left the manifest, with all that is in it.
+    /// Deletes a topic that was removed from the manifest, with all its records.
     DeleteTopic(DeleteTopic),
-    /// Deletes a subject that left the manifest. Its schemas stay readable by their ids.
+    /// Deletes a subject that was removed from the manifest. Its schemas stay readable by their ids.
     DeleteSubject(DeleteSubject),
     /// Deletes the newest version of a subject. Its schema stays readable by its id.
     DeleteVersion(DeleteVersion),
 }
 
-/// A topic that comes into being.
+/// A topic to create.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CreateTopic {
     /// Its name.
@@ -81,9 +81,9 @@ pub struct CreateTopic {
 pub struct AddPartitions {
     /// Its name.
     pub topic: TopicName,
-    /// The number of partitions that it has.
+    /// The current partition count.
     pub before: u32,
-    /// The number that it shall have; more than `before`.
+    /// The new partition count, which is greater than `before`.
     pub after: u32,
 }
 
@@ -92,22 +92,22 @@ pub struct AddPartitions {
 pub struct AlterConfig {
     /// Its name.
     pub topic: TopicName,
-    /// The overrides by key; keys that stay are not here.
+    /// The changed overrides, by key.
     pub config: BTreeMap<String, Override>,
 }
 
-/// A topic that gets what its earlier name has.
+/// A renamed topic that receives the records of its old topic.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CopyRecords {
     /// Its name.
     pub topic: TopicName,
     /// Its earlier name.
     pub from: TopicName,
-    /// How many records are left to copy, about.
+    /// The approximate number of records that remain to be copied.
     pub records: u64,
-    /// Where the old partitions end. Where they end elsewhere later, somebody still writes them.
+    /// The end offsets of the old partitions. If they change later, a producer is still writing.
     pub ends: Vec<i64>,
-    /// The groups that have a position in the old topic.
+    /// The groups that have committed offsets for the old topic.
     pub groups: Vec<String>,
 }
 
@@ -116,9 +116,9 @@ pub struct CopyRecords {
 pub struct SetCompatibility {
     /// The subject.
     pub subject: Subject,
-    /// Its own level; the registry's default if absent.
+    /// The current subject-level setting; the registry's default if absent.
     pub before: Option<Level>,
-    /// The level that it shall have; back to the registry's default if absent.
+    /// The new level; the registry's default if absent.
     pub after: Option<Level>,
     /// Whether this comes before the subject's schema (looser) or after it (stricter).
     pub order: CompatibilityOrder,
@@ -129,7 +129,7 @@ pub struct SetCompatibility {
 pub struct ConfigureSubject {
     /// The subject.
     pub subject: Subject,
-    /// The settings by Confluent's names; those that stay are not here.
+    /// The changed settings, by their Confluent names.
     pub config: BTreeMap<String, Override>,
 }
 
@@ -138,9 +138,9 @@ pub struct ConfigureSubject {
 pub struct SetMode {
     /// The subject.
     pub subject: Subject,
-    /// Its own mode; that of its context if absent.
+    /// The current subject-level mode; that of its context if absent.
     pub before: Option<String>,
-    /// The mode that it shall have.
+    /// The new mode.
     pub after: Mode,
 }
 
@@ -149,11 +149,11 @@ pub struct SetMode {
 pub struct RegisterSchema {
     /// The subject.
     pub subject: Subject,
-    /// The newest version that it has.
+    /// The current latest version.
     pub before: Option<Registered>,
-    /// The text to register.
+    /// The schema to register.
     pub schema: String,
-    /// The rest of what is registered, where there is more than an Avro text.
+    /// The format, references, metadata and rules, unless it is a plain Avro schema.
     #[serde(flatten)]
     pub contract: Contract,
     /// The partitioning subject that this plan has to register first, to pin the id of the newest version.
@@ -161,30 +161,30 @@ pub struct RegisterSchema {
     pub pinned_by: Option<Subject>,
 }
 
-/// What is registered beside the text.
+/// Everything that is registered together with a schema.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Contract {
-    /// How the text is written.
+    /// The schema format.
     #[serde(default = "avro", skip_serializing_if = "is_avro")]
     pub format: Format,
-    /// What the text refers to, in its order.
+    /// The schema references, in order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub references: Vec<PlannedReference>,
-    /// What is stored beside it; left as it is if absent.
+    /// The schema metadata; left unchanged if absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metadata: Option<Metadata>,
-    /// What serializers do; left as it is if absent.
+    /// The rule set; left unchanged if absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rules: Option<RuleSet>,
-    /// Whether the registry shall normalise the text.
+    /// Whether the registry should normalize the schema.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub normalize: Option<bool>,
 }
 
-/// A name in a text and the version that it means.
+/// A reference from a schema to a version of another subject.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlannedReference {
-    /// The name in the text.
+    /// The name that the referencing schema uses.
     pub name: String,
     /// The subject.
     pub subject: Subject,
@@ -198,40 +198,40 @@ pub struct PlannedReference {
 pub struct ProtectTopic {
     /// Its name.
     pub topic: TopicName,
-    /// Whether it shall never be deleted.
+    /// Whether the topic is protected from deletion afterwards.
     pub protected: bool,
 }
 
-/// Something that this manifest takes or gives up. The thing itself stays as it is.
+/// A resource that this manifest adopts or releases. The resource itself is unchanged.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HandOver {
-    /// What it is.
+    /// The resource.
     pub claimed: Claimed,
-    /// The manifest whose it was; nobody's if absent.
+    /// The previous owner, if any.
     pub before: Option<String>,
-    /// The manifest whose it shall be; nobody's if absent.
+    /// The new owner, if any.
     pub after: Option<String>,
 }
 
-/// A topic that goes.
+/// A topic to delete.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeleteTopic {
     /// Its name.
     pub topic: String,
-    /// How many records go with it, about.
+    /// The approximate number of records that are deleted with it.
     pub records: u64,
-    /// Whether something is lost with it, and somebody has accepted that.
+    /// Whether the deletion loses data and the user has accepted that.
     pub accepted: bool,
 }
 
-/// A subject that goes.
+/// A subject to delete.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeleteSubject {
     /// Its name.
     pub subject: Subject,
 }
 
-/// A version of a subject that goes.
+/// A version of a subject to delete.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeleteVersion {
     /// The subject.
@@ -243,16 +243,16 @@ pub struct DeleteVersion {
 /// A value of an override before and after; absent means that the broker's default applies.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Override {
-    /// What it is.
+    /// The current value.
     pub before: Option<String>,
-    /// What it shall be.
+    /// The new value.
     pub after: Option<String>,
-    /// What holds where one of the two is absent, if that is known.
+    /// The default that applies where `before` or `after` is absent, if known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub default: Option<String>,
 }
 
-/// When a subject's level changes, seen from its schema.
+/// When a subject's compatibility level changes, relative to the registration of its schema.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum CompatibilityOrder {

@@ -1,7 +1,7 @@
-//! Finds what left the manifest, what others have made, and what is to be remembered of this plan.
+//! Finds resources that were removed from the manifest or belong to other manifests, and plans the ownership changes.
 //!
-//! Only what this manifest has made can leave it. Whether a topic may go is decided from what is observed: one that is protected
-//! or still read stays, and what would be lost with one is lost only if somebody has accepted that.
+//! Only a resource that this manifest owns can be deleted. A topic that is protected or still consumed is never
+//! deleted, and a topic with data is deleted only if the user has accepted the loss.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,17 +20,17 @@ use crate::observed::{Observed, ObservedAccess, ObservedRename, ObservedRight};
 const LEFT: &str = "it was removed from the manifest";
 const DESTROYED: &str = "this manifest owns it";
 
-/// What the cluster is to remember of a step.
+/// The ownership change that accompanies a step.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlannedClaim {
     /// The [`id`](Step::id) of the step.
     pub step: String,
-    /// What it is about.
+    /// The resource.
     pub claimed: Claimed,
-    /// Whose it was.
+    /// The claim before the step.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub before: Option<Claim>,
-    /// Whose it is when the step is done; nobody's if absent.
+    /// The claim after the step; `None` if the resource then has no owner.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<Claim>,
 }
@@ -98,7 +98,7 @@ impl View<'_> {
         is_same.then_some(claim.manifest.as_str())
     }
 
-    /// The rights that the cluster has, as far as it tells.
+    /// The ACLs of the cluster, if they could be read.
     pub(super) fn granted(&self) -> BTreeSet<&ObservedRight> {
         let told = if let Some(ObservedAccess::Told(seen)) = &self.observed.access { seen.as_slice() } else { &[] };
         told.iter().collect()

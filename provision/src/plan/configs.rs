@@ -11,8 +11,8 @@ use crate::desired::DesiredTopic;
 use crate::observed::ObservedTopic;
 use crate::setting::same_value;
 
-/// Overrides that are left alone although the manifest does not name them: the throttles that a reassignment of
-/// partitions sets while it runs and takes away when it is done.
+/// Overrides that are left alone although the manifest does not declare them: the throttles that a partition
+/// reassignment sets while it runs.
 pub const KEPT_CONFIG: [&str; 2] = ["leader.replication.throttled.replicas", "follower.replication.throttled.replicas"];
 
 pub(super) fn compare(

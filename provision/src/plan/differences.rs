@@ -1,9 +1,9 @@
-//! What differs between two versions of a schema, for people who review a plan.
+//! Computes the diff between two versions of a schema, for the reviewer of a plan.
 //!
-//! Both are compared in the text that a registry stores, part by part: layout and comments are no difference. This does
-//! not judge compatibility; `contracts` does.
+//! The canonical forms are compared part by part, so formatting and comments are ignored. This module does not check
+//! compatibility; see `contracts`.
 //!
-//! * `avro`, `protobuf`, `json`: a text as a list of its parts.
+//! * `avro`, `protobuf`, `json`: split a schema into its parts.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,15 +18,15 @@ mod protobuf;
 #[cfg(test)]
 mod tests;
 
-/// Something that one version has and the other has not, or has in another way: a phrase.
+/// One difference between two versions of a schema, as a phrase.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Difference {
-    /// It is new.
+    /// A part was added.
     Added(String),
-    /// It is gone.
+    /// A part was removed.
     Removed(String),
-    /// What it was and is.
+    /// A part was changed. The phrase has the old and the new value.
     Changed(String),
 }
 

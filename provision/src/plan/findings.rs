@@ -1,4 +1,4 @@
-//! What a comparison finds: steps, problems and notices.
+//! The results of a comparison: steps, problems and notices.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,60 +11,60 @@ use crate::desired::{Desired, Subject};
 use crate::observed::Observed;
 use crate::runs::{Errand, RunId};
 
-/// One thing that `apply` does.
+/// One change that `apply` makes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Step {
     /// Its identity in this plan, such as `topic/orders/create`.
     pub id: String,
     /// Why it is needed: a phrase.
     pub reason: String,
-    /// Whether planning and applying the old manifest again would not bring the old state back.
+    /// Whether applying the old manifest again would fail to restore the old state.
     pub irreversible: bool,
     /// What may go wrong for data or services: full sentences.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub risks: Vec<String>,
-    /// What changes in a schema; nothing for other steps and for the first schema of a subject.
+    /// The schema diff; empty for other steps and for the first schema of a subject.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub differences: Vec<Difference>,
-    /// What is done.
+    /// The change.
     #[serde(flatten)]
     pub change: Change,
 }
 
 impl Step {
-    /// Whether this step does what a reviewed one says. Another version may have had other words for it.
+    /// Whether this step makes the same change as a reviewed step, which another release may have worded differently.
     pub fn does_as_reviewed(&self, reviewed: &Self) -> bool {
         self.id == reviewed.id && self.change.is_covered_by(&reviewed.change) && !lockout::exceeds(self, reviewed)
     }
 }
 
-/// Something declared that this version cannot do.
+/// A declared change that this version cannot make.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Problem {
-    /// What it is about, such as `topic/orders`.
+    /// The resource, such as `topic/orders`.
     pub about: String,
-    /// What is the matter: a phrase with the numbers.
+    /// The problem: a phrase with the relevant numbers.
     pub what: String,
     /// Why it cannot be done: a sentence.
     pub why: String,
     /// What to do: an imperative sentence.
     pub help: String,
-    /// Everything that it consists of, such as each difference that breaks a contract: phrases.
+    /// The details, such as each incompatibility of a schema: phrases.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub details: Vec<String>,
 }
 
-/// Something that one should know and that needs no step.
+/// Information about a plan that needs no step.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Notice {
-    /// Topics of the cluster that the manifest does not name. Nothing happens to them.
+    /// Topics that the manifest does not declare. They are left alone.
     TopicsNotInManifest {
         /// Their names, sorted.
         topics: Vec<String>,
     },
-    /// The cluster keeps the settings of these topics from this principal. Nothing happens to them.
+    /// This principal may not read the configs of these topics. They are left alone.
     SettingsNotCompared {
         /// Their names, sorted.
         topics: Vec<String>,
@@ -86,28 +86,28 @@ pub enum Notice {
         /// Why: a phrase.
         why: String,
     },
-    /// The registry keeps these subjects from this principal. Nothing happens to them.
+    /// This principal may not read these subjects. They are left alone.
     SubjectsNotCompared {
         /// Their names, sorted.
         subjects: Vec<String>,
-        /// What the registry says: a phrase.
+        /// The registry's message: a phrase.
         why: String,
     },
-    /// Topics that are to go stay, since nobody knows whether some groups read them.
+    /// Topics are not deleted, because groups that cannot be described may consume them.
     ReadersNotKnown {
         /// The topics.
         topics: Vec<String>,
         /// The groups that this principal may not describe.
         groups: Vec<String>,
     },
-    /// All that a topic has under its earlier name has been copied.
+    /// All records of a renamed topic have been copied.
     Copied {
         /// The earlier name.
         from: String,
         /// The name in the manifest.
         topic: String,
     },
-    /// A topic was copied from its earlier name, and may not have all of these records any more.
+    /// A renamed topic was copied, and may no longer have all the copied records.
     CopiesDeleted {
         /// The earlier name.
         from: String,
@@ -128,19 +128,19 @@ pub enum Notice {
         /// Each with its kind, such as `topic orders`.
         things: Vec<String>,
     },
-    /// A topic has records, and nothing says that they come from its earlier name. Nothing is copied.
+    /// A renamed topic has records that are not known to be copies from its old topic. Nothing is copied.
     NotCopied {
         /// The earlier name.
         from: String,
         /// The name in the manifest.
         topic: String,
     },
-    /// Topics that the plan changes, and that no manifest has made.
+    /// Topics that the plan changes and that no manifest owns.
     NotMadeHere {
         /// Their names, sorted.
         topics: Vec<String>,
     },
-    /// The cluster's record of whose these are cannot be read.
+    /// The ownership records of these resources cannot be read.
     ClaimsDamaged {
         /// Each with its kind, such as `topic orders`.
         things: Vec<String>,
@@ -149,40 +149,40 @@ pub enum Notice {
     NewerVersion {
         /// The subject.
         subject: Subject,
-        /// The version that the manifest's schema is.
+        /// The version that matches the declared schema.
         declared: u32,
         /// The newest version.
         latest: u32,
     },
-    /// The engine refuses a schema that the registry would take.
+    /// The built-in compatibility check rejects a schema that the registry would accept.
     RegistryDisagrees {
         /// The subject.
         subject: Subject,
     },
-    /// The registry takes the name of a subject for another's, so what is declared goes there.
+    /// The subject is an alias, so the declared schema is registered under its target.
     Alias {
         /// The name in the manifest.
         subject: Subject,
-        /// The subject that is meant.
+        /// The target of the alias.
         target: String,
     },
-    /// A service would begin anew, and a group that no service has any more has read the same topic.
+    /// A service would start without committed offsets, and an abandoned group has consumed the same topic.
     ProgressLeftBehind {
         /// The service.
         service: String,
         /// Its group, which is new.
         group: String,
-        /// The group that is left.
+        /// The abandoned group.
         left: String,
         /// A topic that both read.
         topic: String,
     },
-    /// What is kept of an aggregate has another schema than its `state` has now: it does not start with that.
+    /// The stored state of an aggregate has a different schema than its `state`, so the aggregate will not start.
     StateOutdated {
         /// The aggregate.
         aggregate: String,
     },
-    /// A stage keeps something else than what is kept for it: its processor does not start with that.
+    /// The stored state of a stage is incompatible with its declaration, so its processor will not start.
     StageOutdated {
         /// The processor.
         processor: String,
@@ -196,7 +196,7 @@ pub enum Notice {
         /// The stage.
         stage: String,
     },
-    /// Records of a topic are in other partitions than those of the same keys in a topic that is read together with it.
+    /// A topic is not co-partitioned with the topic that it is joined with: equal keys are in different partitions.
     KeysElsewhere {
         /// The processor that reads both.
         processor: String,
@@ -218,10 +218,10 @@ pub enum Notice {
         processor: String,
         /// The topic.
         topic: String,
-        /// How to lose no record: an imperative sentence without an end.
+        /// How to avoid losing records: an imperative sentence without a period.
         help: String,
     },
-    /// A flow no longer has an internal topic, and the cluster does not tell whether it has unread records.
+    /// A flow no longer has an internal topic, which could not be checked for unread records.
     AbandonedTopicNotChecked {
         /// The processor.
         processor: String,
@@ -229,103 +229,103 @@ pub enum Notice {
         topic: String,
         /// Why: a phrase.
         why: String,
-        /// How to lose no record: an imperative sentence without an end.
+        /// How to avoid losing records: an imperative sentence without a period.
         help: String,
     },
-    /// A registry took a schema and dropped what is declared beside it.
+    /// The registry accepted a schema but dropped its metadata or rules.
     NotKept {
         /// The subject.
         subject: Subject,
         /// What it dropped: `metadata` or `rules`.
         what: String,
     },
-    /// Rights follow from the manifest, and the cluster does not say which there are.
+    /// The manifest needs ACLs, but the cluster refuses to list them.
     AccessNotCompared {
         /// Why: a phrase.
         why: String,
     },
-    /// Users are declared, and the cluster does not say which there are.
+    /// The manifest declares users, but the cluster refuses to list them.
     UsersNotCompared {
         /// Why: a phrase.
         why: String,
     },
-    /// Passwords have revisions, and the cluster does not say which it has.
+    /// The manifest declares password revisions, but the applied revisions cannot be read.
     PasswordsNotCompared {
         /// Why: a phrase.
         why: String,
     },
-    /// Quotas are declared, and the cluster does not say which there are.
+    /// The manifest declares quotas, but the cluster refuses to list them.
     QuotasNotCompared {
         /// Why: a phrase.
         why: String,
     },
-    /// Principals of the manifest may do more than they need. Nothing happens to these rights.
+    /// Principals of the manifest have ACLs that they do not need. These ACLs are left alone.
     SurplusRights {
-        /// Each as a sentence without an end.
+        /// Each ACL as a sentence without a period.
         rights: Vec<String>,
     },
     /// Principals of the manifest have ACLs that it neither declares nor is known to have created. They are never deleted.
     AclsNotOwned {
-        /// Each as a sentence without an end.
+        /// Each ACL as a sentence without a period.
         acls: Vec<String>,
     },
     /// ACLs that would be deleted are kept, because the principal that runs the command could not restore them.
     OwnAclsKept {
         /// That principal.
         principal: String,
-        /// Each as a sentence without an end.
+        /// Each ACL as a sentence without a period.
         acls: Vec<String>,
     },
-    /// Things that this manifest has made and does not declare any more. Nothing happens to them unless that is asked for.
+    /// Resources that this manifest owns and no longer declares. They are deleted only on request.
     LeftManifest {
         /// Each with its kind, such as `topic orders`.
         things: Vec<String>,
     },
-    /// Topics that another manifest has made and this one declares as they are.
+    /// Topics that another manifest owns and that this manifest declares without changes.
     MadeByOther {
         /// The name of its topology.
         manifest: String,
         /// The topics.
         things: Vec<String>,
     },
-    /// The cluster remembers what manifests have made, and that cannot be used.
+    /// The ownership records cannot be read.
     ClaimsNotKnown {
         /// Why: a phrase.
         why: String,
     },
-    /// A run of this manifest has stopped before its end. The next one finishes it.
+    /// A run of this manifest was interrupted. The next run finishes it.
     RunInterrupted {
-        /// Its name.
+        /// The run id.
         run: RunId,
-        /// On whose behalf, and what for.
+        /// The manifest, user and purpose of the run.
         errand: Errand,
         /// How many of its steps are known to be done.
         done: usize,
-        /// How many it has.
+        /// The total number of steps.
         steps: usize,
     },
-    /// What a run has changed and stays so when it is undone.
+    /// Changes of a run that `undo` does not revert.
     NotUndone {
-        /// Each with the reason: sentences without an end.
+        /// Each change with the reason, as a sentence without a period.
         things: Vec<String>,
     },
     /// A run of this manifest is changing the cluster.
     RunUnderWay {
-        /// Its name.
+        /// The run id.
         run: RunId,
-        /// On whose behalf, and what for.
+        /// The manifest, user and purpose of the run.
         errand: Errand,
     },
-    /// Preferred leaders that lack records, so that others go on leading.
+    /// Partitions whose leader is unchanged, because the preferred leader is out of sync.
     LeadersLacking {
         /// Each as its topic and its number, such as `orders:3`.
         partitions: Vec<String>,
     },
-    /// The cluster denies what somebody needs, and that outweighs every grant.
+    /// A DENY ACL overrides an ACL that the manifest needs.
     RightDenied {
-        /// What: a sentence without an end.
+        /// The needed ACL, as a sentence without a period.
         right: String,
-        /// Who needs it for what, with the line of the manifest.
+        /// Why it is needed, with the line of the manifest.
         reason: String,
     },
 }

@@ -1,4 +1,4 @@
-//! Hands things over without changing them: what was there before becomes the manifest's, and what it has made nobody's.
+//! Plans ownership changes that leave the resources unchanged: adopting existing resources, and releasing owned ones.
 
 use std::collections::BTreeSet;
 
@@ -10,16 +10,16 @@ use crate::claims::{Applied, ClaimLog, Claimed, Claims};
 use crate::desired::Desired;
 use crate::observed::Observed;
 
-/// What a manifest takes over.
+/// The resources that a manifest adopts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Adoption {
-    /// The topics and subjects; all that is declared and there if empty.
+    /// The topics and subjects. If empty, all declared resources that exist.
     pub names: BTreeSet<String>,
-    /// Another manifest that gives up what it has of them.
+    /// Another manifest from which ownership is taken.
     pub from: Option<String>,
 }
 
-/// The steps that make what is declared, and there already, this manifest's.
+/// Plans the adoption of declared resources that already exist.
 pub fn adopt(desired: &Desired, observed: &Observed, claims: &Claims, adoption: &Adoption) -> Plan {
     plan(desired, observed, claims, |view, findings| {
         let is_named = |claimed: &Claimed| adoption.names.is_empty() || is_named(claimed, &adoption.names);
@@ -50,7 +50,7 @@ pub fn adopt(desired: &Desired, observed: &Observed, claims: &Claims, adoption: 
     })
 }
 
-/// The steps after which what this manifest has made is nobody's; everything if `names` is empty.
+/// Plans the release of the named resources, or of all that this manifest owns if `names` is empty.
 pub fn release(desired: &Desired, observed: &Observed, claims: &Claims, names: &BTreeSet<String>) -> Plan {
     plan(desired, observed, claims, |view, findings| {
         let manifest = &view.claimant.manifest;

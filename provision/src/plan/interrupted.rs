@@ -1,4 +1,4 @@
-//! Tells of runs that have not come to their end. What they have left undone is found like everything else, by comparing.
+//! Reports unfinished runs. Their remaining changes are found by the usual comparison.
 
 use super::findings::Notice;
 use crate::runs::{Run, RunState};

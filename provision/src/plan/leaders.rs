@@ -1,6 +1,6 @@
-//! Lets preferred leaders lead again, which after a restart others do in their place.
+//! Plans preferred leader elections, which restore the leaders after a broker restart.
 //!
-//! No manifest says who leads: this is planned when somebody asks for it.
+//! A manifest does not declare leaders, so elections are planned only on request.
 
 use std::collections::BTreeSet;
 
@@ -14,12 +14,12 @@ use crate::claims::Claims;
 use crate::desired::Desired;
 use crate::observed::{Observed, PlacedPartition};
 
-/// A topic whose preferred leaders lead again.
+/// A preferred leader election for a topic.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ElectLeaders {
     /// Its name.
     pub topic: String,
-    /// The partitions that others lead.
+    /// The partitions that are not led by their preferred leader.
     pub partitions: Vec<ElectedLeader>,
 }
 
@@ -28,13 +28,13 @@ pub struct ElectLeaders {
 pub struct ElectedLeader {
     /// Its number.
     pub partition: i32,
-    /// The broker that leads it; nobody does if absent.
+    /// The current leader, if any.
     pub before: Option<i32>,
-    /// The broker that shall lead it.
+    /// The preferred leader.
     pub after: i32,
 }
 
-/// The steps after which preferred leaders lead; of these topics, or of all if there are none.
+/// Plans preferred leader elections for these topics, or for all topics if `topics` is empty.
 pub fn elect(observed: &Observed, topics: &BTreeSet<String>) -> Plan {
     let mut findings = Findings::default();
     let mut lacking = Vec::new();

@@ -1,7 +1,7 @@
-//! Finds what a cluster remembers wrongly of things that need no step.
+//! Finds incorrect ownership records of resources that need no step.
 //!
-//! A run that is killed, or does not hear an answer, changes the cluster and cannot write down what came of it. The next plan
-//! sees that, and `apply` puts the claims right. Nothing but the cluster's memory changes by it.
+//! A run that is killed or loses a response can change the cluster without recording the outcome. The next plan detects
+//! this, and `apply` corrects the claims. Only the ownership records change.
 
 use std::collections::BTreeSet;
 
@@ -13,12 +13,12 @@ use crate::claims::{Applied, Claim, Claimed};
 use crate::observed::{ObservedAccess, ObservedRight};
 use crate::setting::same_config;
 
-/// What the cluster is to remember of something from now on.
+/// A correction of an ownership record.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MendedClaim {
-    /// What it is about.
+    /// The resource.
     pub claimed: Claimed,
-    /// Whose it is; it is forgotten if absent.
+    /// The new claim. If `None`, the record is deleted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<Claim>,
 }

@@ -16,7 +16,7 @@ use crate::desired::Desired;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Origin {
     id: String,
-    /// What the manifest declares, where the plan is for nothing at all.
+    /// The declarations of the manifest, if the plan destroys it.
     destroyed: Option<Box<Desired>>,
 }
 
@@ -43,7 +43,7 @@ impl Origin {
         Self { id: hash[..8].iter().fold(String::new(), |hex, byte| hex + &format!("{byte:02x}")), destroyed: None }
     }
 
-    /// The same for a plan that destroys a manifest with these declarations.
+    /// Adds the declarations of the manifest, for a plan that destroys it.
     #[must_use]
     pub fn destroying(self, declared: Desired) -> Self {
         Self { destroyed: Some(Box::new(declared)), ..self }

@@ -1,11 +1,11 @@
-//! Chooses the brokers that have the partitions of a topic.
+//! Assigns the replicas of a topic to brokers.
 //!
-//! Copying is what a change costs, so what is there stays: a partition that lacks replicas gets new ones beside those that it
-//! has, and one that has too many gives some up. Who comes into question is chosen by racks first, and then by how much a broker
-//! has already. Leaders stay, unless their broker leads at least two partitions of the topic more than another replica's.
-//! The same cluster gives the same answer, so that a reviewed plan is what runs. Whether it is carried out is not known here.
+//! Copying is the main cost, so existing replicas stay: a partition with too few replicas gets additional ones, and a
+//! partition with too many loses some. Brokers are chosen first by rack, then by their replica count. A leader stays
+//! unless its broker leads at least two more partitions of the topic than the broker of another replica. The result is
+//! deterministic, so that `apply` runs the reviewed plan.
 //!
-//! `spread` moves what has enough replicas, where somebody asks for that.
+//! `spread` rebalances partitions that already have enough replicas, on request.
 
 use std::collections::BTreeMap;
 

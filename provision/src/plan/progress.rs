@@ -1,6 +1,6 @@
-//! Finds services whose group is new, where a group of the topology that no service has any more has read the same topics.
+//! Finds services with a new consumer group whose topics an abandoned group of the topology has consumed.
 //!
-//! Whether a service is new or only called differently, a person knows: this is a notice and no problem.
+//! Only the user knows whether a service is new or renamed, so this is a notice and not a problem.
 
 use super::findings::{Findings, Notice};
 use crate::desired::{Desired, DesiredReader};

@@ -1,5 +1,4 @@
-//! Compares how much clients may use. Only clients that the manifest names are compared: a limit that they have and it does not
-//! name goes.
+//! Compares the client quotas of the entities that the manifest declares. Their undeclared limits are removed.
 
 use std::collections::BTreeMap;
 

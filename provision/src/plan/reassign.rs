@@ -1,6 +1,6 @@
-//! Gives partitions other brokers, where somebody asks for that: to empty a broker, to fill a new one, or to even out what is uneven.
+//! Plans partition reassignments on request: to drain a broker, to fill a new one, or to balance the load.
 //!
-//! No manifest says which brokers have what, so that the next plan leaves it as it is.
+//! A manifest does not declare replica assignments, so the next plan does not revert them.
 
 use std::collections::BTreeSet;
 
@@ -13,9 +13,9 @@ use crate::claims::Claims;
 use crate::desired::Desired;
 use crate::observed::{Observed, PlacedPartition};
 
-/// The steps after which brokers have about as much as each other of these topics, or of all if there are none.
+/// Plans an even distribution of the replicas of these topics, or of all topics if `topics` is empty.
 ///
-/// With `brokers`, only those have any of it.
+/// If `brokers` is not empty, only those brokers get replicas.
 pub fn reassign(observed: &Observed, topics: &BTreeSet<String>, brokers: &BTreeSet<i32>) -> Plan {
     let mut findings = Findings::default();
     let live: BTreeSet<i32> = observed.placement.brokers.keys().copied().collect();
@@ -25,7 +25,7 @@ pub fn reassign(observed: &Observed, topics: &BTreeSet<String>, brokers: &BTreeS
     let is_clear = findings.problems.is_empty();
     let mut placer = Placer::of(&observed.placement, if brokers.is_empty() { &live } else { brokers });
     for (topic, partitions) in chosen(observed, topics, &mut findings) {
-        // Who is away for a moment keeps what it has, unless somebody has named the others.
+        // An offline broker keeps its replicas, unless the user has listed the target brokers.
         let gathered = if brokers.is_empty() {
             Some(partitions.iter().map(|partition| partition.replicas.clone()).collect())
         } else {

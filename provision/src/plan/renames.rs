@@ -1,6 +1,7 @@
-//! Compares topics that had another name (`was`) with what is still there under it.
+//! Compares renamed topics (`was`) with their old topics.
 //!
-//! Kafka renames nothing, so the records are copied. The old topic stays, and goes like any other that left the manifest.
+//! Kafka cannot rename a topic, so the records are copied. The old topic is then treated like any topic that was
+//! removed from the manifest.
 
 use topology::name::TopicName;
 

@@ -1,7 +1,7 @@
-//! Compares how many replicas topics have, and says what happens to them: as plain data, like every other change.
+//! Compares replication factors, and defines the changes to replicas.
 //!
-//! Which broker gets what is chosen in `placement`. A reassignment that already leads to what is declared is followed, whoever
-//! began it, so that a run that was cut off is finished by the next one.
+//! `placement` chooses the brokers. An ongoing reassignment that leads to the declared state is awaited, regardless of
+//! who started it, so that the next run finishes an interrupted one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -24,61 +24,61 @@ pub(crate) const MIN_IN_SYNC: &str = "min.insync.replicas";
 
 const THROTTLED: &str = "New replicas never catch up if the topic's write rate exceeds the throttle.";
 
-/// What happens to the replicas of a topic.
+/// A change to the replicas of a topic.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "action", rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum ReplicaChange {
-    /// Partitions get other brokers, or more or fewer of them.
+    /// Moves, adds or removes replicas.
     Reassign(Reassign),
-    /// What is being reassigned stays where it was.
+    /// Cancels an ongoing reassignment.
     Cancel(CancelReassignment),
-    /// Copying is no longer held back, as nothing is copied.
+    /// Removes the throttle of a completed reassignment.
     LiftThrottle(LiftThrottle),
-    /// Preferred leaders lead.
+    /// Elects the preferred leaders.
     ElectLeaders(ElectLeaders),
 }
 
-/// A topic whose partitions get other brokers.
+/// A reassignment of the partitions of a topic.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Reassign {
     /// Its name.
     pub topic: String,
-    /// How many replicas the partition has that has the fewest.
+    /// The lowest current replica count of its partitions.
     pub before: u32,
-    /// How many each partition shall have.
+    /// The new replication factor.
     pub after: u32,
-    /// The partitions that get other brokers.
+    /// The partitions to reassign.
     pub partitions: Vec<ReassignedPartition>,
-    /// The topic's `min.insync.replicas`, where it would ask for more replicas than there are while new ones copy: until they have
-    /// everything, it is `before`.
+    /// The topic's `min.insync.replicas`, if the new value exceeds the replicas that exist during the copy. It stays at
+    /// `before` until the new replicas are in sync.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub min_in_sync: Option<Override>,
-    /// How many bytes a second each broker may send and receive for it; as many as it can if absent.
+    /// The replication throttle per broker, in bytes per second; unlimited if absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub throttle: Option<u64>,
 }
 
-/// A partition that gets other brokers.
+/// A partition to reassign.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReassignedPartition {
     /// Its number.
     pub partition: i32,
-    /// The brokers that have it, the preferred leader first.
+    /// The current replicas, with the preferred leader first.
     pub before: Vec<i32>,
-    /// The brokers that shall have it.
+    /// The target replicas.
     pub after: Vec<i32>,
-    /// The bytes of one copy, if brokers tell.
+    /// The size of one replica in bytes, if the brokers report it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bytes: Option<u64>,
 }
 
-/// A topic whose replicas are held back by a reassignment that is over.
+/// A topic that still has the throttle of a completed reassignment.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LiftThrottle {
     /// Its name.
     pub topic: String,
-    /// The brokers that it holds back.
+    /// The throttled brokers.
     pub brokers: Vec<i32>,
 }
 
@@ -107,7 +107,7 @@ impl ReplicaChange {
 }
 
 impl Reassign {
-    /// How many bytes are copied, if brokers tell.
+    /// The number of bytes to copy, if the brokers report sizes.
     pub fn bytes(&self) -> Option<u64> {
         self.partitions.iter().map(|partition| Some(partition.bytes? * partition.copies().count() as u64)).sum()
     }
@@ -120,7 +120,7 @@ impl Reassign {
 }
 
 impl ReassignedPartition {
-    /// The brokers that get a copy.
+    /// The brokers that get a new replica.
     pub fn copies(&self) -> impl Iterator<Item = i32> {
         self.after.iter().copied().filter(|broker| !self.before.contains(broker))
     }
@@ -202,7 +202,7 @@ fn in_sync(wanted: &DesiredTopic, seen: &ObservedTopic) -> u32 {
 }
 
 impl Plan {
-    /// The same, where each broker sends and receives at most so many bytes a second for new replicas.
+    /// Throttles the plan's reassignments to this many bytes per second for each broker.
     #[must_use]
     pub fn throttled(mut self, throttle: Option<u64>) -> Self {
         let Some(rate) = throttle else { return self };
@@ -217,8 +217,8 @@ impl Plan {
         self
     }
 
-    /// The same with the brokers that were reviewed, as far as partitions are still where they were then: others would be chosen
-    /// as soon as a broker has got another topic.
+    /// Uses the reviewed replica assignments for partitions that have not moved since. Otherwise any new topic on a
+    /// broker would change the assignment.
     #[must_use]
     pub fn placed_as(mut self, reviewed: &Self) -> Self {
         for step in &mut self.steps {
@@ -278,7 +278,7 @@ fn left_over(
     }
 }
 
-/// The topics that somebody has named, or all, as far as there is something about their replicas.
+/// The named topics, or all topics, among those whose replica assignment was observed.
 pub(super) fn chosen<'o>(
     observed: &'o Observed,
     topics: &'o BTreeSet<String>,

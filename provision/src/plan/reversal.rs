@@ -1,6 +1,6 @@
-//! Says what undoes each kind of change, as far as anything does.
+//! Defines the inverse of each kind of change, if it has one.
 //!
-//! This is about kinds, and knows no cluster; see `undo` for what has become of things since.
+//! This module does not look at a cluster; `undo` checks the current state.
 
 use super::change::{
     AlterConfig, Change, CompatibilityOrder, ConfigureSubject, CreateTopic, DeleteSubject, DeleteTopic, DeleteVersion,

@@ -1,4 +1,4 @@
-//! Compares the schema of a subject, and whether a changed one may be registered.
+//! Compares the schema of a subject, and checks whether a changed schema can be registered.
 
 use schema::compatibility::{self, Direction, Failure, Report};
 use topology::ir::Mode;
@@ -37,7 +37,7 @@ pub(super) fn compare(name: &Subject, desired: &Desired, registry: &ObservedRegi
     }
 }
 
-/// What changes, in the text and in the versions that it refers to.
+/// The changes to the schema and to the versions that it references.
 fn differences(
     wanted: &DesiredSubject,
     desired: &Desired,
@@ -156,7 +156,7 @@ fn register(
     }
 }
 
-/// A changed schema that does not fit is a problem, whoever says so.
+/// Reports an incompatible schema as a problem, whether the built-in check or the registry rejects it.
 pub(super) fn contract(
     name: &Subject,
     report: Option<&Report>,
@@ -165,7 +165,7 @@ pub(super) fn contract(
 ) {
     let verdict = seen.and_then(|seen| seen.verdict.as_ref());
     let refusal = verdict.filter(|verdict| !verdict.is_compatible);
-    // The texts are shown elsewhere, and the settings are ours.
+    // The schemas are shown elsewhere, and the settings come from this plan.
     let is_reason = |said: &&String| !["{oldSchema", "{validateFields"].iter().any(|start| said.starts_with(start));
     let messages = refusal.into_iter().flat_map(|verdict| &verdict.messages).filter(is_reason);
     let said = || messages.clone().map(|said| format!("the registry: {said}"));

@@ -1,4 +1,4 @@
-//! Compares what holds for a subject: its level, its mode and its other settings.
+//! Compares the compatibility level, mode and other settings of a subject.
 
 use std::collections::BTreeMap;
 

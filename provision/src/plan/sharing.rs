@@ -1,7 +1,7 @@
-//! Keeps a resource for as long as any manifest declares it.
+//! Retains a resource for as long as any manifest declares it.
 //!
-//! A resource has one claim, that of the manifest that created it. Others that declare it write their
-//! names into that claim, and one of them gets it when the first gives it up.
+//! A resource has one claim, that of the manifest that created it. Other manifests that declare it add their names to
+//! that claim, and one of them becomes the owner when the first releases it.
 
 use super::claims::View;
 use super::findings::{Findings, Step};

@@ -1,4 +1,4 @@
-//! Compares subjects of the schema registry: first what each one holds, then what holds for it.
+//! Compares registry subjects: first their schemas, then their settings.
 
 use super::findings::{Findings, Notice, Problem};
 use super::{schemas, settings};

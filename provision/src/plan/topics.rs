@@ -1,4 +1,4 @@
-//! Compares topics: those that are missing come into being, those that are there are brought to what is declared.
+//! Compares topics, and plans the creation of missing ones and the changes to existing ones.
 
 use topology::name::TopicName;
 
@@ -36,7 +36,7 @@ pub(super) fn compare(desired: &Desired, observed: &Observed, findings: &mut Fin
     }
 }
 
-/// Whether Kafka or a schema registry keeps a topic of this name for itself.
+/// Whether this is the name of an internal topic of Kafka or a schema registry.
 pub fn is_internal(name: &str) -> bool {
     name.starts_with("__") || name == "_schemas"
 }
@@ -66,8 +66,8 @@ fn create(
     });
 }
 
-/// What a processor keeps is empty, whether its stage is new or somebody has deleted the topic, and the records behind it were
-/// read already.
+/// The risk that a stage starts with empty state although its input was already consumed, because the stage is new or
+/// its changelog was deleted.
 fn begins_with_nothing(changelog: &TopicName, desired: &Desired, observed: &Observed) -> Option<String> {
     let reader = desired.readers.iter().find(|reader| reader.changelogs.contains(changelog))?;
     observed.groups.iter().find(|group| group.name == reader.group && !group.topics.is_empty())?;

@@ -1,7 +1,7 @@
-//! Plans the steps that undo a run.
+//! Plans the steps that revert a run.
 //!
-//! What undoes each kind of change is said in `reversal`; here that is held against the cluster as it is now. Only what still is
-//! as the run has left it goes back: what somebody has changed since is theirs, and is listed.
+//! `reversal` defines the inverse of each kind of change, and this module checks it against the current state. Only
+//! resources that are unchanged since the run are reverted; the others are listed.
 
 use std::collections::BTreeMap;
 
@@ -36,7 +36,7 @@ enum Since {
     Other(String),
 }
 
-/// The steps that return what a run has changed. Topics that it has made go by the same rules as any others.
+/// Plans the steps that revert a run. Topics that the run created are deleted under the usual rules.
 pub fn undo(run: &Run, desired: &Desired, observed: &Observed, claims: &Claims) -> Plan {
     let mut findings = Findings::default();
     let mut planned = Vec::new();

@@ -1,7 +1,7 @@
-//! Compares who can log in.
+//! Compares SCRAM users.
 //!
-//! No cluster tells a password. So the manifest says by a number which one it is, and the cluster remembers the number with the
-//! claim: where the two differ, the password is set anew.
+//! A cluster never returns a password. The manifest therefore declares a revision number for it, which is stored in the
+//! claim. The password is set again when the two numbers differ.
 
 use topology::ir::ScramMechanism;
 

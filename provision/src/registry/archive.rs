@@ -1,12 +1,11 @@
-//! Everything that a registry holds, taken out and put into another one with the same ids and versions.
+//! Exports the contents of a registry, and imports them into another one with the same ids and versions.
 //!
-//! What is there already is left alone, and what contradicts it is found before anything is written: a subject is put
-//! into mode IMPORT only while its missing versions are written. A copy that was broken off goes on when it is asked for
-//! again.
+//! Existing versions are left alone, and conflicts are detected before anything is written. A subject is in IMPORT mode
+//! only while its missing versions are written. Running an interrupted import again resumes it.
 //!
 //! * `same`: whether two versions are the same schema.
-//! * `plan`: what of an archive a registry lacks; pure.
-//! * `transfer`: what the client asks for and writes.
+//! * `plan`: the parts of an archive that a registry lacks; pure.
+//! * `transfer`: the export and import requests.
 
 mod same;
 mod plan;
@@ -20,23 +19,23 @@ use serde_json::{Map, Value};
 
 use super::SchemaVersion;
 
-/// What a registry holds.
+/// The contents of a registry.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Archive {
-    /// The settings of the registry itself.
+    /// The global settings.
     pub global: Settings,
-    /// Those of contexts, by names such as `:.staging:`.
+    /// The settings of contexts, by names such as `:.staging:`.
     pub contexts: BTreeMap<String, Settings>,
-    /// The subjects, by their names with the context that they are in.
+    /// The subjects, by their context-qualified names.
     pub subjects: BTreeMap<String, ArchivedSubject>,
 }
 
-/// A subject, or the alias of one: that has settings and no versions.
+/// A subject, or an alias, which has settings but no versions.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ArchivedSubject {
     /// Its own settings.
     pub settings: Settings,
-    /// Its versions, oldest first, those that are softly deleted among them.
+    /// Its versions, oldest first, including soft-deleted ones.
     pub versions: BTreeMap<u32, SchemaVersion>,
 }
 
@@ -44,35 +43,36 @@ pub struct ArchivedSubject {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Settings {
-    /// As the registry answers it.
+    /// The config, as the registry returns it.
     #[serde(skip_serializing_if = "Map::is_empty")]
     pub config: Map<String, Value>,
-    /// Confluent's word.
+    /// The mode, such as `READONLY`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub mode: Option<String>,
 }
 
-/// What of an archive a registry lacks.
+/// The parts of an archive that a registry lacks.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ImportPlan {
     /// The versions to write; each is in a later step than those that it refers to and than its predecessors.
     pub steps: Vec<Vec<SchemaVersion>>,
-    /// The versions that are softly deleted in the archive and will be live, or are, in this order: a version that is
-    /// referred to cannot be deleted.
+    /// The versions that are soft-deleted in the archive but are or will be live in the registry, in deletion order: a
+    /// referenced version cannot be deleted.
     pub deletions: Vec<(String, u32)>,
     /// The settings to write, by scope; the registry's own under the empty name.
     pub settings: BTreeMap<String, Settings>,
-    /// How many versions are there already.
+    /// The number of versions that already exist.
     pub present: usize,
-    /// What is there in another way, or refers to what is nowhere, so that nothing can be written.
+    /// Versions that differ from the registry's or have missing references. Nothing can be imported while there are
+    /// any.
     pub conflicts: Vec<String>,
-    /// Subjects of the archive that are in mode IMPORT there and not in the archive: an import that was killed leaves
-    /// them so, and this one ends it.
+    /// Subjects that are in IMPORT mode in the registry but not in the archive. A killed import leaves them in that
+    /// mode, and this import resets it.
     pub left_open: BTreeSet<String>,
 }
 
 impl ImportPlan {
-    /// The same without configurations and modes.
+    /// Removes the configs and modes from the plan.
     #[must_use]
     pub fn without_settings(self) -> Self {
         Self { settings: BTreeMap::new(), left_open: BTreeSet::new(), ..self }
@@ -90,15 +90,16 @@ impl ImportPlan {
 pub enum Imported {
     /// Everything is written.
     Whole,
-    /// It was asked to stop; the modes of subjects are put back.
+    /// The import was stopped on request, and the modes of subjects were restored.
     Stopped,
 }
 
-/// Told how many versions are written; says whether to go on. Once it has said no, it does not say yes again.
+/// A callback that receives the number of written versions and returns whether to continue. Once it breaks, it must
+/// keep breaking.
 pub type Watch<'a> = dyn Fn(usize) -> ControlFlow<()> + Sync + 'a;
 
 impl Archive {
-    /// How many versions there are.
+    /// The total number of versions.
     pub fn version_count(&self) -> usize {
         self.subjects.values().map(|subject| subject.versions.len()).sum()
     }

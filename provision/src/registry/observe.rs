@@ -1,7 +1,7 @@
-//! What `plan` needs to know of a registry.
+//! Reads the registry state that `plan` needs.
 //!
-//! The latest versions come in pages where the registry lists them and most of its subjects are declared; otherwise each
-//! subject is asked for. What a changed schema must fit is read for changed subjects only.
+//! The latest versions are listed in pages if the registry supports that and most of its subjects are declared.
+//! Otherwise each subject is requested separately. Earlier versions are read only for changed subjects.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::thread;
@@ -57,11 +57,11 @@ struct Task {
 }
 
 impl Client {
-    /// What the registry has of these subjects.
+    /// Reads the current state of these subjects.
     ///
     /// # Errors
     ///
-    /// When it cannot be reached or refuses to tell.
+    /// If the registry cannot be reached or refuses a request.
     pub async fn observe(&self, desired: &BTreeMap<Subject, DesiredSubject>) -> Result<ObservedRegistry, Error> {
         let observed = self.observe_allowed(desired).await?;
         let Some((subject, why)) =
@@ -279,7 +279,8 @@ impl Client {
         if let Some(found) = found {
             return Ok(Some(found.version));
         }
-        // A version with metadata is not found by its text alone, and it is what a registration would yield.
+        // A lookup by schema alone does not find a version with metadata, although a registration would return that
+        // version.
         let has_more = latest.metadata.is_some() || latest.rule_set.is_some();
         if is_kept && has_more && latest.references == *references {
             let texts = self.referenced(&latest.references)?;
@@ -338,7 +339,7 @@ impl Client {
             answer => answer,
         };
         match answer {
-            // It does not accept the text at all: that is an opinion too.
+            // The registry rejects the schema as invalid, which also counts as a verdict.
             Err(refusal) if refusal.status == 422 => {
                 Ok(Some(Verdict { is_compatible: false, messages: vec![refusal.message] }))
             }
@@ -360,7 +361,7 @@ impl Client {
         Ok(Some(Earlier { version: version.version, format, schema: version.schema, references, properties }))
     }
 
-    /// The texts behind references, directly or through others, each after those that it refers to itself.
+    /// Fetches the direct and transitive references, in dependency order.
     pub fn referenced(&self, references: &[SchemaReference]) -> Result<Vec<Referenced>, Refusal> {
         let mut found: Vec<Referenced> = Vec::new();
         let mut seen: BTreeSet<SchemaReference> = BTreeSet::new();

@@ -1,4 +1,4 @@
-//! Configuration and modes, at every scope.
+//! Reads and changes configs and modes at every scope.
 
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
@@ -17,13 +17,14 @@ impl Client {
         absent(self.get(&scope.path("/config")))
     }
 
-    /// Changes settings of a scope: keys as Confluent's, `null` takes a setting away, and what is not named stays.
+    /// Updates the settings of a scope, by their Confluent names. `null` removes a setting, and omitted settings are
+    /// unchanged.
     pub fn set_config(&self, scope: Scope<'_>, settings: Map<String, Value>) -> Result<(), Refusal> {
         let body = Value::Object(settings);
         self.transport.text("PUT", &scope.path("/config"), Some(&body), Repeat::Harmless).map(drop)
     }
 
-    /// Takes all settings of a scope away.
+    /// Deletes all settings of a scope.
     pub fn delete_config(&self, scope: Scope<'_>) -> Result<(), Refusal> {
         // Taking away what is not there is what was asked for.
         absent(self.transport.text("DELETE", &scope.path("/config"), None, Repeat::Harmless)).map(drop)
@@ -35,7 +36,7 @@ impl Client {
         Ok(mode.map(|mode| mode.mode))
     }
 
-    /// The settings that count for a subject: its own, or those of its context or of the registry.
+    /// The effective settings of a subject: its own, or those of its context or of the registry.
     pub fn effective_config(&self, subject: &str) -> Result<Config, Refusal> {
         let path = Scope::Subject(subject).path("/config") + "?defaultToGlobal=true";
         match self.get(&path) {
@@ -48,8 +49,8 @@ impl Client {
         }
     }
 
-    /// The mode that counts for a subject: its own, or that of its context or of the registry. `None` where the registry
-    /// does not tell.
+    /// The effective mode of a subject: its own, or that of its context or of the registry. `None` if the registry does
+    /// not report it.
     pub fn effective_mode(&self, subject: &str) -> Result<Option<String>, Refusal> {
         let path = Scope::Subject(subject).path("/mode") + "?defaultToGlobal=true";
         match self.get::<ModeAnswer>(&path) {
@@ -58,13 +59,13 @@ impl Client {
         }
     }
 
-    /// Sets the mode of a scope, in Confluent's word. `force` lets a subject with versions become one that is imported.
+    /// Sets the mode of a scope, such as `READONLY`. `force` allows IMPORT mode for a subject that has versions.
     pub fn set_mode(&self, scope: Scope<'_>, mode: &str, force: bool) -> Result<(), Refusal> {
         let path = scope.path("/mode") + if force { "?force=true" } else { "" };
         self.transport.text("PUT", &path, Some(&json!({ "mode": mode })), Repeat::Harmless).map(drop)
     }
 
-    /// Takes the mode of a scope away.
+    /// Deletes the mode of a scope.
     pub fn delete_mode(&self, scope: Scope<'_>) -> Result<(), Refusal> {
         absent(self.transport.text("DELETE", &scope.path("/mode"), None, Repeat::Harmless)).map(drop)
     }

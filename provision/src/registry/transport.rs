@@ -1,4 +1,4 @@
-//! One request and its answer: authentication, time limits, and another try where that can do no harm.
+//! Sends one request, with authentication, timeouts, and a retry where that is safe.
 
 use std::sync::Arc;
 use std::thread;
@@ -63,7 +63,7 @@ impl Transport {
         let Timeouts { request, call } = timeouts;
         let mut config = Agent::config_builder()
             .http_status_as_error(false)
-            // Whoever is sent on would ask without credentials, and a write would become a read.
+            // A redirected request would lose its credentials, and a write would become a read.
             .max_redirects(0)
             .timeout_connect(Some(request))
             // A registry answers a write after its own cluster has: right after a start that takes seconds.

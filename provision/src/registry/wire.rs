@@ -1,8 +1,8 @@
-//! What registries send and take, in Confluent's words.
+//! The request and response bodies of Confluent's API.
 //!
-//! What a registry adds is skipped and what it lacks has a default: Karapace, Apicurio and Redpanda answer with fewer
-//! fields than Confluent's, and newer versions with more. Nothing empty is sent: old servers refuse what they do not
-//! know.
+//! Unknown fields are ignored and missing fields have defaults, because Karapace, Apicurio and Redpanda return fewer
+//! fields than Confluent, and newer versions return more. Empty fields are not sent, because old servers reject unknown
+//! fields.
 
 use schema::Format;
 use schema::compatibility::{Level, Policy};
@@ -11,16 +11,16 @@ use serde_json::{Map, Value};
 
 use crate::error::Reason;
 
-/// A registry's answer that is not a success, or the lack of an answer.
+/// An error response from a registry, or the lack of a response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Refusal {
-    /// The HTTP status; 0 if there was no answer.
+    /// The HTTP status; 0 if there was no response.
     pub status: u16,
-    /// Confluent's finer code, such as 40401; 0 if there is none.
+    /// Confluent's error code, such as 40401; 0 if there is none.
     pub code: u32,
-    /// The registry's words; empty if there are none.
+    /// The registry's message; empty if there is none.
     pub message: String,
-    /// What happened.
+    /// The kind of failure.
     pub reason: Reason,
 }
 
@@ -28,32 +28,32 @@ pub struct Refusal {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct NewSchema {
-    /// The text.
+    /// The schema definition.
     pub schema: String,
-    /// `AVRO`, `PROTOBUF` or `JSON`; Avro where absent, which is what old registries know.
+    /// `AVRO`, `PROTOBUF` or `JSON`. Omitted for Avro, the only format that old registries support.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub schema_type: Option<String>,
-    /// What the text refers to.
+    /// The schema references, in order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub references: Vec<SchemaReference>,
-    /// What is stored beside it.
+    /// The schema metadata.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metadata: Option<Value>,
-    /// What serializers do.
+    /// The rule set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rule_set: Option<Value>,
-    /// The version that it shall be, where one is imported.
+    /// The version to assign in an import.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<u32>,
-    /// The id that it shall have; only a subject in mode IMPORT takes it.
+    /// The id to assign. Requires IMPORT mode.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub id: Option<u32>,
 }
 
-/// A name in a text and the version that it means.
+/// A reference from a schema to a version of another subject.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct SchemaReference {
-    /// The name in the text.
+    /// The name that the referencing schema uses.
     pub name: String,
     /// The subject.
     pub subject: String,
@@ -61,7 +61,7 @@ pub struct SchemaReference {
     pub version: i32,
 }
 
-/// A version of a subject, as far as the registry tells.
+/// A version of a subject, with the fields that the registry returns.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct SchemaVersion {
@@ -77,26 +77,26 @@ pub struct SchemaVersion {
     /// The format; Avro where absent.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub schema_type: Option<String>,
-    /// What the text refers to.
+    /// The schema references, in order.
     #[serde(skip_serializing_if = "Vec::is_empty", deserialize_with = "nullable")]
     pub references: Vec<SchemaReference>,
-    /// What is stored beside it.
+    /// The schema metadata.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub metadata: Option<Value>,
-    /// What serializers do.
+    /// The rule set.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rule_set: Option<Value>,
-    /// The text.
+    /// The schema definition.
     pub schema: String,
-    /// Whether it is softly deleted.
+    /// Whether it is soft-deleted.
     #[serde(skip_serializing_if = "is_false", deserialize_with = "nullable")]
     pub deleted: bool,
-    /// The aliases of the subject, in listings that ask for them. No part of the version.
+    /// The aliases of the subject, if the listing requested them. They are not part of the version.
     #[serde(skip_serializing, deserialize_with = "nullable")]
     pub aliases: Vec<String>,
 }
 
-/// What a registration yields. Old registries tell the id alone.
+/// The response to a registration. Old registries return only the id.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 pub struct Registration {
     /// The id that records carry.
@@ -110,18 +110,18 @@ pub struct Registration {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct Config {
-    /// The level; nothing if the scope has none, or one that is not known here.
+    /// The compatibility level; `None` if the scope has none, or an unknown one.
     #[serde(rename = "compatibilityLevel", alias = "compatibility", deserialize_with = "lenient")]
     pub compatibility: Option<Level>,
     /// How JSON Schemas are compared.
     #[serde(rename = "compatibilityPolicy", deserialize_with = "lenient")]
     pub policy: Option<Policy>,
-    /// The property that parts versions into groups.
+    /// The metadata property that defines compatibility groups, if any.
     #[serde(rename = "compatibilityGroup")]
     pub group: Option<String>,
     /// Whether schemas are normalised.
     pub normalize: Option<bool>,
-    /// The subject that is meant by this one's name.
+    /// The target subject, if this subject is an alias.
     pub alias: Option<String>,
     /// Everything else.
     #[serde(flatten)]
@@ -131,7 +131,7 @@ pub struct Config {
 /// Where settings apply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Scope<'a> {
-    /// Everywhere, unless a narrower scope says otherwise.
+    /// The whole registry, unless a narrower scope overrides the setting.
     Global,
     /// A subject, or a context written as `:.context:`.
     Subject(&'a str),
@@ -140,7 +140,7 @@ pub enum Scope<'a> {
 /// Which versions of a subject a schema is tested against.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Against {
-    /// Those that the subject's level asks for.
+    /// Those that the subject's compatibility level requires.
     Level,
     /// The latest.
     Latest,
@@ -149,9 +149,9 @@ pub enum Against {
 /// Which subjects or schemas to list.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Listing<'a> {
-    /// What their names begin with; `:*:` and nothing more is every context.
+    /// A subject name prefix; `:*:` alone selects all contexts.
     pub prefix: Option<&'a str>,
-    /// Whether those that are softly deleted are listed too.
+    /// Whether soft-deleted items are included.
     pub deleted: bool,
     /// Whether schemas come with the aliases of their subjects.
     pub aliases: bool,
@@ -160,7 +160,7 @@ pub struct Listing<'a> {
 }
 
 impl NewSchema {
-    /// A text of this format.
+    /// Creates a request for a schema of this format.
     pub fn new(format: Format, schema: impl Into<String>) -> Self {
         let schema_type = (format != Format::Avro).then(|| format.as_str().to_owned());
         Self { schema: schema.into(), schema_type, ..Self::default() }
@@ -168,7 +168,7 @@ impl NewSchema {
 }
 
 impl SchemaVersion {
-    /// How it is written, if that is known here.
+    /// The schema format, if it is a known one.
     pub fn format(&self) -> Option<Format> {
         self.schema_type.as_deref().map_or(Some(Format::Avro), Format::from_registry)
     }
@@ -182,7 +182,7 @@ impl Config {
 }
 
 impl Refusal {
-    /// Whether the registry has no such thing.
+    /// Whether the requested item was not found.
     pub fn is_absent(&self) -> bool {
         self.status == 404
     }
@@ -192,7 +192,7 @@ impl Refusal {
         self.status == 409 && matches!(self.code, 0 | 409 | 40901)
     }
 
-    /// Whether the registry does not know the request itself.
+    /// Whether the registry does not support the request.
     pub fn is_unknown_request(&self) -> bool {
         matches!(self.status, 400 | 405 | 501) || (self.status == 404 && !matches!(self.code, 40_401..=40_499))
     }

@@ -1,4 +1,4 @@
-//! Colours, or none.
+//! Optional ANSI colours.
 
 use std::fmt::Display;
 

@@ -1,4 +1,4 @@
-//! What happens to the replicas of a topic, for people.
+//! Formats changes to the replicas of a topic.
 
 use std::collections::BTreeMap;
 
@@ -96,12 +96,12 @@ fn listed(brokers: &[i32]) -> String {
     format!("{} {}", if brokers.len() == 1 { "broker" } else { "brokers" }, ids(brokers))
 }
 
-/// Brokers by their numbers, such as `1, 2`.
+/// Formats broker ids, such as `1, 2`.
 pub fn ids(brokers: &[i32]) -> String {
     brokers.iter().map(i32::to_string).collect::<Vec<_>>().join(", ")
 }
 
-/// A number of bytes for people, such as `1.2 GB`.
+/// Formats a size in bytes, such as `1.2 GB`.
 pub fn size(bytes: u64) -> String {
     let units = [(1_000_000_000_000, "TB"), (1_000_000_000, "GB"), (1_000_000, "MB"), (1_000, "kB")];
     match units.into_iter().find(|(unit, _)| bytes >= *unit) {

@@ -1,4 +1,4 @@
-//! Shows what a run has done.
+//! Formats a recorded run.
 
 use super::paint::Paint;
 use super::{line, write_step};
@@ -6,7 +6,7 @@ use crate::plan::Step;
 use crate::runs::{Fate, Outcome, Run, RunStep};
 
 impl Run {
-    /// The steps for a terminal as in a plan, each with what came of it.
+    /// Formats the steps as in a plan, each with its outcome.
     pub fn to_text(&self, color: bool) -> String {
         let paint = Paint::new(color);
         let mut text = String::new();

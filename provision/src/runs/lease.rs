@@ -1,14 +1,14 @@
-//! Decides which run may change a cluster, so that two never do at once.
+//! Decides which run may change a cluster, so that two runs never do so at once.
 //!
-//! Kafka has no locks, but the records of a partition have one order for everybody. A run writes that it wants to change the
-//! cluster, and reads the topic up to that record: whoever has written before, and is alive, comes first. A lease is renewed as
-//! long as its run lives, so a record that stays as it is for as long as a lease lasts is a dead run's. Each side measures that
-//! by its own clock, and no clocks need to agree. The holder counts from before it has sent a renewal and the others from after it
-//! was there, so the holder has always stopped before anybody takes over. A lease outlasts every request that its
-//! holder may have under way.
+//! Kafka has no locks, but all clients see the records of a partition in the same order. A run writes a lease request
+//! and reads the topic up to that record; any live run with an earlier request goes first. A run renews its lease while
+//! it is alive, so a record that is unchanged for a whole lease period belongs to a dead run. Each side measures this
+//! on its own clock, so clocks need not be synchronized. The holder counts from before it sends a renewal and the
+//! others from after they see it, so the holder always stops before another run takes over. A lease outlasts every
+//! request that its holder may have in flight.
 //!
-//! Whoever wants a lease waits that long for a holder that does not stir, and refuses at once where it does. Nobody waits for one
-//! that has been silent for long, or whose process on this machine has ended.
+//! A run waits one lease period for a holder that does not renew, and fails immediately if the holder does renew. It
+//! does not wait for a holder that has long been silent, or whose process on this machine has exited.
 
 use std::time::Duration;
 

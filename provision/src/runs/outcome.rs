@@ -1,25 +1,25 @@
-//! What came of a step.
+//! The outcome of a step.
 
 use serde::{Deserialize, Serialize};
 
-/// What came of a step.
+/// The outcome of a step.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "outcome", rename_all = "snake_case")]
 pub enum Outcome {
     /// It is done, or was done already.
     Done {
-        /// What there is to say about it, such as the id that a schema got.
+        /// Additional information, such as the id that a schema got.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         note: Option<String>,
     },
-    /// It was tried and refused, or its outcome is not known.
+    /// The step was rejected, or its outcome is unknown.
     Failed {
         /// Why: a phrase.
         why: String,
         /// What to do: an imperative sentence.
         help: String,
     },
-    /// It was not tried.
+    /// The step was not attempted.
     NotAttempted {
         /// Why: a phrase.
         why: String,

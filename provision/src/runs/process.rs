@@ -1,6 +1,6 @@
-//! Tells whether a process of this machine is gone, so that nobody waits for what a killed one has left.
+//! Detects whether a local process has exited, so that no run waits for the lease of a killed one.
 //!
-//! A number alone is not enough: another process may have it by now, in another container or after a start of the machine.
+//! A process id alone is not enough: it may have been reused, in another container or after a reboot.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;

@@ -1,8 +1,8 @@
-//! Reads and writes the records that runs consist of.
+//! Reads and writes run records.
 //!
-//! They are in the topic of the [claims](crate::claims), whose readers pass over keys that they do not know. A run is a row of
-//! entries, each with a key of its own, so that compaction keeps them all: how it began, the steps, which of them were sent,
-//! what was answered. The end has a key that others can write too, where a run was killed.
+//! They are stored in the topic of the [claims](crate::claims), whose readers skip unknown keys. A run is a sequence of
+//! entries with separate keys, so that compaction retains all of them: its start, its steps, which steps were sent, and
+//! their outcomes. The end has a key that another run can write if this one was killed.
 
 use std::collections::BTreeMap;
 
@@ -134,7 +134,7 @@ fn read<T: DeserializeOwned>(value: &[u8]) -> Result<T, Damage> {
 }
 
 impl Book {
-    /// What records say of runs at a moment, in milliseconds since 1970. All others are passed over.
+    /// Collects the run records at the time `now`, in epoch milliseconds. All other records are skipped.
     pub(crate) fn new(records: impl IntoIterator<Item = Kept>, now: i64) -> Self {
         let mut book = Self { now, ..Self::default() };
         for Kept { key, value, place } in records {
@@ -143,7 +143,7 @@ impl Book {
                     book.runs.entry(run).or_default().entries.insert(number, (value, place.offset));
                 }
                 Ok(Key::RunEnd(run)) => book.runs.entry(run).or_default().end = Some(value),
-                // One that cannot be read holds nobody up for long: the run that it is of is not under way for others.
+                // An unreadable lease is ignored, so its run does not block other runs.
                 Ok(Key::Lease(run)) => drop(read(&value).map(|lease| book.leases.insert(run, (lease, place)))),
                 Err(_) => {}
             }
@@ -178,7 +178,7 @@ impl Book {
     /// The runs of a manifest that have not come to their end.
     pub(crate) fn unfinished(&self, manifest: &str) -> Vec<Run> {
         let open = self.runs.iter().filter(|(_, pieces)| pieces.end.is_none());
-        // Whoever wants to know why one cannot be read asks for all of them.
+        // Unreadable runs are skipped here; the full run history reports them.
         let runs = open.filter_map(|(id, pieces)| self.run(id, pieces).ok());
         runs.filter(|run| run.errand.manifest == manifest).collect()
     }

@@ -1,4 +1,4 @@
-//! Pieces to an expression. `||` binds loosest, then `&&`, then comparisons, then `!`.
+//! Parses the tokens of a filter. Precedence, from lowest to highest: `||`, `&&`, comparisons, `!`.
 
 use serde_json::Value;
 

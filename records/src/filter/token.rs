@@ -1,4 +1,4 @@
-//! A filter's text in pieces.
+//! Splits a filter into tokens.
 
 use serde_json::Value;
 
@@ -63,7 +63,7 @@ fn token(text: &str, at: usize, first: char) -> Result<(Kind, usize), Mistake> {
     Ok((Kind::Sign(sign), sign.len()))
 }
 
-/// A text between quotes; a backslash takes the next letter as it is.
+/// Reads a quoted string. A backslash escapes the next character.
 fn quoted(rest: &str, quote: char) -> Option<(Kind, usize)> {
     let mut text = String::new();
     let mut letters = rest.char_indices().skip(1);

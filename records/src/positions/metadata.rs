@@ -1,7 +1,7 @@
 //! Moves committed offsets without discarding their metadata.
 //!
-//! A stateful processor records there which changelogs its offsets belong with. Without that, it would take a recreated changelog for
-//! that of a new stage.
+//! A stateful processor uses the metadata to record which changelogs its offsets belong to. Without it, the processor
+//! would mistake a recreated changelog for that of a new stage.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ use crate::cluster::{Error, PATIENCE};
 use crate::partitions::{PartitionId, Partitions};
 
 impl Partitions {
-    /// As [`commit`](Self::commit), and each offset retains the metadata that is committed in its partition.
+    /// Like [`commit`](Self::commit), but retains the metadata that is committed for each partition.
     pub fn commit_with_metadata(&self, offsets: &BTreeMap<PartitionId, i64>) -> Result<Commit, Error> {
         let failed = |error| self.listener.error("commit the offsets", error);
         let mut asked = TopicPartitionList::with_capacity(offsets.len());

@@ -32,7 +32,7 @@ pub struct DeclaredAcl {
     pub acl: Acl,
     /// Why it is declared: a phrase.
     pub reason: String,
-    /// The place in the manifest that it comes from.
+    /// The location in the manifest that causes it.
     pub place: Location,
 }
 
@@ -80,7 +80,7 @@ impl Acl {
         self.is_denial && self.host == Self::ANY_HOST && self.is_about(principal) && self.right.denies(right)
     }
 
-    /// Whether Kafka accepts a text as a principal: a type, `:` and a name.
+    /// Whether Kafka accepts a string as a principal: a type, `:` and a name.
     pub(crate) fn is_principal(text: &str) -> bool {
         text.split_once(':').is_some_and(|(kind, name)| !kind.is_empty() && !name.is_empty())
     }

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use super::{Operation, Pattern, Resource, Right, needs};
 use crate::testing::{SHOP, findings, load_manifest, load_section, section_findings};
 
-/// The needs of a manifest, one a line, with the text that each comes from.
+/// Formats the needed ACLs of a manifest, one per line, with the source text that causes each.
 fn narrate(loaded: &crate::load::Loaded) -> String {
     let topology = loaded.topology.as_ref().expect("the manifest is a mapping");
     let mut text = String::new();

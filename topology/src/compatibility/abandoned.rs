@@ -1,7 +1,7 @@
 //! Finds internal topics that carry records at an earlier revision, and that the flow no longer reads.
 //!
-//! A repartition, questions or answers topic is named after a stage. Renaming, moving or removing that stage strands the records
-//! in it, whose source offsets are already committed. Whether there are any, only `plan` can tell.
+//! A repartition, subscription or response topic is named after a stage. Renaming, moving or removing that stage
+//! strands the records in it, whose source offsets are already committed. Only `plan` can tell whether there are any.
 
 use std::mem::discriminant;
 

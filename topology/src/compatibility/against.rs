@@ -1,5 +1,5 @@
-//! A topology against an earlier state of itself: every subject's schema against the one that it had, and in which order
-//! services must roll out.
+//! Compares a topology with an earlier revision: the schema of every subject, and the order in which services must be
+//! deployed.
 
 use std::fmt;
 
@@ -14,29 +14,29 @@ use crate::diagnostic::Diagnostic;
 use crate::ir::{Schema, Subject, Topology};
 use crate::source::FileId;
 
-/// The code of an order in which services must be rolled out.
+/// The code for a required deployment order.
 pub const ROLL_OUT: &str = "schema::roll-out";
 
-/// The code of an earlier state that cannot be compared with.
+/// The code for an earlier version that cannot be compared.
 pub const NOT_COMPARED: &str = "schema::not-compared";
 
-/// The code of a subject that is no longer there.
+/// The code for a subject that is no longer declared.
 pub const SUBJECT_REMOVED: &str = "schema::subject-removed";
 
-/// What is asked of schemas in place of what the manifest declares.
+/// Overrides for the compatibility settings of the manifest.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Promise {
-    /// The level; that of each schema if absent.
+    /// The compatibility level; that of each schema if absent.
     pub level: Option<Level>,
     /// The policy; that of each schema if absent.
     pub policy: Option<Policy>,
 }
 
-/// Compares every subject with what it was, and the services that read.
+/// Compares every subject and every consuming service with the earlier revision.
 ///
-/// `old_file` makes a source of the old topology one of the new one's sources, so that findings can show it; it is asked
-/// only for files that findings point into. Levels that are transitive see the one version that `old` has: the registry
-/// knows the others.
+/// `old_file` adds a source of the old topology to the new one's sources, so that findings can show it. It is called
+/// only for files that findings point into. Transitive levels see only the version in `old`; the registry has the
+/// others.
 pub fn against(
     new: &Topology,
     old: &Topology,

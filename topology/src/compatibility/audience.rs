@@ -1,10 +1,10 @@
-//! Who uses a subject, for telling what breaks.
+//! Finds the services that use each subject, to name them in findings.
 
 use std::collections::BTreeMap;
 
 use crate::ir::{Side, TopicId, Topology};
 
-/// Who uses a schema.
+/// The services that use a schema.
 #[derive(Clone, Debug, Default)]
 pub struct Audience {
     /// What is compared, such as "subject `orders-value`"; empty for two files.
@@ -22,7 +22,7 @@ impl Audience {
     }
 }
 
-/// Who writes and reads each subject, by its name; what is only referred to among them.
+/// The writers and readers of each subject, by subject name, including subjects that are only referenced.
 pub fn audiences(topology: &Topology) -> BTreeMap<String, Audience> {
     let users = Users::of(topology);
     let mut audiences: BTreeMap<String, Audience> = BTreeMap::new();
@@ -37,7 +37,7 @@ pub fn audiences(topology: &Topology) -> BTreeMap<String, Audience> {
             }
         }
     }
-    // Whoever uses a schema uses what it refers to.
+    // A service that uses a schema also uses its references.
     for subject in topology.subjects().iter().rev() {
         let Some(users) = audiences.get(&subject.name).cloned() else { continue };
         for (_, target) in &subject.references {

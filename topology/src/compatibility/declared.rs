@@ -1,4 +1,4 @@
-//! The schema that a topology declares for each subject, with the files that it is from.
+//! The schema that a topology declares for each subject, with its source files.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,7 +17,7 @@ pub struct Declared<'t> {
     subjects: BTreeMap<String, Subject>,
 }
 
-/// A schema that can be compared, and its files: 0 is the schema itself, the others are what it refers to.
+/// A parsed schema and its files: file 0 is the schema, and the others are its references.
 #[derive(Debug)]
 pub struct Compared<'t> {
     /// The schema.
@@ -63,7 +63,7 @@ impl<'t> Declared<'t> {
         topics
     }
 
-    /// What a subject holds. `None` where an imported file cannot be understood alone.
+    /// The parsed schema of a subject. `None` for an imported file that cannot be parsed on its own.
     pub fn compared(&self, subject: &Subject) -> Option<Compared<'t>> {
         if let Some(schema) = self.schema(subject) {
             let (document, files) = (schema.document.clone(), Cow::Borrowed(schema.document_files.as_slice()));
@@ -75,7 +75,7 @@ impl<'t> Declared<'t> {
         Some(Compared { document: Arc::new(document), files: Cow::Owned(files) })
     }
 
-    /// Whether a subject is the same here and in an earlier state: its text, and the texts of what it refers to.
+    /// Whether the schema of a subject and all its references are unchanged since an earlier revision.
     pub fn is_same(&self, subject: &Subject, earlier: &Declared<'_>, then: &Subject) -> bool {
         match (self.schema(subject), earlier.schema(then)) {
             (Some(now), Some(then)) => now.document.source() == then.document.source(),

@@ -1,7 +1,7 @@
-//! Services that would begin anew although a service before them has handled the records.
+//! Finds services that would lose their committed offsets and reprocess records.
 //!
-//! A group is called after its service, so a new name is a new group, which starts with the oldest record. Whether a
-//! service is new or only called differently, a person knows; this module finds where to ask.
+//! A consumer group is named after its service, so a renamed service gets a new group, which starts at the earliest
+//! offset. Only the user knows whether a service is new or renamed, so this module reports the candidates.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +9,7 @@ use crate::diagnostic::Diagnostic;
 use crate::ir::{Reading, Service, Start, Topology};
 use crate::name::{GroupId, TopicName};
 
-/// The code of a service that would begin anew.
+/// The code for a service that would lose its committed offsets.
 pub const STARTS_OVER: &str = "service::starts-over";
 
 /// A service that reads, with the names of its topics.

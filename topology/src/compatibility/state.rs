@@ -1,6 +1,8 @@
-//! Stages that go on with what they have kept although it means something else now, or that lose it by their new name or partitions.
+//! Finds stages whose existing state is incompatible with the new flow, or is lost through a new name or partition
+//! count.
 //!
-//! What a processor cannot read at all, it refuses when it starts. Here is what it could not tell, and all of it before anything runs.
+//! A processor refuses to start with state that it cannot read. This module reports those cases before deployment, and
+//! also the ones that a processor cannot detect.
 
 use std::collections::BTreeMap;
 use std::mem::discriminant;
@@ -16,13 +18,13 @@ use crate::ir::{
 };
 use crate::name::{StageName, TopicName};
 
-/// The code of a stage that keeps something else than before.
+/// The code for a stage whose existing state is incompatible.
 pub const STATE_CHANGED: &str = "flow::state-changed";
 
-/// The code of a stage that would begin with nothing.
+/// The code for a stage that would start with empty state.
 pub const STATE_LEFT_BEHIND: &str = "flow::state-left-behind";
 
-/// The code of an aggregate whose commands have another number of partitions than before.
+/// The code for an aggregate whose command topic has a new partition count.
 pub const AGGREGATES_MOVED: &str = "aggregate::partitions-changed";
 
 /// A stage that keeps something.
@@ -59,7 +61,7 @@ fn keepers(topology: &Topology) -> BTreeMap<TopicName, Keeper<'_>> {
 }
 
 impl Keeper<'_> {
-    /// With another number of partitions keys go to others, and what is kept of them stays.
+    /// A new partition count moves keys to other partitions, but not their state.
     fn moved(&self, earlier: &Self) -> Option<Diagnostic> {
         let (now, before) = self.partitions.zip(earlier.partitions).filter(|(now, before)| now != before)?;
         let mut read = self.service.reads().map(|topic| &self.topology[topic.value].partitions);

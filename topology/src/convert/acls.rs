@@ -1,6 +1,6 @@
-//! ACLs in the words of other tools, as Kafka's bindings.
+//! Converts the ACLs of other tools to Kafka ACL bindings.
 //!
-//! An ACL is carried over exactly or marked as unresolved. No part of one is ever guessed, because a default host, pattern
+//! An ACL is converted exactly or marked as unresolved. No part of one is ever guessed, because a default host, pattern
 //! or permission could widen access, and so could a dropped denial.
 
 use std::collections::BTreeSet;

@@ -1,9 +1,9 @@
-//! AsyncAPI documents of version 2 and 3 with bindings for Kafka: channels as topics, operations as services.
+//! Converts AsyncAPI 2 and 3 documents with Kafka bindings: channels become topics, and operations become services.
 //!
-//! In version 2 an application writes what others may `subscribe` to, and reads what they `publish`.
+//! In version 2, an application produces to its `subscribe` channels and consumes its `publish` channels.
 //!
-//! * `address`: which topic a channel is, if any.
-//! * `payload`: what messages are made of.
+//! * `address`: the topic of a channel, if any.
+//! * `payload`: the key and value types of messages.
 
 mod address;
 mod payload;
@@ -230,7 +230,7 @@ fn kafka_of(topic: &str) -> String {
     format!("topic `{topic}`")
 }
 
-/// A text that may go over several lines, in one.
+/// Joins a multi-line string into one line.
 fn line(text: &str) -> String {
     text.split_whitespace().collect::<Vec<_>>().join(" ")
 }

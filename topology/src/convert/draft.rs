@@ -1,6 +1,7 @@
-//! What the files of another tool come to, and what of them a manifest cannot say.
+//! The tool-independent result of a conversion, and the items that a manifest cannot express.
 //!
-//! Each tool's file knows its format and nothing of manifests; what a manifest takes is decided here, once for all of them.
+//! The module of each tool knows only that tool's format. This module decides what a manifest accepts, once for all
+//! tools.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -73,7 +74,7 @@ pub(super) struct DeclaredSubject {
     pub(super) name: String,
     pub(super) format: Result<Format, String>,
     pub(super) text: Text,
-    /// The names in the text that mean something else, each with the subject that has it.
+    /// The schema references: each name with its subject.
     pub(super) references: Vec<(String, String)>,
     /// By the keys of a manifest's schema.
     pub(super) settings: Vec<(String, String)>,

@@ -1,6 +1,7 @@
-//! Resources of Jikkou: topics with their ConfigMaps, authorizations with their roles, users, quotas, and subjects.
+//! Converts Jikkou resources: topics with their ConfigMaps, authorizations with their roles, users, quotas, and
+//! subjects.
 //!
-//! Jikkou's files can be templates. Their expressions are not worked out here: `jikkou prepare` prints what they come to.
+//! Jikkou's files can be templates, which are not evaluated here: `jikkou prepare` renders them.
 
 use std::collections::{BTreeMap, BTreeSet};
 

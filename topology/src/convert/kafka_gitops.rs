@@ -1,4 +1,4 @@
-//! State files of kafka-gitops: topics, and services and users from which it derives rights.
+//! Converts kafka-gitops state files: topics, and the services and users from which it derives ACLs.
 //!
 //! The ACLs of a service or role are those that kafka-gitops 0.2 creates for it.
 

@@ -1,7 +1,7 @@
-//! What a file of another tool says, as one tree for YAML, JSON and evaluated HCL.
+//! One tree type for YAML, JSON and evaluated HCL.
 //!
-//! A [`Section`] is how the tools' files read it: a mapping whose every key is either taken, or reported as skipped. A value of
-//! the wrong type is marked as unresolved.
+//! The converters read it through [`Section`], a mapping in which every key is either consumed or reported as skipped.
+//! A value of the wrong type is marked as unresolved.
 
 use serde_json::Value;
 
@@ -21,7 +21,7 @@ pub(super) enum Kind {
     Null,
     Word {
         text: String,
-        /// Whether it is written without quotes, so that `true` and `12` are no texts.
+        /// Whether it is unquoted, so that `true` and `12` are not strings.
         is_plain: bool,
     },
     List(Vec<Node>),
@@ -69,7 +69,7 @@ impl Node {
         Self { place, kind: Kind::Word { text: text.into(), is_plain: true } }
     }
 
-    /// The text, if it is one.
+    /// The value, if it is a string.
     pub(super) fn as_text(&self) -> Option<&str> {
         match &self.kind {
             Kind::Word { text, .. } => Some(text),

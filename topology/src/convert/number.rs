@@ -1,4 +1,4 @@
-//! Whole numbers as other programs print them: `2.0`, or `2.592e+09` from Helm.
+//! Parses integers as other programs print them: `2.0`, or `2.592e+09` from Helm.
 
 /// The integer that a decimal text denotes exactly, if there is one.
 pub(super) fn whole(text: &str) -> Option<i64> {

@@ -1,4 +1,4 @@
-//! Paths of imported files, as text: this crate does not touch the file system.
+//! Manipulates the paths of imported files as strings, because this crate does not access the file system.
 
 /// A path without `.`, doubled separators, and `..` that can be resolved. The current directory is empty.
 pub(super) fn normal(path: &str) -> String {

@@ -1,4 +1,4 @@
-//! Client quotas in the words of other tools.
+//! Converts the client quotas of other tools.
 
 use super::draft::Draft;
 use super::node::Section;

@@ -63,7 +63,7 @@ pub(super) fn settle(draft: &mut Draft, sources: &Sources, read: ReadFile<'_>) -
     places
 }
 
-/// The text of a file that another one refers to.
+/// Reads a referenced file.
 pub(super) fn text(path: &str, read: ReadFile<'_>) -> Part {
     match read(path).map(encoding::decode) {
         Ok((text, None)) => Ok(without_mark(text)),

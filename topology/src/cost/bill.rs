@@ -1,74 +1,74 @@
-//! A bill: lines that are each a quantity times a price, so that what is explained is what was calculated.
+//! The lines of an estimate. Each is a quantity times a price, so that the explanation matches the calculation.
 
 use std::ops::Add;
 
 use super::load::TopicLoad;
 use super::price::{ITEMS, Price, Prices};
 
-/// What a line pays for.
+/// A cost category.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Part {
     /// Brokers, and the machines of services.
     Compute,
-    /// Disks and objects.
+    /// Disks and object storage.
     Storage,
-    /// What distributes requests to services.
+    /// The load balancer in front of the services.
     LoadBalancer,
-    /// What is written, read, copied between zones, and sent to the internet.
+    /// Produced, consumed, cross-zone and internet traffic.
     Network,
 }
 
-/// Dollars a month, as far as they are known.
+/// A range of US dollars per month.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Amount {
-    /// At least so much.
+    /// The lower bound.
     pub least: f64,
-    /// At most so much; none where nobody publishes the price, or only where it begins.
+    /// The upper bound; `None` if the price is unpublished, or only a starting price is.
     pub most: Option<f64>,
 }
 
 /// One line of a bill.
 #[derive(Clone, Debug)]
 pub struct Line {
-    /// The column that it belongs to.
+    /// Its cost category.
     pub part: Part,
     /// What is paid for.
     pub what: &'static str,
     /// Factors whose product is the quantity.
     pub factors: Vec<Factor>,
-    /// What is asked the price of; see [`ITEMS`].
+    /// The price item; see [`ITEMS`].
     pub item: &'static str,
-    /// Its price, if anybody publishes it.
+    /// Its price, if published.
     pub price: Option<Price>,
     /// How topics share the line.
     pub share: Share,
 }
 
-/// A number with what it counts.
+/// A number with its unit.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Factor {
     /// The number.
     pub value: f64,
-    /// What it counts.
+    /// The unit.
     pub what: &'static str,
 }
 
-/// What a topic's part of a line is measured by.
+/// The measure by which a line is divided among topics.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Share {
-    /// What is written to it.
+    /// Bytes produced.
     Written,
-    /// What is read from it.
+    /// Bytes consumed.
     Read,
-    /// What is written and read.
+    /// Bytes produced and consumed.
     Moved,
-    /// What is kept of it, in one copy.
+    /// Bytes stored, in one replica.
     Stored,
-    /// What is kept of it, in all copies.
+    /// Bytes stored, in all replicas.
     Replicated,
-    /// Its partitions with replicas.
+    /// Partitions, including replicas.
     Partitions,
-    /// Nothing: it is not for topics.
+    /// None: the line is not attributed to topics.
     Services,
 }
 
@@ -100,7 +100,7 @@ impl<'p> Bill<'p> {
 pub(super) type Quantity = (f64, &'static str);
 
 impl Amount {
-    /// Whether it is one number.
+    /// Whether both bounds are equal.
     pub fn is_exact(self) -> bool {
         self.most == Some(self.least)
     }
@@ -122,12 +122,12 @@ impl std::iter::Sum for Amount {
 }
 
 impl Line {
-    /// How much is paid for.
+    /// The billed quantity.
     pub fn quantity(&self) -> f64 {
         self.factors.iter().map(|factor| factor.value).product()
     }
 
-    /// What it comes to.
+    /// The cost of the line.
     pub fn amount(&self) -> Amount {
         let quantity = self.quantity();
         match &self.price {
@@ -136,7 +136,7 @@ impl Line {
         }
     }
 
-    /// What the price is for, such as `broker-hour`.
+    /// The billing unit, such as `broker-hour`.
     pub fn unit(&self) -> &'static str {
         ITEMS.iter().find(|(item, _)| *item == self.item).map_or("", |(_, unit)| unit)
     }

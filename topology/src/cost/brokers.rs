@@ -1,7 +1,7 @@
-//! How many brokers of which size a load needs, and what it is that needs them.
+//! Sizes a cluster: the number and type of brokers that a load needs, and its bottleneck.
 //!
 //! The limits and factors are those of the sizing calculator that AWS publishes (`msk_sizing.py` in
-//! `github.com/aws/agent-toolkit-for-aws`, at `d6e363b`). They hold for a cluster in three zones of which one is down.
+//! `github.com/aws/agent-toolkit-for-aws`, at `d6e363b`). They assume a cluster in three zones, one of which is down.
 
 use super::load::Load;
 
@@ -12,38 +12,38 @@ pub(super) const FREE_DISK: f64 = 2.0;
 /// How many brokers a cluster has at most without asking AWS.
 const QUOTA: u32 = 60;
 
-/// Brokers that carry a load.
+/// The brokers that a load needs.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Brokers {
-    /// How many; a multiple of the three zones.
+    /// The number of brokers; a multiple of the three zones.
     pub count: u32,
-    /// What they run on, such as `m7g.large`.
+    /// The instance type, such as `m7g.large`.
     pub machine: &'static str,
-    /// What decides how many there are.
+    /// The limit that determines the number of brokers.
     pub bottleneck: Bottleneck,
 }
 
-/// What decides how many brokers there are.
+/// The limit that determines the number of brokers.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Bottleneck {
-    /// Which limit.
+    /// The limited resource.
     pub limit: Limit,
-    /// How much of it the load needs.
+    /// The amount that the load needs.
     pub demand: f64,
-    /// How much of it one broker has.
+    /// The capacity of one broker.
     pub capacity: f64,
 }
 
-/// Something that a broker has only so much of.
+/// A limited resource of a broker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Limit {
-    /// Nothing: there is one in each zone, which is more than the load needs.
+    /// None: the minimum of one broker per zone is more than the load needs.
     Zones,
-    /// What is written when most is, in MiB a second.
+    /// Peak write throughput, in MiB/s.
     Written,
-    /// What is read when most is, in MiB a second.
+    /// Peak read throughput, in MiB/s.
     Read,
-    /// Partitions with replicas.
+    /// Partitions, including replicas.
     Partitions,
     /// Disk, in GiB.
     Disk,
@@ -104,7 +104,7 @@ const EXPRESS_READ: f64 = 2.5;
 /// The largest disk of a broker in GiB.
 const LARGEST_DISK: f64 = 16384.0;
 
-/// What a standard broker, and one on a machine of one's own, is asked for and has.
+/// The demand and the capacity for each limit of a standard or self-managed broker.
 pub(super) fn standard(load: &Load, machine: &Machine) -> Vec<Bottleneck> {
     let written = load.written_at_peak();
     let fan_out = if written > 0.0 { load.read_at_peak() / written } else { 0.0 };

@@ -1,25 +1,25 @@
-//! What if: a load with one thing changed, so that two estimates say what that thing costs.
+//! What-if variations of a load. The difference between two estimates is the cost of the variation.
 
 use super::load::{Kept, Load};
 
-/// Something that could be otherwise.
+/// A what-if variation of a load.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Change {
-    /// Every topic that deletes records keeps them a day longer.
+    /// The retention of every topic that deletes records is one day longer.
     KeepADayLonger,
     /// One more group reads every topic of the manifest.
     OneMoreGroup,
     /// Topics have two replicas instead of three.
     TwoReplicas,
-    /// Consumers read from brokers of all zones, not of their own.
+    /// Consumers fetch from brokers in all zones, instead of only their own.
     ReadAcrossZones,
 }
 
 impl Change {
-    /// All of them, in the order of tables.
+    /// All variants, in display order.
     pub const ALL: [Self; 4] = [Self::KeepADayLonger, Self::OneMoreGroup, Self::TwoReplicas, Self::ReadAcrossZones];
 
-    /// Its name in documents.
+    /// Its name in JSON output.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::KeepADayLonger => "retention_plus_1d",
@@ -29,7 +29,7 @@ impl Change {
         }
     }
 
-    /// The load after it.
+    /// Returns the load with this variation applied.
     pub fn apply(self, load: &Load) -> Load {
         let mut changed = load.clone();
         changed.reads_across_zones |= self == Self::ReadAcrossZones;

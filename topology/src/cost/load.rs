@@ -1,80 +1,80 @@
-//! What a system has to carry: its topics in numbers, each with those that read it.
+//! The throughput, storage and partitions of the topics of a system.
 //!
-//! Numbers come from `traffic` and settings of topics; who reads them from the services. Topics that services keep for
-//! themselves are counted by what flows into them.
+//! The figures come from each topic's `traffic` and configs, and the consumers from the services. Internal topics are
+//! estimated from the records that flow into them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::ir::{Processor, Service, Topic, TopicId, Topology, Traffic};
 
-/// Everything that an estimate is made from.
+/// The input of an estimate.
 #[derive(Clone, Debug, Default)]
 pub struct Load {
-    /// The topics of the manifest, in its order, then those that services keep for themselves.
+    /// The declared topics in manifest order, followed by the internal topics.
     pub topics: Vec<TopicLoad>,
-    /// How many processes the services are.
+    /// The total number of service instances.
     pub instances: u32,
-    /// Whether any service answers questions or takes commands over HTTP.
+    /// Whether any service serves interactive queries or accepts commands over HTTP.
     pub answers: bool,
-    /// Whether consumers read from brokers of other zones than their own.
+    /// Whether consumers fetch from brokers in other zones.
     pub reads_across_zones: bool,
-    /// How many GB a month leave for the internet.
+    /// Internet egress, in GB per month.
     pub internet: f64,
 }
 
-/// A topic in numbers.
+/// The load of one topic.
 #[derive(Clone, Debug)]
 pub struct TopicLoad {
     /// Its name.
     pub name: String,
-    /// The producer or team that answers for it; for a topic that a service keeps for itself, the service.
+    /// The owning producer or team; for an internal topic, its service.
     pub owner: Option<String>,
-    /// Whether a service keeps it for itself.
+    /// Whether it is an internal topic of a service.
     pub is_internal: bool,
     /// The number of partitions.
     pub partitions: u32,
     /// The number of replicas.
     pub replicas: u32,
-    /// How much is written on average, compressed and before replication, in MiB a second.
+    /// The average write throughput, compressed and before replication, in MiB/s.
     pub written: f64,
-    /// How many times as much is written when most is.
+    /// The ratio of peak to average throughput.
     pub peak: f64,
-    /// How many groups read it.
+    /// The number of consumer groups.
     pub groups: u32,
-    /// How much of it is kept.
+    /// Its retention.
     pub kept: Kept,
-    /// What the manifest does not say, or nobody could measure; see [`Self::assumptions`].
+    /// The values that were neither declared nor measured; see [`Self::assumptions`].
     unknown: BTreeSet<Assumption>,
 }
 
-/// How much of a topic is kept.
+/// How much data a topic retains.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Kept {
-    /// What came in during so many hours, and not more than so many GiB.
+    /// A retention in hours, with an optional size limit in GiB.
     Hours(f64, Option<f64>),
-    /// What came in during so many hours, for want of anything better; nobody sets them.
+    /// An assumed retention in hours, because none is set.
     Assumed(f64),
-    /// So many GiB, however long it takes: the last record of each key.
+    /// A fixed size in GiB: the last record of each key.
     Whole(f64),
 }
 
-/// What was assumed of a topic.
+/// An assumption about a topic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Assumption {
-    /// Nobody says how much is written: nothing.
+    /// No traffic is declared, so none is assumed.
     Idle,
-    /// Nobody says how large records are: [`Traffic::SIZE`].
+    /// No record size is declared, so [`Traffic::SIZE`] is assumed.
     Size,
-    /// Records are kept for ever: those of a year are counted.
+    /// Records are retained forever, so one year of records is assumed.
     Year,
-    /// Nobody says how many keys a compacted topic has: what comes in during a week is counted.
+    /// The number of keys of a compacted topic is not declared, so one week of records is assumed.
     Keys,
-    /// The cluster does not have the topic, or does not tell all of it: what the manifest expects is counted.
+    /// The topic is missing or could not be measured completely, so the declared traffic is used.
     Unmeasured,
 }
 
 impl Assumption {
-    /// Its name in documents.
+    /// Its name in JSON output.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Idle => "idle",
@@ -119,7 +119,7 @@ impl Load {
         }
     }
 
-    /// The same system with what was measured in place of what the manifest expects: the bytes a second that topics get.
+    /// Replaces the declared traffic with measured write throughput, in bytes per second for each topic.
     pub fn measured(mut self, written: &BTreeMap<String, f64>) -> Self {
         for topic in &mut self.topics {
             let Some(bytes) = written.get(&topic.name) else {
@@ -135,42 +135,42 @@ impl Load {
         self
     }
 
-    /// Whether nothing is written anywhere.
+    /// Whether no topic has traffic.
     pub fn is_idle(&self) -> bool {
         self.topics.iter().all(|topic| topic.written <= 0.0)
     }
 
-    /// How much is written on average, in MiB a second.
+    /// The average write throughput, in MiB/s.
     pub fn written(&self) -> f64 {
         self.sum(|topic| topic.written)
     }
 
-    /// How much is read on average, in MiB a second.
+    /// The average read throughput, in MiB/s.
     pub fn read(&self) -> f64 {
         self.sum(TopicLoad::read)
     }
 
-    /// How much is written when most is, in MiB a second.
+    /// The peak write throughput, in MiB/s.
     pub fn written_at_peak(&self) -> f64 {
         self.sum(|topic| topic.written * topic.peak)
     }
 
-    /// How much is read when most is, in MiB a second.
+    /// The peak read throughput, in MiB/s.
     pub fn read_at_peak(&self) -> f64 {
         self.sum(|topic| topic.read() * topic.peak)
     }
 
-    /// How much is kept, in GiB and one copy.
+    /// The stored size of one replica, in GiB.
     pub fn stored(&self) -> f64 {
         self.sum(TopicLoad::stored)
     }
 
-    /// How much is kept in all copies, in GiB.
+    /// The stored size of all replicas, in GiB.
     pub fn replicated(&self) -> f64 {
         self.sum(|topic| topic.stored() * f64::from(topic.replicas))
     }
 
-    /// How much goes from leaders to followers, in MiB a second.
+    /// The replication throughput from leaders to followers, in MiB/s.
     pub fn copied(&self) -> f64 {
         self.sum(|topic| topic.written * f64::from(topic.replicas.saturating_sub(1)))
     }
@@ -180,7 +180,7 @@ impl Load {
         self.sum(|topic| f64::from(topic.partitions))
     }
 
-    /// The partitions that brokers have: with replicas, and those of Kafka's own topics for offsets and transactions.
+    /// The number of partition replicas on the brokers, including those of Kafka's offset and transaction topics.
     pub fn replicas(&self) -> f64 {
         const OF_KAFKA: f64 = 2.0 * 50.0 * 3.0;
         self.sum(TopicLoad::all_replicas) + OF_KAFKA
@@ -192,18 +192,18 @@ impl Load {
 }
 
 impl TopicLoad {
-    /// What was assumed of it. How long records are kept does not matter where none are counted.
+    /// The assumptions about this topic. Assumptions about retention are omitted if it has no traffic.
     pub fn assumptions(&self) -> impl Iterator<Item = Assumption> {
         let is_of_records = |assumption: &Assumption| matches!(assumption, Assumption::Year | Assumption::Keys);
         self.unknown.iter().copied().filter(move |assumption| self.written > 0.0 || !is_of_records(assumption))
     }
 
-    /// How much is read on average, in MiB a second.
+    /// The average read throughput, in MiB/s.
     pub fn read(&self) -> f64 {
         self.written * f64::from(self.groups)
     }
 
-    /// How much is kept, in GiB and one copy.
+    /// The stored size of one replica, in GiB.
     pub fn stored(&self) -> f64 {
         match self.kept {
             Kept::Hours(hours, most) => {
@@ -215,7 +215,7 @@ impl TopicLoad {
         }
     }
 
-    /// Its partitions with all replicas.
+    /// Its number of partition replicas.
     pub fn all_replicas(&self) -> f64 {
         f64::from(self.partitions) * f64::from(self.replicas)
     }
@@ -306,8 +306,8 @@ fn as_gib(bytes: u64) -> f64 {
     bytes as f64 / MIB / 1024.0
 }
 
-/// The topics that a service keeps for itself. What a processor keeps and hands on is counted as what it reads; records
-/// that fail are too few to count, and only the partitions for them are.
+/// The internal topics of a service. Changelog and repartition topics are assumed to carry as much as the processor
+/// reads. Retry and dead-letter topics count only with their partitions.
 fn internal(topology: &Topology, service: &Service, topics: &[TopicLoad]) -> Vec<TopicLoad> {
     let base = |name: String, partitions: u32, replicas: u32| TopicLoad {
         name,

@@ -1,7 +1,7 @@
-//! What providers ask: dated prices with their sources, by region.
+//! Provider prices by region, each with its date and source.
 //!
-//! Those that are published come with this crate, in `data/prices.yaml`; a file of the same form replaces single ones. A price
-//! that is not known is absent, and an estimate says so: it is never taken for 0.
+//! Published prices ship with this crate in `data/prices.yaml`, and a file of the same format overrides individual
+//! ones. An unknown price is absent and is reported in the estimate; it is never treated as 0.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +19,7 @@ pub const ANYWHERE: &str = "any";
 
 const PUBLISHED: &str = include_str!("../../data/prices.yaml");
 
-/// Everything that an estimate asks the price of, with the unit that the price is for.
+/// Every price item that an estimate uses, with its billing unit.
 pub const ITEMS: &[(&str, &str)] = &[
     ("aws.msk.m7g.large", "broker-hour"),
     ("aws.msk.m7g.xlarge", "broker-hour"),
@@ -78,13 +78,13 @@ pub const ITEMS: &[(&str, &str)] = &[
 /// One price in US dollars.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Price {
-    /// What it is at least.
+    /// The lower bound.
     pub least: f64,
-    /// What it is at most; none where only "from" is published.
+    /// The upper bound; `None` if only a starting price is published.
     pub most: Option<f64>,
     /// When it was published: `2026-06-23`, `2026-06` or `2026`.
     pub date: String,
-    /// Who says so.
+    /// The source of the price.
     pub source: String,
 }
 
@@ -92,12 +92,12 @@ pub struct Price {
 #[derive(Clone, Debug, Default)]
 pub struct Prices(pub(crate) BTreeMap<String, BTreeMap<String, Price>>);
 
-/// A price file with mistakes.
+/// The error for a price file that is not valid.
 #[derive(Debug)]
 pub struct Misread {
     /// The file.
     pub sources: Sources,
-    /// What is wrong in it.
+    /// The errors.
     pub diagnostics: Vec<Diagnostic>,
 }
 
@@ -111,7 +111,7 @@ impl Prices {
         Self::read("prices.yaml", PUBLISHED).expect("the published prices are without mistakes")
     }
 
-    /// Reads a price file; `name` is how findings call it.
+    /// Parses a price file. `name` identifies the file in findings.
     pub fn read(name: &str, text: impl Into<Vec<u8>>) -> Result<Self, Misread> {
         let mut sources = Sources::default();
         let bytes = text.into();
@@ -136,7 +136,7 @@ impl Prices {
         }
     }
 
-    /// These prices with those of `others` in their place.
+    /// Overrides these prices with those of `others`.
     pub fn with(mut self, others: Self) -> Self {
         for (region, prices) in others.0 {
             self.0.entry(region).or_default().extend(prices);
@@ -144,7 +144,7 @@ impl Prices {
         self
     }
 
-    /// The regions that some prices are of, without [`ANYWHERE`].
+    /// The regions that have prices, except [`ANYWHERE`].
     pub fn regions(&self) -> impl Iterator<Item = &str> {
         self.0.keys().map(String::as_str).filter(|region| *region != ANYWHERE)
     }
@@ -161,7 +161,7 @@ impl Prices {
         self.0.get(region).is_some_and(|prices| prices.keys().any(|item| item.starts_with(prefix)))
     }
 
-    /// The price of an item in a region, if anybody publishes it.
+    /// The price of an item in a region, if it is known.
     pub fn find(&self, region: &str, item: &str) -> Option<&Price> {
         [region, ANYWHERE].into_iter().find_map(|region| self.0.get(region)?.get(item))
     }

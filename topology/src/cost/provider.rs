@@ -1,6 +1,6 @@
-//! Who runs Kafka, and what each asks money for.
+//! The Kafka providers and their billing models.
 //!
-//! A provider's bill follows from the load alone: none of them knows the others.
+//! The bill of each provider depends only on the load.
 
 use super::bill::{Bill, Part, Share};
 use super::brokers::{self, Bottleneck, Brokers, FREE_DISK, Limit, Machine, ZONES};
@@ -17,7 +17,7 @@ pub enum Provider {
     AwsMskExpress,
     /// Amazon MSK Serverless.
     AwsMskServerless,
-    /// Apache Kafka on machines of one's own at AWS.
+    /// Self-managed Apache Kafka on AWS.
     AwsSelfManaged,
     /// Confluent Cloud: Basic or Standard, whichever has the cheaper eCKUs.
     Confluent,
@@ -39,7 +39,7 @@ pub(super) struct Shape {
 }
 
 impl Provider {
-    /// All of them, in the order of tables.
+    /// All variants, in display order.
     pub const ALL: [Self; 8] = [
         Self::AwsMsk,
         Self::AwsMskExpress,
@@ -51,7 +51,7 @@ impl Provider {
         Self::WarpStream,
     ];
 
-    /// Its name on the command line and in documents.
+    /// Its name on the command line and in JSON output.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::AwsMsk => "aws-msk",

@@ -1,4 +1,4 @@
-//! What the services of a system run on, wherever its Kafka is: machines, a load balancer, and the way to the internet.
+//! The cost of running the services, independent of the Kafka provider: machines, a load balancer and internet egress.
 
 use super::HOURS;
 use super::bill::{Bill, Part, Share};

@@ -163,7 +163,7 @@ fn what_the_manifest_does_not_say_is_an_assumption_that_is_told() {
     let expected = [Assumption::Idle, Assumption::Size, Assumption::Year, Assumption::Keys];
     assert_eq!(assumptions[..4], expected.map(Some));
     assert_eq!(assumptions[4], None);
-    // Whoever keeps records for ever, or the last of each key, does not keep them a day longer.
+    // Topics with unlimited retention and compacted topics are not affected.
     let longer = Change::KeepADayLonger.apply(&load);
     assert_eq!([longer.topics[2].kept, longer.topics[3].kept], [load.topics[2].kept, load.topics[3].kept]);
     assert!(matches!(load.topics[4].kept, Kept::Whole(size) if size < 0.001));

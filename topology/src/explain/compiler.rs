@@ -1,7 +1,7 @@
-//! Rules that this crate cannot judge: they take the Rust compiler, the bytes of values, or a run.
+//! Rules that this crate cannot check, because they need the Rust compiler, serialized values or a test run.
 //!
-//! They are reported at their places in the manifest by whoever builds a project or runs its tests. Nothing in this crate
-//! finds them, so it has nothing to say about their examples.
+//! The commands that build a project or run its tests report them at their locations in the manifest. This crate
+//! therefore cannot verify their examples.
 
 use super::Rule;
 use crate::diagnostic::Severity;

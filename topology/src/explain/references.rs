@@ -1,4 +1,4 @@
-//! Rules of what schemas refer to, and of entries of `schemas` in the three formats.
+//! Rules for schema references, and for the entries of `schemas` in all three formats.
 
 use super::Rule;
 use crate::diagnostic::Severity;

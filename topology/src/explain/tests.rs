@@ -10,7 +10,7 @@ use super::{Rule, compiler, retired, rules};
 use crate::diagnostic::Severity;
 use crate::testing::load_section;
 
-/// The codes that a text leads to, from reading it and from lint.
+/// The codes that loading and linting an example report.
 fn codes(text: &str) -> BTreeSet<&'static str> {
     if text.starts_with("{\"$schema\"") {
         let parsed = Document::parse(&Source::new(Format::Json, text), Strictness::Strict);
@@ -72,8 +72,8 @@ fn codes_are_unique() {
 fn texts_are_sentences() {
     for rule in rules() {
         assert!(rule.summary.ends_with('.') && rule.why.ends_with('.'), "{}", rule.code);
-        // The order of a roll-out is nothing to mend, nor is what an IDL file says to others, what a flow may do on purpose,
-        // or a price that nobody publishes.
+        // These findings have no fix: a deployment order, IDL constructs meant for other tools, intentional behaviour
+        // of a flow, and an unpublished price.
         let of_schemas =
             [crate::compatibility::ROLL_OUT, "schema::idl-ignored", "schema::ignored-attribute", "schema::any-json"];
         let is_advice = of_schemas.contains(&rule.code)

@@ -1,4 +1,4 @@
-//! Rules of environments, topics, services, flows and their tests that must hold for them to have a meaning.
+//! Rules that environments, topics, services, flows and tests must satisfy in order to be resolved.
 
 use super::Rule;
 use crate::diagnostic::Severity;

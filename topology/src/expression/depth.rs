@@ -1,7 +1,7 @@
-//! How large an expression may be.
+//! Limits the size of an expression.
 //!
-//! The parser recurses, and so does everything that later walks the tree or drops it. Nesting comes from brackets,
-//! operators and keywords only, so these are counted in the tokens first, which are read without recursion.
+//! The parser recurses, and so does everything that later walks the tree or drops it. Only brackets, operators and
+//! keywords cause nesting, so they are counted first in the tokens, which are read without recursion.
 
 use proc_macro2::{TokenStream, TokenTree};
 

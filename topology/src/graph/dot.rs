@@ -1,4 +1,4 @@
-//! A picture in Graphviz' DOT language.
+//! Renders a diagram in Graphviz's DOT language.
 
 use std::fmt::Write;
 
@@ -63,7 +63,7 @@ fn line(out: &mut String, text: std::fmt::Arguments<'_>) {
     writeln!(out, "{text}").expect("writing to a string cannot fail");
 }
 
-/// A text in double quotes; a backslash begins an escape in labels, and `\n` is a new line.
+/// A quoted string. In labels a backslash starts an escape, and `\n` is a line break.
 struct Quoted<'a>(&'a str);
 
 impl std::fmt::Display for Quoted<'_> {

@@ -1,4 +1,4 @@
-//! What an environment has: brokers, who coordinates them, and a registry.
+//! The nodes of an environment: brokers, controllers and the registry.
 
 use super::{Edge, EdgeKind, Group, Node, NodeKind, boxed, edge, node};
 use crate::ir::{Cluster, Coordination, EmbeddedCluster, Environment, ExternalCluster, KafkaCluster, Registry};

@@ -1,10 +1,10 @@
-//! The flow of a processor: its stages, what records pass between them, and the topics at its edges.
+//! The diagram of a processor's flow: its stages, the records between them, and its input and output topics.
 
 use super::{Edge, EdgeKind, Graph, NodeKind, boxed, distinct, edge, node, topic, topic_id, values};
 use crate::ir::{FlowRole, FlowTopic, Processor, Service, StageId, Topology};
 
-/// The picture of a processor's flow; none for another service. `about` says something of each topic that it has for itself,
-/// such as how much is in it.
+/// The diagram of a processor's flow; `None` for other services. `about` returns details for each internal topic, such
+/// as its size.
 pub fn flow(topology: &Topology, service: &Service, about: impl Fn(&FlowTopic) -> String) -> Option<Graph> {
     let processor = service.processor()?;
     let own = topology.flow_topics(service);

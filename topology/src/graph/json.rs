@@ -1,4 +1,4 @@
-//! A picture as a JSON document, for scripts. Members are only ever added within one `format_version`.
+//! Renders a diagram as JSON. Within one `format_version`, fields are only added.
 
 use serde_json::{Value, json};
 

@@ -1,8 +1,8 @@
-//! Places for nodes: in layers from left to right, so that records flow to the right.
+//! Lays out nodes in layers from left to right, in the direction of the records.
 //!
-//! The steps are those of Sugiyama's method: an order without cycles, a layer for each node, an order within layers that
-//! crosses few edges (`order`), and heights at which edges are straight (`height`). All is done in whole numbers, so that a
-//! picture is the same on every machine. Parts that nothing connects are below each other.
+//! This is Sugiyama's method: break cycles, assign each node to a layer, order each layer to minimize crossings
+//! (`order`), and assign heights that straighten edges (`height`). All arithmetic is in integers, so that a diagram is
+//! the same on every machine. Disconnected components are stacked vertically.
 
 mod order;
 mod height;

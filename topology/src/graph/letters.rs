@@ -1,7 +1,7 @@
-//! How much room texts take.
+//! Estimates the width of labels.
 //!
-//! Nobody knows which font a picture will be shown in. So a text is given a width here, by that of common fonts, and `svg`
-//! has the browser fit it into just that.
+//! The font of a diagram is unknown, so widths are estimated from common fonts, and `svg` makes the browser fit each
+//! label to its estimated width.
 
 use unicode_width::UnicodeWidthChar;
 
@@ -10,14 +10,14 @@ const WIDEST: i64 = 230;
 /// So many lines are enough for the longest name of a topic; what is longer than that is cut off.
 const MOST: usize = 9;
 
-/// A line of a text, and its width.
+/// One line of a label, and its width.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Line {
     pub(super) text: String,
     pub(super) width: i64,
 }
 
-/// The lines that a text has in letters of a size. They end behind signs like `.` and `-` where they can.
+/// Wraps a label at a font size. Lines break after characters such as `.` and `-` where possible.
 pub(super) fn lines(text: &str, size: i64) -> Vec<Line> {
     let mut lines = Vec::new();
     let mut rest = text;
@@ -31,7 +31,7 @@ pub(super) fn lines(text: &str, size: i64) -> Vec<Line> {
     lines
 }
 
-/// How many bytes of a text fit into a line.
+/// The number of bytes of `text` that fit into one line.
 fn end_of_line(text: &str, size: i64) -> usize {
     let mut sum = 0;
     let mut word_end = None;
@@ -47,7 +47,7 @@ fn end_of_line(text: &str, size: i64) -> usize {
     text.len()
 }
 
-/// The width of a text in one line.
+/// The width of `text` on one line.
 pub(super) fn width(text: &str, size: i64) -> i64 {
     (text.chars().map(hundredths).sum::<i64>() * size).div_euclid(100) + 1
 }

@@ -1,4 +1,4 @@
-//! A picture as a Mermaid flowchart.
+//! Renders a diagram as a Mermaid flowchart.
 
 use std::fmt::Write;
 
@@ -76,10 +76,10 @@ fn line(out: &mut String, text: std::fmt::Arguments<'_>) {
     writeln!(out, "{text}").expect("writing to a string cannot fail");
 }
 
-/// A text in double quotes.
+/// A string in double quotes.
 struct Quoted<'a>(&'a str);
 
-/// A text whose special characters are entity codes: Mermaid reads HTML and Markdown in labels.
+/// A string with special characters escaped as entity codes, because Mermaid interprets HTML and Markdown in labels.
 struct Escaped<'a>(&'a str);
 
 impl std::fmt::Display for Quoted<'_> {

@@ -1,15 +1,16 @@
-//! A picture as a page: one file with a search, the lineage of what is chosen, and a table that says the same.
+//! Renders a diagram as one HTML file with search, lineage highlighting and a table view.
 //!
-//! It needs nothing from elsewhere, and shows both without its script, too. What is chosen is in the address, behind `#`.
+//! The page is self-contained, and shows the diagram and the table even without its script. The selection is stored in
+//! the URL fragment.
 
 use std::collections::BTreeMap;
 
 use super::svg::{self, Escaped, Place};
 use super::{Edge, Graph, Group, Node};
 
-/// The script of what [`Graph::fragment`] shows.
+/// The script for [`Graph::fragment`].
 pub const SCRIPT: &str = include_str!("page/picture.js");
-/// Its style.
+/// The style sheet for [`Graph::fragment`].
 pub const STYLE: &str = include_str!("page/picture.css");
 
 /// What only a page of its own needs.

@@ -1,6 +1,7 @@
-//! A picture as SVG: records flow from left to right, and what nothing flows through is below.
+//! Renders a diagram as SVG. Records flow from left to right, and nodes without records are placed below.
 //!
-//! Everything has the colour of the text around it, so that a picture fits light and dark pages and needs no style of its own.
+//! Everything is drawn in the surrounding text colour, so that a diagram suits light and dark pages without a style
+//! sheet.
 
 mod block;
 
@@ -25,7 +26,7 @@ const ROW: i64 = 900;
 pub(super) enum Place {
     /// In a file of its own.
     File,
-    /// In a page, whose script shows the lineage of the node that somebody chooses.
+    /// Embedded in a page whose script highlights the lineage of the selected node.
     Page,
 }
 
@@ -68,7 +69,7 @@ struct Blocks<'g> {
     flowing: Vec<Block<'g>>,
     /// The rest.
     apart: Vec<Block<'g>>,
-    /// Each edge with what it connects, and its text between the two where it has one.
+    /// Each edge with the blocks that it connects, including its label between them if it has one.
     edges: Vec<(&'g Edge, Vec<usize>)>,
 }
 
@@ -236,7 +237,7 @@ fn line(out: &mut String, text: std::fmt::Arguments<'_>) {
     writeln!(out, "{text}").expect("writing to a string cannot fail");
 }
 
-/// A text between tags or in quotes.
+/// A string that is escaped for XML content or attributes.
 pub(super) struct Escaped<'a>(pub(super) &'a str);
 
 impl std::fmt::Display for Escaped<'_> {

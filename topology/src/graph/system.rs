@@ -1,7 +1,7 @@
-//! The architecture of an environment: what runs there, and who talks to whom.
+//! The deployment diagram of an environment: its components and their connections.
 //!
-//! Arrows are between groups and not between single processes, so that a system of two hundred services is as easy to read
-//! as one of five. Topics are in the other pictures.
+//! Edges connect groups rather than single processes, so that a system of two hundred services is as readable as one of
+//! five. Topics are shown in the other diagrams.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +9,7 @@ use super::environment::{cluster, registry};
 use super::{Edge, EdgeKind, Graph, Group, NodeKind, boxed, edge, kind, node, services};
 use crate::ir::{Cluster, Coordination, Environment, Registry, Service, TopicId, Topology};
 
-/// The brokers of an environment, who coordinates them, the registry, what watches them, and every service.
+/// The deployment diagram: brokers, controllers, the registry, monitoring, and every service.
 pub fn system(topology: &Topology, environment: &Environment) -> Graph {
     let all = services(topology);
     let of = |kind| all.iter().filter(|node| node.kind == kind).cloned().collect();

@@ -1,14 +1,14 @@
-//! The part of the data flow that has to do with one thing: where it comes from, and what a change of it touches.
+//! Lineage and impact analysis: what is upstream and downstream of a topic, schema or service.
 //!
-//! A processor can have several flows that do not meet. So records are followed from arrow to arrow, and not from node to
-//! node: only what they become is shown.
+//! A processor can have several disconnected flows. Records are therefore traced from edge to edge rather than from
+//! node to node, so that unrelated flows are not shown.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Edge, EdgeKind, Graph, Mark, NodeKind, data_flow, edge, node, service_ids, topic_id};
 use crate::ir::{Payload, Schema, SchemaId, Service, ServiceId, TopicId, Topology};
 
-/// Something that the manifest declares, and that can change.
+/// A declaration whose impact can be analyzed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Entry {
     /// A topic.
@@ -20,14 +20,14 @@ pub enum Entry {
 }
 
 impl Entry {
-    /// All of them.
+    /// All topics, schemas and services.
     pub fn all(topology: &Topology) -> impl Iterator<Item = Self> {
         let topics = topology.topics().map(|(id, _)| Self::Topic(id));
         let schemas = topology.schemas().map(|(id, _)| Self::Schema(id));
         topics.chain(schemas).chain(topology.services().map(|(id, _)| Self::Service(id)))
     }
 
-    /// What it is, in a word.
+    /// Its kind, as a noun.
     pub fn noun(self) -> &'static str {
         match self {
             Self::Topic(_) => "topic",
@@ -36,7 +36,7 @@ impl Entry {
         }
     }
 
-    /// Its name, which another kind of thing may have, too.
+    /// Its name, which is unique only within its kind.
     pub fn name(self, topology: &Topology) -> &str {
         match self {
             Self::Topic(id) => topology[id].name.as_str(),
@@ -46,7 +46,7 @@ impl Entry {
     }
 }
 
-/// All that a topic comes from, and all that comes from it.
+/// The diagram of everything upstream and downstream of a topic.
 pub fn lineage(topology: &Topology, topic: TopicId) -> Graph {
     let mut graph = data_flow(topology);
     let id = topic_id(topic);
@@ -57,7 +57,7 @@ pub fn lineage(topology: &Topology, topic: TopicId) -> Graph {
     graph
 }
 
-/// What is touched if something changes: who writes and reads it, and all that comes from it.
+/// The diagram of what a change affects: the writers and readers of the entry, and everything downstream.
 pub fn impact(topology: &Topology, entry: Entry) -> Graph {
     let mut graph = data_flow(topology);
     let (id, topics) = match entry {

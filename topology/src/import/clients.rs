@@ -9,14 +9,14 @@ use crate::ir::{Credentials, Quota, ScramMechanism, Trait, Usage};
 use crate::name::UserName;
 use crate::yaml::Yaml;
 
-/// What a cluster says of its clients.
+/// The ACLs, users and quotas of a cluster.
 #[derive(Clone, Debug, Default)]
 pub struct FoundAccess {
     /// What each principal is allowed from every host. Other ACLs are in [`Details`](super::Details).
     pub rights: BTreeMap<String, Vec<Right>>,
-    /// Who can log in with a password, and how.
+    /// The SCRAM users.
     pub users: BTreeMap<String, Credentials>,
-    /// How much clients may use.
+    /// The client quotas.
     pub quotas: Vec<Quota>,
 }
 

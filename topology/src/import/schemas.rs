@@ -1,4 +1,4 @@
-//! Subjects of a registry, as schemas of a manifest with their files.
+//! Converts registry subjects to the schemas of a manifest and their files.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Services that are described elsewhere, as producers and consumers, and what is to be allowed until all of them are here.
+//! Writes known services as producers and consumers, and allows the findings that missing services cause.
 
 use super::{Found, FoundService};
 use crate::yaml::Yaml;

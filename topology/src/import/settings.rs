@@ -1,4 +1,4 @@
-//! Settings of topics, in the words of a manifest.
+//! Converts topic configs to manifest keys.
 
 use crate::yaml::Yaml;
 

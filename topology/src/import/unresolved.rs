@@ -9,13 +9,13 @@ use crate::diagnostic::Diagnostic;
 use crate::source::Location;
 use crate::yaml::Yaml;
 
-/// The tag of a value that must be filled in. Its text says where the value came from and why it is missing.
+/// The tag of a value that must be filled in. The tagged string says where the value came from and why it is missing.
 pub(crate) const UNRESOLVED_TAG: &str = "!unresolved";
 
 /// The key that stands for the settings of a topic whose names are not known.
 pub(crate) const OTHER_SETTINGS: &str = "other-settings";
 
-/// The unresolved values of an import, by their place in the manifest. Each string is the text of a tag.
+/// The unresolved values of an import, by their position in the manifest. Each string is the content of a tag.
 #[derive(Debug, Default)]
 pub(crate) struct Gaps {
     /// Values of topics, by topic name.

@@ -1,70 +1,69 @@
-//! Who may do what on the cluster, as far as the manifest says it itself; [`access`](crate::access) has what follows from
-//! the rest of it.
+//! The `access` section of a manifest. [`access`](crate::access) derives the ACLs that services need.
 
 use super::{Producer, Quota, Service, TopicId, Topology, User};
 use crate::access::Acl;
 use crate::name::{GroupId, PrincipalName};
 use crate::source::{Location, Spanned};
 
-/// That the manifest decides who may do what, and what it grants besides what services need.
+/// The `access` section. Its presence means that the manifest manages ACLs.
 #[derive(Clone, Debug)]
 pub struct Access {
-    /// Where it is written.
+    /// Its source location.
     pub declared: Location,
-    /// Rights of others than services.
+    /// The grants to principals other than services.
     pub grants: Vec<Grant>,
     /// The ACLs that are written out, one for each operation, name and host of an entry.
     pub acls: Vec<Spanned<Acl>>,
-    /// Who can log in with a password.
+    /// The SCRAM users.
     pub users: Vec<User>,
-    /// How much clients may use.
+    /// The client quotas.
     pub quotas: Vec<Spanned<Quota>>,
 }
 
-/// What a principal may do.
+/// A grant of topic and group access to a principal.
 #[derive(Clone, Debug)]
 pub struct Grant {
-    /// Who.
+    /// The principal.
     pub principal: Spanned<PrincipalName>,
     /// The topics that it may read.
     pub read: Vec<Spanned<Granted<TopicId>>>,
     /// The topics that it may write.
     pub write: Vec<Spanned<Granted<TopicId>>>,
-    /// The consumer group that it may read as, or several.
+    /// The consumer groups that it may use.
     pub group: Option<Spanned<Granted<GroupId>>>,
 }
 
-/// What a grant is about.
+/// The resources that a grant covers.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Granted<T> {
-    /// This one.
+    /// One resource.
     One(T),
-    /// All whose names begin so, also those that come later.
+    /// All resources with this name prefix, including future ones.
     Beginning(String),
 }
 
 impl Topology {
-    /// Who a service is to brokers: `User:<topology>-<service>` where the manifest does not say.
+    /// The principal of a service. Default: `User:<topology>-<service>`.
     ///
     /// # Panics
     ///
-    /// Never: the names of topologies and services make one of a principal.
+    /// Never: the names of a topology and a service always form a valid principal.
     pub fn principal(&self, service: &Service) -> PrincipalName {
         let by_default = || format!("User:{}-{}", self.name.value, service.name).parse();
         let named = service.principal.as_ref().map(|principal| principal.value.clone());
         named.unwrap_or_else(|| by_default().expect("letters, digits and `-` are allowed"))
     }
 
-    /// What the outbox of a producer is called on the cluster: its transactional id, and the group that keeps its mark. One that
-    /// was renamed goes on with what waits.
+    /// The name of a producer's outbox on the cluster: its transactional id, and the group that stores its progress. A
+    /// renamed producer keeps the old name, so that it relays pending records.
     pub fn outbox_name(&self, service: &Service) -> String {
         let called = service.was.as_ref().map_or(&service.name, |was| &was.value);
         format!("{}-{called}.outbox", self.name.value)
     }
 
-    /// The aggregates whose commands a producer writes, each with the topic of these, as the producer names it.
+    /// The aggregates to which a producer sends commands, each with the producer's reference to the command topic.
     pub fn asked<'t>(&'t self, producer: &'t Producer) -> impl Iterator<Item = (&'t Spanned<TopicId>, &'t Service)> {
-        // Whoever only inserts commands into an outbox waits for no answer.
+        // A producer that inserts commands into an outbox does not wait for replies.
         let aggregates = self.services.iter().filter(|service| producer.outbox.is_none() && service.is_aggregate());
         aggregates.filter_map(|aggregate| {
             let commands = aggregate.reads().next()?.value;

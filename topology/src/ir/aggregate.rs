@@ -1,4 +1,4 @@
-//! What a stage `aggregate` makes of the records of a key, and over which time.
+//! The `aggregate` stage: its functions and its window.
 
 use std::time::Duration;
 
@@ -6,117 +6,117 @@ use super::Payload;
 use crate::expression::Expression;
 use crate::source::{Location, Spanned};
 
-/// What the records of a key come to.
+/// An aggregation of the records of each key.
 #[derive(Clone, Debug)]
 pub struct Aggregate {
-    /// Over which stretches of time. Default: over all time.
+    /// The window. Default: no window.
     pub window: Option<Window>,
-    /// What it makes.
+    /// The results that it computes.
     pub results: Results,
-    /// What that is (`into`).
+    /// The output type (`into`).
     pub into: Spanned<Payload>,
 }
 
-/// What an aggregate makes.
+/// The results of an aggregation.
 #[derive(Clone, Debug)]
 pub enum Results {
-    /// The value.
+    /// A single value.
     Value(Outcome),
     /// Each field of the `into` record.
     Fields(Vec<(Spanned<String>, Outcome)>),
 }
 
-/// What one value of an aggregate is.
+/// How one result of an aggregation is computed.
 #[derive(Clone, Debug)]
 pub enum Outcome {
-    /// What a function makes of all records.
+    /// An aggregate function over the records.
     Function {
-        /// Which.
+        /// The function.
         function: Function,
-        /// Over the records of which stage, by its position among those that the aggregate reads.
+        /// The index of the input stage whose records it aggregates.
         input: usize,
-        /// The Rust expression that it takes of each record; none where it needs none.
+        /// The expression that is evaluated for each record, if the function takes one.
         argument: Option<Expression>,
-        /// What two results of a fold come to together; none where it does not say.
+        /// The expression that combines two results of a fold, if declared.
         merge: Option<Expression>,
-        /// What a result of a fold is without a record that it was made of; none where it does not say.
+        /// The expression that retracts a record from the result of a fold, if declared.
         remove: Option<Expression>,
     },
     /// A Rust expression over `key` and `window`, which all records have in common.
     Shared(Expression),
 }
 
-/// A function over all records of a key.
+/// An aggregate function.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Function {
-    /// How many there are; with an argument, how many for which it is not null.
+    /// The number of records; with an argument, the number for which it is not null.
     Count,
-    /// All added up.
+    /// The sum.
     Sum,
     /// The average.
     Average,
-    /// The smallest.
+    /// The minimum.
     Min,
-    /// The largest.
+    /// The maximum.
     Max,
-    /// That of the earliest record.
+    /// The value of the earliest record.
     First,
-    /// That of the latest record.
+    /// The value of the latest record.
     Last,
-    /// All of them.
+    /// A list of all values.
     Collect,
-    /// How many different ones there are.
+    /// The number of distinct values.
     CountDistinct,
-    /// What an expression makes of each record and of what it has made before.
+    /// A custom expression over each record and the previous result.
     Fold,
 }
 
-/// Stretches of time over which records are put together.
+/// The window of an aggregation.
 #[derive(Clone, Debug)]
 pub struct Window {
-    /// Where it is written.
+    /// Its source location.
     pub declared: Location,
-    /// Which stretches these are.
+    /// The window type and size.
     pub shape: WindowShape,
-    /// For how long after its end it takes late records. Default: 0.
+    /// The grace period: how long after its end a window accepts out-of-order records. Default: 0.
     pub grace: Duration,
-    /// When values are passed on. Default: at every change.
+    /// When results are emitted. Default: on every update.
     pub emit: Emit,
-    /// What becomes of a record that no window takes any more. Default: it is left out.
+    /// How late records are handled. Default: they are dropped.
     pub late: Spanned<Lateness>,
 }
 
-/// What becomes of a record that comes too late for its windows.
+/// How a record is handled whose windows have all closed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Lateness {
-    /// The aggregate leaves it out.
+    /// It is dropped.
     Drop,
-    /// It fails, and is given up.
+    /// It fails and is dead-lettered.
     DeadLetter,
 }
 
-/// Which stretches of time windows are.
+/// A window type with its size.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WindowShape {
-    /// Of one size, at regular times.
+    /// Tumbling or hopping windows.
     Regular {
-        /// How long one is.
+        /// The window size.
         size: Duration,
-        /// How long after it the next one begins: the size, unless they overlap.
+        /// The advance interval, which equals the size for tumbling windows.
         every: Duration,
     },
-    /// Any stretch of this length that has records.
+    /// Sliding windows of this size.
     Sliding(Duration),
-    /// As long as records of a key come without a pause that is longer than this.
+    /// Session windows with this inactivity gap.
     Session(Duration),
 }
 
-/// When the values of a window are passed on.
+/// When the results of a window are emitted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Emit {
-    /// At every change.
+    /// On every update.
     Eager,
-    /// Once, when the window and its grace are over.
+    /// Once, when the window closes after its grace period.
     Final,
 }
 
@@ -135,12 +135,12 @@ impl Function {
         ("fold", Self::Fold),
     ];
 
-    /// Whether a record can be taken out again that it has taken in, without being told how.
+    /// Whether the function supports retraction without a `remove` expression.
     pub fn can_forget(self) -> bool {
         matches!(self, Self::Count | Self::Sum | Self::Average | Self::Collect)
     }
 
-    /// Whether it has no value before it has seen a record.
+    /// Whether the function has no result before its first record.
     pub fn needs_a_record(self) -> bool {
         !matches!(self, Self::Count | Self::Sum | Self::Collect | Self::CountDistinct)
     }
@@ -152,7 +152,7 @@ impl Function {
 }
 
 impl Outcome {
-    /// The position of the stage whose records it goes over; none for what all have in common.
+    /// The index of the input stage that it aggregates; `None` for a shared expression.
     pub fn input(&self) -> Option<usize> {
         match self {
             Self::Function { input, .. } => Some(*input),
@@ -160,7 +160,7 @@ impl Outcome {
         }
     }
 
-    /// Whether a record can be taken out again that it has taken in.
+    /// Whether it supports retraction.
     pub fn can_forget(&self) -> bool {
         match self {
             Self::Function { function, remove, .. } => function.can_forget() || remove.is_some(),
@@ -170,7 +170,7 @@ impl Outcome {
 }
 
 impl Results {
-    /// Each value with the field that it is for; none where it is the whole.
+    /// Each result with its field name; `None` for a single value.
     pub fn iter(&self) -> impl Iterator<Item = (Option<&Spanned<String>>, &Outcome)> {
         let (value, fields) = match self {
             Self::Value(outcome) => (Some((None, outcome)), &[][..]),

@@ -1,4 +1,4 @@
-//! Schemas, what they refer to, and what a registry shall promise about them.
+//! Schemas, their references, and their registry settings.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -13,45 +13,45 @@ use super::{ChoiceId, FlowTopic, Input, Part, Payload, SchemaId, Service, Topic,
 use crate::name::SchemaName;
 use crate::source::{FileId, Location, Spanned};
 
-/// A schema of the manifest: a file and what it is for.
+/// A schema that the manifest declares.
 #[derive(Clone, Debug)]
 pub struct Schema {
     /// Its name in the manifest.
     pub name: SchemaName,
-    /// Where its name is written.
+    /// The location of its name.
     pub declared: Location,
     /// The file, relative to the manifest.
     pub file: Spanned<String>,
-    /// The text of the file as a source; also the key of its [`SchemaFile`] in [`Topology::files`].
+    /// The source file, which is also the key of its [`SchemaFile`] in [`Topology::files`].
     pub source: FileId,
-    /// What records of it are.
+    /// Its format and record type.
     pub kind: SchemaKind,
-    /// The file as the schema engine has it, with every text that it refers to.
+    /// The parsed schema, with all its references.
     pub document: Arc<schema::Document>,
-    /// The files of the document: that of place 0, then those of its references. Shorter where a text of the document
-    /// is not as it is in its file, so that places in it mean nothing.
+    /// The files of the document: the schema, then its references. The list is shorter if a part of the document
+    /// differs from its file, so that positions in it cannot be mapped.
     pub document_files: Vec<FileId>,
-    /// What the registry shall hold its subjects to.
+    /// The registry settings of its subjects.
     pub settings: Settings,
-    /// What people should know.
+    /// Its description.
     pub doc: Option<String>,
 }
 
-/// What the records of a schema are, by its format.
+/// The format of a schema, with its record type.
 #[derive(Clone, Debug, PartialEq)]
 pub enum SchemaKind {
     /// Avro.
     Avro {
-        /// What the file's root is, in [`Topology::avro`]: a record where a topic has it as key or value; an enum or a
-        /// fixed may be declared for the types of other files.
+        /// The root type in [`Topology::avro`]. It is a record if a topic uses the schema, and may be an enum or a
+        /// fixed if only other files use it.
         root: schema::avro::TypeId,
     },
     /// Protobuf.
     Protobuf {
         /// The full name of the message.
         message: String,
-        /// Where it is in its file: the position among the file's messages, then among those of each message that
-        /// encloses it. It precedes the payload of a record.
+        /// The message indexes that precede the payload of a record: the position among the file's messages, then
+        /// within each enclosing message.
         indexes: Vec<u32>,
     },
     /// JSON Schema.
@@ -66,42 +66,42 @@ pub enum SchemaKind {
 pub struct SchemaFile {
     /// The path, relative to the manifest.
     pub path: String,
-    /// How it is written.
+    /// The schema format.
     pub format: Format,
-    /// The text.
+    /// The file contents.
     pub text: Arc<str>,
-    /// What it is registered with. Empty for an Avro file without a list in the manifest: the types that it uses are
-    /// written into it.
+    /// The references that it is registered with. Empty for an Avro file without explicit `references`, whose types are
+    /// inlined.
     pub references: Vec<Reference>,
 }
 
-/// Something that a schema file refers to by name.
+/// A reference from a schema file to another.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Reference {
-    /// The name as the text has it: a full name (Avro), an import (Protobuf), a URI without its fragment (JSON Schema).
+    /// The name in the schema: a full name (Avro), an import (Protobuf), or a URI without its fragment (JSON Schema).
     pub name: String,
-    /// The file that it means.
+    /// The referenced file.
     pub file: FileId,
-    /// Where it is written.
+    /// Its source location.
     pub location: Location,
 }
 
-/// What a registry holds a subject to. What is absent is the registry's default.
+/// The registry settings of a subject. An absent setting uses the registry's default.
 #[derive(Clone, Debug, Default)]
 pub struct Settings {
-    /// What its versions promise each other.
+    /// The compatibility level.
     pub compatibility: Option<Spanned<Level>>,
     /// How JSON Schemas are compared.
     pub policy: Option<Spanned<Policy>>,
-    /// Who may write it.
+    /// The subject mode.
     pub mode: Option<Spanned<Mode>>,
-    /// Whether schemas that differ only in how they are written are one version.
+    /// Whether schemas that differ only in formatting count as one version.
     pub normalize: Option<Spanned<bool>>,
-    /// The property of the metadata that parts the versions into groups, each compatible in itself.
+    /// The metadata property that defines compatibility groups. Versions are checked only within their group.
     pub compatibility_group: Option<Spanned<String>>,
-    /// What is stored beside the schema.
+    /// The schema metadata.
     pub metadata: Option<Spanned<Metadata>>,
-    /// What serializers do to records.
+    /// The rule set.
     pub rules: Option<Spanned<RuleSet>>,
 }
 
@@ -138,10 +138,10 @@ pub enum Side {
     Value,
 }
 
-/// Several schemas of which each record has one.
+/// The schemas of a key or value that can have any one of several.
 #[derive(Clone, Debug)]
 pub struct Choice {
-    /// The schemas, at least two, none twice, each where it is named.
+    /// At least two distinct schemas, each with the location of its name.
     pub schemas: Vec<Spanned<SchemaId>>,
 }
 
@@ -150,23 +150,22 @@ pub struct Choice {
 pub struct Subject {
     /// Its name.
     pub name: String,
-    /// How its schema is written.
+    /// The schema format.
     pub format: Format,
-    /// The text to register.
+    /// The schema to register.
     pub text: Arc<str>,
-    /// What the text refers to: names in the text, and the subjects that hold what they mean. Those subjects come
-    /// before this one.
+    /// The references: each name with its subject. Those subjects precede this one.
     pub references: Vec<(String, String)>,
-    /// The file that the text is from.
+    /// The source file of the schema.
     pub file: FileId,
     /// The schema of the manifest, unless the file is only imported.
     pub schema: Option<SchemaId>,
-    /// Where it comes from: the place in a topic, or the import.
+    /// The location that causes the subject: in a topic, or an import.
     pub location: Location,
 }
 
 impl Topology {
-    /// The schemas that a payload may be of.
+    /// The schemas that a key or value of this type can have.
     pub fn schemas_of(&self, payload: Payload) -> Vec<SchemaId> {
         match payload {
             Payload::Schema(id) => vec![id],
@@ -196,7 +195,7 @@ impl Topology {
         }
     }
 
-    /// Every subject, each after those that it refers to; the first declaration of a name counts.
+    /// Every subject, in dependency order. The first declaration of a name takes precedence.
     pub fn subjects(&self) -> Vec<Subject> {
         let mut found = Subjects { topology: self, list: Vec::new(), names: BTreeSet::new() };
         for topic in &self.topics {
@@ -217,10 +216,12 @@ impl Topology {
         found.list
     }
 
-    /// For each key schema of an internal topic, the subject that pins the schema id with which its keys are partitioned.
+    /// For each key schema of an internal topic, the subject that pins the schema id with which its keys are
+    /// partitioned.
     ///
-    /// The name depends on the group and the record only: topics that are read together share it, and it survives the renaming of
-    /// a stage. There are none for a topic that is co-partitioned with a declared one, whose producers use the current id.
+    /// The name depends only on the group and the record, so co-partitioned topics share it, and it survives the
+    /// renaming of a stage. There are none for a topic that is co-partitioned with a declared one, whose producers use
+    /// the current id.
     pub fn partitioning_subjects(&self, service: &Service, topic: &FlowTopic) -> Vec<(SchemaId, String)> {
         let Some(processor) = service.processor() else { return Vec::new() };
         let follows_declared =
@@ -236,7 +237,8 @@ impl Topology {
         self.schemas_of(topic.key).into_iter().map(subject).collect()
     }
 
-    /// The declared topics of a sub-topology whose keys have one of the schemas of `key`. Their producers decide where such keys are.
+    /// The declared topics of a sub-topology whose keys have one of the schemas of `key`. Their producers determine the
+    /// partitions of such keys.
     pub fn sources_keyed_by(&self, part: &Part, key: Payload) -> Vec<&Topic> {
         let schemas = self.schemas_of(key);
         let topics = part.inputs.iter().filter_map(|input| match input {
@@ -246,7 +248,7 @@ impl Topology {
         topics.filter(|topic| self.schemas_of(topic.key.value).iter().any(|schema| schemas.contains(schema))).collect()
     }
 
-    /// The schemas of one side of a topic, each where it is named.
+    /// The key or value schemas of a topic, each with the location of its name.
     pub fn named(&self, topic: &Topic, side: Side) -> Vec<(SchemaId, Location)> {
         let payload = topic.payload(side);
         match payload.value {
@@ -258,7 +260,7 @@ impl Topology {
         }
     }
 
-    /// The text of a schema as it is registered.
+    /// A schema in the form in which it is registered.
     pub fn registered_text(&self, schema: SchemaId) -> Arc<str> {
         let schema = &self[schema];
         match (&schema.kind, self.files.get(&schema.source)) {
@@ -276,7 +278,7 @@ impl Topology {
         }
     }
 
-    /// The place of something in an Avro type.
+    /// Maps a place in an Avro type to its source location.
     pub fn avro_location(&self, place: schema::avro::Place) -> Option<Location> {
         self.avro_files.get(place.file).map(|file| Location { file: *file, span: place.span })
     }
@@ -345,7 +347,7 @@ impl Topology {
 }
 
 impl Schema {
-    /// How it is written.
+    /// The schema format.
     pub fn format(&self) -> Format {
         self.document.format()
     }
@@ -358,14 +360,14 @@ impl Schema {
         }
     }
 
-    /// Where a place of the document is, if it is in a file as it stands there.
+    /// Maps a place in the document to its source location, if that part is unchanged from its file.
     pub fn location(&self, place: schema::Place) -> Option<Location> {
         self.document_files.get(place.file).map(|file| Location { file: *file, span: place.span })
     }
 }
 
 impl Topic {
-    /// What its keys or its values are.
+    /// Its key or value type.
     pub fn payload(&self, side: Side) -> &Spanned<Payload> {
         match side {
             Side::Key => &self.key,

@@ -1,4 +1,4 @@
-//! The topics that a service keeps for records that it could not handle: nobody declares them, and `plan` knows them.
+//! The retry and dead-letter topics of a service. They are not declared, but `plan` creates them.
 
 use std::num::NonZeroU32;
 use std::time::Duration;
@@ -16,16 +16,17 @@ const DAY: Duration = Duration::from_hours(24);
 /// For how long people can look at dead letters.
 const DEAD_LETTER_RETENTION: Duration = DAY.saturating_mul(30);
 
-/// A topic for records that a service could not handle.
+/// A retry or dead-letter topic.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FailureTopic {
     /// `<group>-dead-letters`, `<group>-retry` or `<group>-retry-<delay>`.
     pub name: TopicName,
-    /// What is in it.
+    /// Its role.
     pub role: FailureRole,
-    /// As many as the widest topic of the service has, but one for dead letters: they are read in the order of failing.
+    /// The highest partition count of the service's topics. A dead-letter topic has one, so that it is ordered by
+    /// failure.
     pub partitions: NonZeroU32,
-    /// As many as the service's topics have at most.
+    /// The highest replication factor of the service's topics.
     pub replication_factor: NonZeroU32,
     /// Kafka's topic configuration.
     pub config: IndexMap<String, String>,
@@ -34,14 +35,14 @@ pub struct FailureTopic {
 /// What a [`FailureTopic`] is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FailureRole {
-    /// Records that are given up.
+    /// The dead-letter queue.
     DeadLetters,
-    /// Records that the service tries again after this time; 0 for those that a person has sent there.
+    /// A retry topic with this delay; 0 for records that an operator has replayed.
     Retry(Duration),
 }
 
 impl Topology {
-    /// The topics that a service keeps for records that it could not handle.
+    /// The retry and dead-letter topics of a service.
     pub fn failure_topics(&self, service: &Service) -> Vec<FailureTopic> {
         let Some(reading) = service.reading() else { return Vec::new() };
         let sources: Vec<&Topic> = service.reads_as_group().map(|topic| &self[topic.value]).collect();
@@ -56,7 +57,8 @@ impl Topology {
 }
 
 impl Reading {
-    /// The names of the failure topics, dead letters last. One that would be too long is left out; `lint` reports it.
+    /// The names of the retry topics, then of the dead-letter topic. A name that is too long is omitted; `lint` reports
+    /// it.
     pub fn failure_names(&self) -> Vec<(TopicName, FailureRole)> {
         let named = |role: FailureRole| Some((format!("{}{}", self.group, role.suffix()).parse().ok()?, role));
         self.failure_roles().filter_map(named).collect()
@@ -76,7 +78,7 @@ impl Reading {
 }
 
 impl FailureRole {
-    /// What follows the group in the name of the topic.
+    /// The suffix that follows the group in the topic name.
     pub fn suffix(self) -> String {
         match self {
             Self::DeadLetters => "-dead-letters".to_owned(),

@@ -17,25 +17,25 @@ pub struct StageId(pub usize);
 pub struct Stage {
     /// Its name.
     pub name: StageName,
-    /// Where its name is written.
+    /// The location of its name.
     pub declared: Location,
-    /// What it was called before, where it goes on with the state and the topics of that time.
+    /// Its previous name, whose state and internal topics it continues to use.
     pub was: Option<Spanned<StageName>>,
     /// The stages that it reads: none for a source, at least one for every other operation.
     pub inputs: Vec<Spanned<StageId>>,
-    /// What it does.
+    /// Its operation.
     pub operation: Operation,
-    /// Of a source or a table, the Rust expression for the time of a record. Default: the time that it was written with.
+    /// For a source or a table, the expression for the event time. Default: the record's timestamp.
     pub time: Option<Expression>,
-    /// Of a sink, the headers that it adds, each with the Rust expression for its text.
+    /// For a sink, the headers that it adds, each with the expression for its value.
     pub headers: Vec<FieldMapping>,
-    /// What keys are after it.
+    /// The key type of its output.
     pub key: Payload,
-    /// What values are after it.
+    /// The value type of its output.
     pub value: Payload,
 }
 
-/// What a stage does.
+/// The operation of a stage.
 #[derive(Clone, Debug)]
 pub enum Operation {
     /// Reads a topic.
@@ -43,125 +43,125 @@ pub enum Operation {
         /// The topic.
         topic: Spanned<TopicId>,
     },
-    /// Reads records as a table: the last value of each key is the one that it has.
+    /// Reads records as a table, in which the last value of each key is current.
     Table {
-        /// The topic that has them; none where they are those of a stage (`to_table`).
+        /// The source topic; `None` if the input is a stage (`to_table`).
         topic: Option<Spanned<TopicId>>,
-        /// For how long a value can still be asked for that another has taken the place of; none if only the last one can.
+        /// How long a versioned table retains replaced values; `None` if the table is not versioned.
         history: Option<Duration>,
     },
-    /// Reads a topic as a table that every instance has whole, whatever partitions it has of others.
+    /// Reads a topic as a global table, of which every instance has a full copy.
     Global {
         /// The topic.
         topic: Spanned<TopicId>,
     },
-    /// Passes on each change of a table as a record.
+    /// Emits each change of a table as a record.
     ToStream,
-    /// Passes on what an expression holds for.
+    /// Emits the records that match a predicate.
     Filter {
         /// A Rust expression of type `bool`.
         predicate: Expression,
     },
-    /// Passes on what a filter leaves out.
+    /// Emits the records that a filter rejects.
     Else,
-    /// Passes on everything once an expression has seen it.
+    /// Evaluates an expression for each record, and emits the record unchanged.
     Peek {
-        /// A Rust expression, evaluated for what it does.
+        /// A Rust expression that is evaluated for its side effects.
         effect: Expression,
     },
-    /// Makes a new value of each value.
+    /// Transforms each value.
     Map {
-        /// How.
+        /// The transformation.
         mapping: Mapping,
-        /// What the new value is (`into`).
+        /// The output type (`into`).
         into: Spanned<Payload>,
     },
-    /// Makes any number of new values of each value.
+    /// Transforms each value into any number of values.
     FlatMap {
         /// A Rust expression that can be iterated over.
         values: Expression,
-        /// What each new value is (`into`).
+        /// The type of each output value (`into`).
         into: Spanned<Payload>,
     },
-    /// Makes a new value of each value by a method of the service, which can wait for other systems.
+    /// Transforms each value with an async method of the service, which can call external systems.
     Enrich(Enrich),
     /// Gives each record a new key.
     KeyBy {
-        /// How the key is made: field by field only if it has a schema.
+        /// How the key is computed. Only a key with a schema can be mapped field by field.
         key: Mapping,
-        /// What it is.
+        /// The type of the new key.
         into: Spanned<Payload>,
     },
-    /// Passes on the records of several stages.
+    /// Emits the records of several stages.
     Merge,
-    /// Leaves out records whose key has come shortly before.
+    /// Drops records whose key has occurred recently.
     Dedupe {
-        /// How near in time two records are the same.
+        /// The time within which two records with the same key are duplicates.
         within: Duration,
     },
-    /// Passes on only the last value of each key that came within a while.
+    /// Buffers updates, and emits only the last value of each key per interval.
     Suppress {
-        /// How long that is, by the clock of the records, from the first of them.
+        /// The interval in event time, from the first buffered record.
         wait: Duration,
     },
-    /// Puts the records of each key together: those of one stage, or of several (`cogroup`).
+    /// Aggregates the records of each key, from one stage or from several (`cogroup`).
     Aggregate(Aggregate),
-    /// Passes on the records that an aggregate leaves out because their windows are over.
+    /// Emits the records that an aggregate drops because their windows have closed.
     Late,
-    /// Puts each record beside what another stage has for its key.
+    /// Joins each record with the records or rows of another stage.
     Join(Join),
-    /// Does with each record what a person has written, who can keep something for its key and be called again at a time.
+    /// Runs custom code for each record, with per-key state and timers.
     Process {
-        /// A Rust expression that is told of the record, of what is kept and of the stage.
+        /// A Rust expression with access to the record, the state and the stage.
         step: Expression,
         /// The type of the state of each key (`state`).
         keeps: Spanned<Payload>,
-        /// What it sends (`into`).
+        /// The type of the emitted records (`into`).
         into: Spanned<Payload>,
     },
-    /// Lets an aggregate decide about each command: its events follow from that, and what it is follows from them.
+    /// Runs the decider of an event-sourced aggregate, which turns commands into events and applies them to its state.
     Decide {
-        /// What an aggregate is (`state`).
+        /// The type of the aggregate's state (`state`).
         state: Spanned<Payload>,
-        /// Which old events read as others today (`upcast`).
+        /// The conversions of legacy events (`upcast`).
         upcasts: Vec<Upcast>,
     },
     /// Writes a topic.
     Sink(Sink),
 }
 
-/// Where records are written.
+/// The destination of a sink.
 #[derive(Clone, Debug)]
 pub struct Sink {
-    /// The topic, or those of which each record goes to one; not empty.
+    /// The target topics, of which each record goes to one; not empty.
     pub topics: Vec<Spanned<TopicId>>,
-    /// The Rust expression for the name of the topic of a record; none where there is only one.
+    /// The expression for the name of a record's topic; `None` if there is only one topic.
     pub choice: Option<Expression>,
-    /// The Rust expression for a whole number, whose remainder is the partition. Default: that of the key.
+    /// An integer expression that gives the partition, modulo the partition count. Default: the partition of the key.
     pub partition: Option<Expression>,
 }
 
-/// How other systems are asked about records.
+/// The settings of an `enrich` stage.
 #[derive(Clone, Debug)]
 pub struct Enrich {
-    /// How many calls of an instance are under way at most. Default: 16.
+    /// The maximum number of calls in flight per instance. Default: 16.
     pub concurrency: NonZeroU32,
-    /// How long one may take. Default: as long as it needs.
+    /// The timeout of one call. Default: none.
     pub deadline: Option<Duration>,
-    /// What the new value is (`into`).
+    /// The output type (`into`).
     pub into: Spanned<Payload>,
 }
 
-/// An event that nobody writes any more, and the one that it reads as.
+/// The conversion of a legacy event type to a newer one.
 #[derive(Clone, Debug)]
 pub struct Upcast {
-    /// The old one.
+    /// The legacy event type.
     pub old: Spanned<SchemaId>,
-    /// What it is today; that may be an old one too.
+    /// The type that it is converted to, which may be a legacy type too.
     pub new: Spanned<SchemaId>,
 }
 
-/// How a map makes the new value.
+/// How a map computes the new value.
 #[derive(Clone, Debug)]
 pub enum Mapping {
     /// One Rust expression whose type is that of `into`.
@@ -170,56 +170,56 @@ pub enum Mapping {
     Fields(Vec<FieldMapping>),
 }
 
-/// How a map makes one field, or a sink one header.
+/// The expression for one field of a map, or for one header of a sink.
 #[derive(Clone, Debug)]
 pub struct FieldMapping {
-    /// The field's name in the schema, which has it, or that of the header.
+    /// The name of the field in the schema, or of the header.
     pub field: Spanned<String>,
     /// The Rust expression for its value.
     pub expression: Expression,
 }
 
-/// How records are put beside others of their keys. The second input of the stage has them.
+/// A join of the stage's first input with its second input.
 #[derive(Clone, Debug)]
 pub struct Join {
-    /// Which records are passed on that have no other.
+    /// The join type, which determines whether unmatched records are emitted.
     pub kind: Spanned<JoinKind>,
-    /// The key of the other row, as an expression over the first; none where they have the same key.
+    /// The foreign key, as an expression over the first input; `None` if the inputs have the same key.
     pub on: Option<Expression>,
     /// Whether the other stage is a global table.
     pub is_global: bool,
-    /// How near their times must be; none where the other stage is a table, which has one value for each key.
+    /// The join window of a stream-stream join; `None` if the other stage is a table.
     pub within: Option<Within>,
-    /// What it makes of both.
+    /// How the output value is computed from both sides.
     pub mapping: Mapping,
-    /// What that is (`into`).
+    /// The output type (`into`).
     pub into: Spanned<Payload>,
 }
 
-/// Which records a join passes on that have no other.
+/// The join type, which determines whether unmatched records are emitted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum JoinKind {
-    /// None.
+    /// Emits no unmatched records.
     Inner,
-    /// Those of the stage that it reads `from`.
+    /// Emits the unmatched records of the `from` side.
     Left,
-    /// Those of both.
+    /// Emits the unmatched records of both sides.
     Outer,
 }
 
-/// How near the times of two records must be.
+/// The window of a stream-stream join.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Within {
-    /// How much earlier than the first the other can be.
+    /// How much earlier than the first input's record the other record can be.
     pub before: Duration,
     /// How much later it can be.
     pub after: Duration,
-    /// For how long after that late records are waited for.
+    /// The grace period for out-of-order records.
     pub grace: Duration,
 }
 
 impl Stage {
-    /// The name that its state and its own topics are called after.
+    /// The name from which its state store and internal topics are named.
     pub fn origin(&self) -> &StageName {
         self.was.as_ref().map_or(&self.name, |was| &was.value)
     }
@@ -258,27 +258,27 @@ impl Operation {
         }
     }
 
-    /// Whether it passes on what several stages give it.
+    /// Whether it merges several stages.
     pub fn is_merge(&self) -> bool {
         matches!(self, Self::Merge)
     }
 
-    /// Whether its records are those that the stage leaves out which it reads.
+    /// Whether it emits the records that its input stage drops.
     pub fn is_left_out(&self) -> bool {
         matches!(self, Self::Late | Self::Else)
     }
 
-    /// Whether it is worth something by itself, and not only for those that read it.
+    /// Whether it has an effect even if no stage reads it.
     pub fn is_an_end(&self) -> bool {
         match self {
             Self::Sink(_) | Self::Peek { .. } => true,
-            // What they keep says nothing but what they pass on.
+            // Their state has no information beyond their output.
             Self::Dedupe { .. } | Self::Suppress { .. } => false,
             _ => self.has_state(),
         }
     }
 
-    /// Whether it keeps something for each key.
+    /// Whether it is stateful.
     pub fn has_state(&self) -> bool {
         matches!(
             self,
@@ -292,7 +292,7 @@ impl Operation {
         )
     }
 
-    /// Whether what it keeps can be on disk: one value for each key, for as long as the key is there.
+    /// Whether its state can be stored on disk: one value per key, with no expiry.
     pub fn fits_on_disk(&self) -> bool {
         matches!(
             self,
@@ -302,7 +302,7 @@ impl Operation {
         )
     }
 
-    /// Whether it is a join of rows with those that they refer to.
+    /// Whether it is a foreign-key join.
     pub fn refers(&self) -> bool {
         matches!(self, Self::Join(Join { on: Some(_), is_global: false, .. }))
     }
@@ -321,7 +321,7 @@ impl Operation {
         )
     }
 
-    /// The topic that it reads, if it reads one and no stage.
+    /// The topic that it reads, if its input is a topic.
     pub fn source(&self) -> Option<&Spanned<TopicId>> {
         match self {
             Self::Source { topic } | Self::Global { topic } => Some(topic),
@@ -338,7 +338,7 @@ impl Operation {
         }
     }
 
-    /// The fields that it makes one by one, and of what.
+    /// The fields that it maps one by one, and the type that has them.
     pub fn fields(&self) -> Option<(Vec<&str>, Payload)> {
         match self {
             Self::Map { mapping: Mapping::Fields(fields), into }

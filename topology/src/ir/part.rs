@@ -1,8 +1,8 @@
-//! The parts of a flow: the stages that a record passes without a topic in between.
+//! Splits a flow into sub-topologies: groups of stages with no topic between them.
 //!
-//! Whoever puts records of one key together needs all of them in one partition. Where a flow has changed the keys before, it
-//! hands its records on through a topic of its own, by their new keys; there one part ends and another begins. Each part has a
-//! task for each partition, and what it keeps is written to topics of its own, from which it comes back.
+//! A stage that groups or joins by key needs all records of a key in one partition. If the flow has changed the key
+//! upstream, the records pass through a repartition topic, where one sub-topology ends and another begins. Each
+//! sub-topology has one task per partition, and its state is written to changelog topics, from which it is restored.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU32;
@@ -16,7 +16,7 @@ use super::{
 };
 use crate::name::TopicName;
 
-/// Stages that records pass without a topic in between.
+/// A sub-topology: stages with no topic between them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Part {
     /// The topics that it reads. Those that update a table come before those whose records look it up.
@@ -25,32 +25,32 @@ pub struct Part {
     pub stages: Vec<StageId>,
 }
 
-/// A topic that a part reads.
+/// An input topic of a sub-topology.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Input {
     /// A declared one, and the sources that read it, in the order in which they receive a record.
     Topic(TopicId, Vec<StageId>),
-    /// One through which the flow hands something on to itself.
+    /// An internal topic of the flow.
     Own(FlowRole),
 }
 
-/// A topic that a processor keeps for itself.
+/// An internal topic of a processor.
 #[derive(Clone, Debug)]
 pub struct FlowTopic {
-    /// The group, the stage, and what it is for, such as `<group>-<stage>-changelog`.
+    /// The group, the stage and the role, such as `<group>-<stage>-changelog`.
     pub name: TopicName,
-    /// What is in it.
+    /// Its role.
     pub role: FlowRole,
-    /// What its keys are; bytes in a changelog.
+    /// The key type; bytes in a changelog.
     pub key: Payload,
-    /// What its values are; bytes in a changelog, and for the rows of a table.
+    /// The value type; bytes in a changelog, and for the rows of a table.
     pub value: Payload,
-    /// As many as the widest topic has that its part reads.
+    /// The highest partition count of the topics that its sub-topology reads.
     pub partitions: NonZeroU32,
-    /// Whether it goes on with the partitions that it has when that number changes: whoever reads it reads no declared topic
-    /// beside it, so what is kept of a key can stay where it is.
+    /// Whether an existing topic keeps its partition count when that number changes. This holds if its sub-topology
+    /// reads no declared topic, so that the state of each key can stay in its partition.
     pub keeps_partitions: bool,
-    /// As many as the processor's topics have at most.
+    /// The highest replication factor of the processor's topics.
     pub replication_factor: NonZeroU32,
     /// Kafka's topic configuration.
     pub config: IndexMap<String, String>,
@@ -59,15 +59,15 @@ pub struct FlowTopic {
 /// What a [`FlowTopic`] is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FlowRole {
-    /// What a stage keeps.
+    /// The changelog of a stage's state store.
     Changelog(StageId),
-    /// Records of a stage on their way to the partitions of their new keys.
+    /// The repartition topic for the output of a stage.
     Repartition(StageId),
-    /// Which rows refer to a row of the table that a join looks them up in. Kept where that table is.
+    /// The changelog of a foreign-key index, which is partitioned like the referenced table.
     References(StageId),
-    /// Rows that ask for those that they refer to.
+    /// The subscription topic of a foreign-key join.
     Questions(StageId),
-    /// What those are.
+    /// The response topic of a foreign-key join.
     Answers(StageId),
 }
 
@@ -88,7 +88,7 @@ impl FlowRole {
         self.parts().0
     }
 
-    /// Whether it holds what is kept, and not what is on its way.
+    /// Whether the topic stores state, rather than records in transit.
     pub fn is_changelog(self) -> bool {
         matches!(self, Self::Changelog(_) | Self::References(_))
     }
@@ -115,8 +115,7 @@ impl Processor {
         has
     }
 
-    /// The stages that hand records on through a topic, each with those that read them there: they need all records of a key
-    /// in one partition.
+    /// The stages whose output is repartitioned, each with the downstream stages that need it partitioned by key.
     pub fn repartitions(&self) -> BTreeMap<StageId, Vec<StageId>> {
         let has_new_keys = self.with_new_keys();
         let mut readers: BTreeMap<StageId, Vec<StageId>> = BTreeMap::new();
@@ -137,7 +136,7 @@ impl Processor {
         self.flow.iter().filter_map(topic).collect()
     }
 
-    /// Whether any stage keeps something.
+    /// Whether any stage is stateful.
     pub fn has_state(&self) -> bool {
         self.flow.iter().any(|stage| stage.operation.has_state())
     }
@@ -162,12 +161,12 @@ impl Processor {
         roles
     }
 
-    /// The parts of the flow, in the order of their first stages.
+    /// The sub-topologies of the flow, in the order of their first stages.
     pub fn parts(&self) -> Vec<Part> {
         let mut parts = Groups::new(self.flow.len());
         let mut sources: BTreeMap<TopicId, usize> = BTreeMap::new();
         let repartitions = self.repartitions();
-        // A global table belongs to none: whoever joins it finds it in memory.
+        // A global table belongs to no sub-topology, because joins look it up in memory.
         let is_apart = |stage: &Stage| matches!(stage.operation, Operation::Global { .. });
         for (index, stage) in self.flow.iter().enumerate().filter(|(_, stage)| !is_apart(stage)) {
             if let Some(topic) = stage.operation.source() {
@@ -237,12 +236,12 @@ impl Part {
         self.inputs.push(Input::Topic(topic, vec![stage]));
     }
 
-    /// Whether any of its stages keeps something.
+    /// Whether any of its stages is stateful.
     pub fn has_state(&self, processor: &Processor) -> bool {
         self.stages.iter().any(|stage| processor.stage(*stage).operation.has_state())
     }
 
-    /// Whether a topic belongs to it: it reads what is on its way there, or keeps what is kept there.
+    /// Whether this sub-topology reads the internal topic, or stores its state there.
     pub fn has(&self, role: FlowRole, processor: &Processor) -> bool {
         match role {
             FlowRole::Changelog(stage) => self.stages.contains(&stage),
@@ -290,7 +289,7 @@ impl FlowTopic {
 }
 
 impl Topology {
-    /// The topics that a processor keeps for itself.
+    /// The internal topics of a processor.
     pub fn flow_topics(&self, service: &Service) -> Vec<FlowTopic> {
         let ServiceKind::Processor(processor) = &service.kind else { return Vec::new() };
         let declared: Vec<&Topic> = service.reads().chain(service.writes()).map(|topic| &self[topic.value]).collect();
@@ -330,8 +329,8 @@ impl Topology {
 }
 
 impl Topology {
-    /// How many instances of a service can have something to do: each partition is read by one of them, and partitions that are
-    /// read together by the same.
+    /// The maximum number of instances that can be active. Each partition is read by one instance, and co-partitioned
+    /// partitions by the same one.
     pub fn most_instances(&self, service: &Service) -> u32 {
         if let Some(processor) = service.processor().filter(|processor| processor.has_state()) {
             return self.widths(&processor.parts()).into_iter().map(NonZeroU32::get).sum();
@@ -390,7 +389,7 @@ fn config(role: FlowRole, declared: &[&Topic]) -> IndexMap<String, String> {
     // The times of records are those of events, whatever the cluster's default is, and may lie in the future.
     config.insert("message.timestamp.type".to_owned(), "CreateTime".to_owned());
     config.insert("message.timestamp.after.max.ms".to_owned(), i64::MAX.to_string());
-    // What is kept of small records may be larger than any of them.
+    // The state of a key can be larger than any of its records.
     let settings = [
         ("max.message.bytes", number("max.message.bytes").filter(|limit| *limit > LARGEST_BATCH)),
         ("min.insync.replicas", number("min.insync.replicas")),

@@ -1,64 +1,63 @@
-//! How much the clients of somebody may use of a cluster.
+//! Client quotas.
 
 use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// What some clients may use.
+/// A client quota.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Quota {
-    /// Whose clients.
+    /// The quota entity.
     pub clients: Clients,
-    /// How much of what; never empty in a manifest.
+    /// The limits; never empty in a manifest.
     pub limits: Limits,
 }
 
-/// How much of what may be used.
+/// The limit for each kind of usage.
 pub type Limits = BTreeMap<Usage, Limit>;
 
-/// The clients that share a quota: those of a user, those that call themselves by a client id, or those that do both. A name
-/// that is absent stands for each one that has no quota of its own. Its JSON form is part of what clusters remember: it
-/// never changes.
+/// A quota entity: a user, a client id, or both. An absent name means the default entity. Its JSON form is stored in
+/// ownership records, and must never change.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Clients(pub BTreeMap<Trait, Option<String>>);
 
-/// What clients are told apart by.
+/// A quota entity type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Trait {
-    /// Who they are.
+    /// The user.
     User,
-    /// What they call themselves.
+    /// The client id.
     ClientId,
 }
 
-/// Something that clients use.
+/// A kind of usage that a quota limits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Usage {
-    /// Bytes that are written, a second and broker.
+    /// Produced bytes per second and broker.
     ProducerByteRate,
-    /// Bytes that are read, a second and broker.
+    /// Fetched bytes per second and broker.
     ConsumerByteRate,
-    /// Time of a broker's threads, in percent of one.
+    /// Request handler time, as a percentage of one thread.
     RequestPercentage,
-    /// Partitions that are created and deleted, a second.
+    /// Partitions created and deleted per second.
     ControllerMutationRate,
 }
 
-/// How much: more than 0, and finite.
+/// The value of a limit: positive and finite.
 #[derive(Clone, Copy, Debug, PartialEq, PartialOrd, Serialize, Deserialize)]
 #[serde(try_from = "f64", into = "f64")]
 pub struct Limit(f64);
 
 impl Usage {
-    /// All of them.
+    /// All variants.
     pub const ALL: [Self; 4] =
         [Self::ProducerByteRate, Self::ConsumerByteRate, Self::RequestPercentage, Self::ControllerMutationRate];
 
-    /// Kafka's word, which is that of a manifest too.
+    /// Kafka's name for it, which is also the manifest key.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::ProducerByteRate => "producer_byte_rate",

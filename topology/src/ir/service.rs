@@ -1,6 +1,7 @@
-//! Services: what every one of them has, and what makes it a producer, a processor or a consumer.
+//! Services: their common properties, and those of producers, processors and consumers.
 //!
-//! Who runs, draws or counts services asks [`Service`] what it reads, writes and belongs to, and never its kind.
+//! Code that runs, draws or counts services uses the methods of [`Service`] for their topics and groups, and does not
+//! match on their kind.
 
 use std::collections::BTreeSet;
 use std::num::NonZeroU32;
@@ -10,28 +11,28 @@ use super::{Operation, Payload, Setting, Stage, StageId, Test, TopicId, Upcast};
 use crate::name::{GroupId, PrincipalName, ServiceName};
 use crate::source::{Location, Spanned};
 
-/// A process of the system, or several alike.
+/// A service, which runs as one or more instances.
 #[derive(Clone, Debug)]
 pub struct Service {
-    /// Its name; no other service has it.
+    /// Its name, which is unique among services.
     pub name: ServiceName,
-    /// Where its name is written.
+    /// The location of its name.
     pub declared: Location,
-    /// What people should know.
+    /// Its description.
     pub doc: Option<String>,
-    /// What it was called before, where it goes on with the group and the code of that time.
+    /// Its previous name, whose consumer group and code it continues to use.
     pub was: Option<Spanned<ServiceName>>,
-    /// Who it is to brokers, where that is written; see [`Topology::principal`](super::Topology::principal).
+    /// Its principal, if declared; see [`Topology::principal`](super::Topology::principal).
     pub principal: Option<Spanned<PrincipalName>>,
-    /// How many processes run it. Default: 1.
+    /// The number of instances. Default: 1.
     pub instances: NonZeroU32,
-    /// What it is told that is not about Kafka.
+    /// Its application settings.
     pub settings: Vec<Setting>,
-    /// What it does with records.
+    /// Its kind.
     pub kind: ServiceKind,
 }
 
-/// What a service does with records.
+/// The kind of a service.
 #[derive(Clone, Debug)]
 pub enum ServiceKind {
     /// It writes topics.
@@ -42,12 +43,12 @@ pub enum ServiceKind {
     Consumer(Consumer),
 }
 
-/// What makes a service a producer.
+/// The properties of a producer.
 #[derive(Clone, Debug)]
 pub struct Producer {
-    /// What it writes; not empty.
+    /// The topics that it writes; not empty.
     pub topics: Vec<Spanned<TopicId>>,
-    /// The database in whose transactions its records are inserted. Default: none, they are sent to Kafka.
+    /// The database of its transactional outbox. Default: none, so records are sent directly to Kafka.
     pub outbox: Option<Database>,
 }
 
@@ -60,90 +61,90 @@ pub enum Database {
     Sqlite,
 }
 
-/// What makes a service a processor.
+/// The properties of a processor.
 #[derive(Clone, Debug)]
 pub struct Processor {
-    /// How it reads.
+    /// Its consumer settings.
     pub reading: Reading,
     /// The stages; every stage comes after those that it reads.
     pub flow: Vec<Stage>,
-    /// A file of Rust with functions that its expressions can call.
+    /// A Rust file with functions that its expressions can call.
     pub functions: Option<Functions>,
-    /// Where what it keeps is, if that is written.
+    /// The state store type (`store`), if declared.
     pub state: Option<Spanned<Medium>>,
-    /// Where it says that every instance also has what the others keep, if it does.
+    /// The location of `standby`, if standby replicas are enabled.
     pub standby: Option<Location>,
-    /// After how long without records time passes all the same. Default: it passes with records only.
+    /// The idle timeout, after which stream time advances without records. Default: none.
     pub idle: Option<Spanned<Duration>>,
-    /// What it is to make of which records.
+    /// Its manifest tests.
     pub tests: Vec<Test>,
 }
 
-/// Where a processor has what it keeps.
+/// Where a processor stores its state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Medium {
     /// In memory. The default.
     Memory,
-    /// On disk, as far as it does not only last a while.
+    /// On disk, for the state stores that support it.
     Disk,
 }
 
-/// A file of Rust that belongs to a processor.
+/// The `functions` file of a processor.
 #[derive(Clone, Debug)]
 pub struct Functions {
-    /// Its path, relative to the manifest, with `/` between folders.
+    /// Its path, relative to the manifest, with `/` as the separator.
     pub path: String,
     /// Where the manifest names it.
     pub declared: Location,
-    /// The functions in it that others can call.
+    /// The functions that it exports.
     pub names: BTreeSet<String>,
-    /// The types that it makes aggregates. None where that may be done elsewhere: in another file, by a macro, or under another
-    /// name.
+    /// The types for which it implements `Aggregate`. `None` if there may be implementations that cannot be seen: in
+    /// another file, from a macro, or under another name.
     pub aggregates: Option<BTreeSet<String>>,
-    /// Whether it speaks of `tracing`, the crate that writes log lines.
+    /// Whether it uses the `tracing` crate.
     pub logs: bool,
 }
 
-/// What makes a service a consumer.
+/// The properties of a consumer.
 #[derive(Clone, Debug)]
 pub struct Consumer {
-    /// How it reads.
+    /// Its consumer settings.
     pub reading: Reading,
-    /// What it reads; not empty.
+    /// The topics that it reads; not empty.
     pub topics: Vec<Spanned<TopicId>>,
-    /// What its handlers write.
+    /// The topics that its handlers write.
     pub produces: Vec<Spanned<TopicId>>,
-    /// How long a handler may be at one record. Default: as long as it needs.
+    /// The timeout of a handler for one record. Default: none.
     pub deadline: Option<Duration>,
-    /// How many records of a partition a handler takes at once at most. Default: one.
+    /// The maximum number of records of a partition per handler call. Default: one.
     pub batch: Option<NonZeroU32>,
-    /// How many records an instance handles at a time, those of one key in order. Default: one of each partition.
+    /// The number of records that an instance handles concurrently, in order per key. Default: one per partition.
     pub concurrency: Option<NonZeroU32>,
 }
 
-/// How a service reads its topics.
+/// The consumer settings of a service.
 #[derive(Clone, Debug)]
 pub struct Reading {
-    /// Its consumer group. Default: `<topology>-<name>`, with the name that the service had before where it has one.
+    /// Its consumer group. Default: `<topology>-<name>`, with the previous name if the service was renamed.
     pub group: GroupId,
     /// Where the manifest names the group; none for the default.
     pub group_named: Option<Location>,
     /// Where a group without offsets begins. Default: earliest.
     pub start: Start,
-    /// For how long it may be down without missing a record, if that is written.
+    /// The longest outage after which it must not miss records, if declared.
     pub downtime: Option<Spanned<Duration>>,
-    /// How often a record takes effect when something fails. Default: at least once.
+    /// The processing guarantee. Default: at least once.
     pub guarantee: Guarantee,
-    /// What a failing record leads to.
+    /// The error handling.
     pub on_error: OnError,
 }
 
-/// How often a record takes effect when something fails.
+/// A processing guarantee.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Guarantee {
-    /// What was not committed is handled again.
+    /// Uncommitted records are processed again after a failure.
     AtLeastOnce,
-    /// What is read and what is written are committed together.
+    /// Offsets and output are committed in one transaction.
     ExactlyOnce,
 }
 
@@ -156,34 +157,34 @@ pub enum Start {
     Latest,
 }
 
-/// What a failing record leads to.
+/// How a service handles a failed record.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OnError {
-    /// How often a handler is called again. Default: 5. A record that cannot be decoded is never retried.
+    /// The number of retries in place. Default: 5. A record that cannot be decoded is never retried.
     pub retries: u32,
-    /// The pause before the first retry; it doubles from there. Default: 200 ms.
+    /// The backoff before the first retry, which doubles with each retry. Default: 200 ms.
     pub backoff_min: Duration,
-    /// The longest pause. Default: 30 s.
+    /// The maximum backoff. Default: 30 s.
     pub backoff_max: Duration,
-    /// After which times a record is tried once more, each from a topic of its own, while the others go on. Ascending.
+    /// The delays of the retry topics, in ascending order. These retries do not block other records.
     pub retry_topics: Vec<Duration>,
-    /// What happens when all tries are used up. Default: stop.
+    /// The action after the last retry. Default: stop.
     pub then: Then,
 }
 
-/// What happens to a record that failed for good.
+/// The action for a record that has failed permanently.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Then {
     /// The service stops with an error that names the record; nothing is committed past it.
     Stop,
-    /// The record is logged and counted, and the next one follows.
+    /// The record is logged, counted and skipped.
     Skip,
-    /// The record goes to a topic for dead letters, and the next one follows.
+    /// The record is sent to the dead-letter queue.
     DeadLetter,
 }
 
 impl Service {
-    /// What it is called in a sentence.
+    /// Its kind, as a noun for messages.
     pub fn noun(&self) -> &'static str {
         match self.kind {
             ServiceKind::Producer(_) => "producer",
@@ -193,12 +194,12 @@ impl Service {
         }
     }
 
-    /// Whether it decides about commands.
+    /// Whether it is an event-sourced aggregate.
     pub fn is_aggregate(&self) -> bool {
         self.processor().is_some_and(|processor| processor.aggregate().is_some())
     }
 
-    /// What it does, if it is a processor.
+    /// Its processor properties, if it is a processor.
     pub fn processor(&self) -> Option<&Processor> {
         match &self.kind {
             ServiceKind::Processor(processor) => Some(processor),
@@ -206,7 +207,7 @@ impl Service {
         }
     }
 
-    /// How it reads; none for a producer.
+    /// Its consumer settings; `None` for a producer.
     pub fn reading(&self) -> Option<&Reading> {
         match &self.kind {
             ServiceKind::Producer(_) => None,
@@ -220,7 +221,7 @@ impl Service {
         self.reading().map(|reading| &reading.group)
     }
 
-    /// The topics that it reads, where it says so. A topic comes once for each stage that reads it.
+    /// The topics that it reads, with their locations. A topic appears once for each stage that reads it.
     pub fn reads(&self) -> impl Iterator<Item = &Spanned<TopicId>> {
         let (topics, flow) = match &self.kind {
             ServiceKind::Producer(_) => (&[][..], &[][..]),
@@ -230,13 +231,14 @@ impl Service {
         topics.iter().chain(flow.iter().filter_map(|stage| stage.operation.source()))
     }
 
-    /// Those of them that its group reads: every instance has all of a global table, so nobody commits how far it has come.
+    /// The topics that it reads through its consumer group. Global tables are excluded, because no offsets are
+    /// committed for them.
     pub fn reads_as_group(&self) -> impl Iterator<Item = &Spanned<TopicId>> {
         let globals = self.processor().map(Processor::globals).unwrap_or_default();
         self.reads().filter(move |topic| !globals.contains(&topic.value))
     }
 
-    /// The topics that it writes, where it says so. A topic comes once for each stage that writes it.
+    /// The topics that it writes, with their locations. A topic appears once for each stage that writes it.
     pub fn writes(&self) -> impl Iterator<Item = &Spanned<TopicId>> {
         let (topics, flow) = match &self.kind {
             ServiceKind::Producer(producer) => (&producer.topics[..], &[][..]),
@@ -248,7 +250,7 @@ impl Service {
 }
 
 impl Processor {
-    /// The stage that decides about commands, where the processor is an aggregate, and what it keeps of each.
+    /// The decider stage and its state type, if the processor is an aggregate.
     pub fn aggregate(&self) -> Option<(&Stage, Payload)> {
         self.flow.iter().find_map(|stage| match &stage.operation {
             Operation::Decide { state, .. } => Some((stage, state.value)),
@@ -267,7 +269,7 @@ impl Processor {
         sources.map(|topic| topic.value).collect()
     }
 
-    /// Which old events of an aggregate read as others.
+    /// The conversions of an aggregate's legacy events.
     pub fn upcasts(&self) -> &[Upcast] {
         let upcasts = self.flow.iter().find_map(|stage| match &stage.operation {
             Operation::Decide { upcasts, .. } => Some(upcasts.as_slice()),

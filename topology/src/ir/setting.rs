@@ -1,29 +1,29 @@
-//! What a service is told that is not about Kafka.
+//! The application settings of a service.
 
 use crate::name::SettingName;
 use crate::source::Location;
 
-/// A value that a service needs from outside.
+/// A configuration value that a service reads at startup.
 #[derive(Clone, Debug)]
 pub struct Setting {
-    /// Its name: that of a field in Rust.
+    /// Its name, which is also the name of a Rust field.
     pub name: SettingName,
-    /// Where its name is written.
+    /// The location of its name.
     pub declared: Location,
-    /// What it is.
+    /// Its type.
     pub kind: SettingKind,
-    /// What it is where nobody says otherwise; without one it has to be given.
+    /// Its default. A setting without one is required.
     pub default: Option<String>,
-    /// What people should know.
+    /// Its description.
     pub doc: Option<String>,
 }
 
-/// What a setting is.
+/// The type of a setting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SettingKind {
-    /// Any text.
+    /// Any string.
     String,
-    /// A whole number of 64 bits.
+    /// A 64-bit integer.
     Int,
     /// A number.
     Float,
@@ -31,12 +31,12 @@ pub enum SettingKind {
     Bool,
     /// A duration such as `30s`.
     Duration,
-    /// A text that is never printed; it has no default.
+    /// A string that is never printed, and has no default.
     Secret,
 }
 
 impl SettingKind {
-    /// Whether a text is one.
+    /// Whether a string is a valid value of this type.
     pub fn takes(self, text: &str) -> bool {
         match self {
             Self::String | Self::Secret => true,
@@ -47,7 +47,7 @@ impl SettingKind {
         }
     }
 
-    /// The word for it.
+    /// Its name in the manifest.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::String => "string",

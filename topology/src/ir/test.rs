@@ -1,7 +1,7 @@
-//! Tests of processors: what comes in, and what is to come out.
+//! The manifest tests of processors: input records and expected output.
 //!
-//! Values are data as the manifest has them, each part with its place. Whether they fit the schemas of their topics is for
-//! whoever writes their bytes to say, at those places.
+//! Values are stored as written, each part with its location. The test runner validates them against the schemas of
+//! their topics when it serializes them, and reports errors at those locations.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use serde_json::{Map, Number, Value};
 use super::TopicId;
 use crate::source::{Location, Spanned};
 
-/// The code of findings about values of tests that do not fit their topics.
+/// The code for a test value that does not match the schema of its topic.
 pub const MISFIT: &str = "test::value";
 
 /// The code of findings about tests that fail.
@@ -22,23 +22,23 @@ pub const NEEDS_ONE_PARTITION: &str = "test::needs-one-partition";
 /// One test of a processor.
 #[derive(Clone, Debug)]
 pub struct Test {
-    /// What it claims, in the words of the manifest.
+    /// The name of the test.
     pub name: Spanned<String>,
-    /// What happens, one after the other.
+    /// The steps, in order.
     pub given: Vec<Spanned<Step>>,
-    /// What topics have at the end. Others are not looked at.
+    /// The expected contents of topics at the end. Other topics are not checked.
     pub expected: Vec<(Spanned<TopicId>, Expected)>,
-    /// All dead letters at the end, where the test says anything about them.
+    /// All expected dead letters, if the test checks them.
     pub dead_letters: Option<Spanned<Vec<DeadLetter>>>,
-    /// All commands that the aggregate is to refuse, where the test says anything about them.
+    /// All commands that the aggregate is expected to reject, if the test checks them.
     pub rejected: Option<Spanned<Vec<DeadLetter>>>,
-    /// How many partitions topics have, where the test says so. Default: as declared.
+    /// The partitioning mode, if the test sets one. Default: as declared.
     pub partitions: Option<TestPartitions>,
     /// Whether the records up to each `wait` or `crash` are all in their topics before the first of them is processed.
     pub is_backlog: bool,
 }
 
-/// How many partitions topics have in a test.
+/// The partition count of topics in a test.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TestPartitions {
     /// One each, so that all keys share one task.
@@ -47,18 +47,18 @@ pub enum TestPartitions {
     Declared,
 }
 
-/// Something that happens in a test.
+/// A step of a test.
 #[derive(Clone, Debug)]
 pub enum Step {
-    /// A record comes.
+    /// A record arrives.
     Record(GivenRecord),
-    /// Time passes without one.
+    /// Time passes without records.
     Wait(Duration),
-    /// The process ends between two records, and another one starts.
+    /// The process crashes between two records, and restarts.
     Crash,
 }
 
-/// A record that a processor reads.
+/// An input record of a test.
 #[derive(Clone, Debug)]
 pub struct GivenRecord {
     /// Its topic, which the processor reads.
@@ -67,17 +67,17 @@ pub struct GivenRecord {
     pub partition: i32,
     /// Whether the test names its partition. Otherwise its key decides, as it does for a producer.
     pub names_partition: bool,
-    /// Its time, in milliseconds since 1970. Default: that of the test by then.
+    /// Its timestamp, in epoch milliseconds. Default: the current time of the test.
     pub at: i64,
     /// Its key; none where the topic has no keys.
     pub key: Option<Datum>,
     /// Its value; a null is a tombstone.
     pub value: Datum,
-    /// Its headers, each a name and a text.
+    /// Its headers, as names and string values.
     pub headers: Vec<(String, String)>,
 }
 
-/// What a topic has at the end of a test.
+/// The expected contents of a topic at the end of a test.
 #[derive(Clone, Debug)]
 pub enum Expected {
     /// These records and no others, those of each key in their order.
@@ -86,49 +86,49 @@ pub enum Expected {
     Table(Vec<(Spanned<String>, Datum)>),
 }
 
-/// A record that a processor is to write. What it leaves out is not compared.
+/// An expected output record. Omitted parts are not compared.
 #[derive(Clone, Debug)]
 pub struct ExpectedRecord {
-    /// Where it is written.
+    /// Its source location.
     pub location: Location,
     /// Its key; none where the topic has no keys.
     pub key: Option<Datum>,
     /// Its value, or some of its fields.
     pub value: Option<Datum>,
-    /// Its time, in milliseconds since 1970.
+    /// Its timestamp, in epoch milliseconds.
     pub at: Option<Spanned<i64>>,
-    /// Some of its headers, each a name and a text.
+    /// Some of its headers, as names and string values.
     pub headers: Vec<(String, String)>,
 }
 
-/// A record that a processor is to give up, or a command that it is to refuse.
+/// A record that is expected to be dead-lettered, or a command that is expected to be rejected.
 #[derive(Clone, Debug)]
 pub struct DeadLetter {
     /// The topic that it was read from.
     pub topic: Spanned<TopicId>,
-    /// What it is.
+    /// The record.
     pub record: ExpectedRecord,
-    /// A part of the reason.
+    /// A substring of the reason.
     pub error: Option<Spanned<String>>,
 }
 
-/// A value of YAML.
+/// A YAML value.
 #[derive(Clone, Debug)]
 pub struct Datum {
-    /// Where it is written; for a list or a mapping, where its key is.
+    /// Its source location; for a list or a mapping, that of its key.
     pub location: Location,
-    /// What it is.
+    /// Its content.
     pub kind: DatumKind,
 }
 
-/// What a [`Datum`] is.
+/// The content of a [`Datum`].
 #[derive(Clone, Debug)]
 pub enum DatumKind {
-    /// Nothing.
+    /// Null.
     Null,
-    /// A text; without quotes it may be a number, `true` or `false`.
+    /// A scalar. If it is unquoted, it may be a number, `true` or `false`.
     Scalar {
-        /// The text.
+        /// The content of the scalar.
         text: String,
         /// Whether it is written without quotes.
         is_plain: bool,
@@ -140,11 +140,11 @@ pub enum DatumKind {
 }
 
 impl Test {
-    /// When tests begin: 2026-01-01T00:00:00Z, in milliseconds since 1970. Windows of every length that divides a week begin
-    /// then too.
+    /// The start time of tests: 2026-01-01T00:00:00Z, in epoch milliseconds. Every window whose size divides a week
+    /// starts then too.
     pub const START: i64 = 1_767_225_600_000;
 
-    /// Whether it says nothing about partitions, and so may have been written when tests ran on one.
+    /// Whether the test specifies nothing about partitions, and so may date from when tests ran on one partition.
     pub fn ignores_partitions(&self) -> bool {
         let names_partition =
             |step: &Spanned<Step>| matches!(&step.value, Step::Record(record) if record.names_partition);
@@ -153,7 +153,7 @@ impl Test {
 }
 
 impl Datum {
-    /// The same as JSON.
+    /// Converts the value to JSON.
     pub fn to_json(&self) -> Value {
         match &self.kind {
             DatumKind::Null => Value::Null,
@@ -167,7 +167,7 @@ impl Datum {
         }
     }
 
-    /// The text of a scalar, with quotes or without.
+    /// The content of a scalar, quoted or not.
     pub fn text(&self) -> Option<&str> {
         match &self.kind {
             DatumKind::Scalar { text, .. } => Some(text),
@@ -175,7 +175,7 @@ impl Datum {
         }
     }
 
-    /// Where a part of it is written, such as `items[2].price`; what is not there is missing from the part around it.
+    /// The location of a part such as `items[2].price`, or of the nearest enclosing part if it is missing.
     pub fn locate(&self, part: &str) -> Location {
         let part = part.strip_prefix('.').unwrap_or(part);
         match &self.kind {

@@ -1,39 +1,39 @@
-//! How much topics have to carry, and what the system may cost: what the manifest expects, for estimates.
+//! The expected traffic of topics and the cost budget, for estimates.
 
 use crate::cost::Provider;
 use crate::source::{Location, Spanned};
 
-/// What the manifest says of a topic's records in numbers.
+/// The expected traffic of a topic.
 #[derive(Clone, Debug)]
 pub struct Traffic {
     /// Where `traffic` is written.
     pub declared: Location,
-    /// How many records are written a second, on average; more than 0.
+    /// The average number of records per second; positive.
     pub rate: f64,
-    /// How many times as many there are when there are most. Default: 2.
+    /// The ratio of peak to average rate. Default: 2.
     pub peak: f64,
-    /// The bytes of a record's key, value and headers before they are compressed; [`Traffic::SIZE`] is assumed for none.
+    /// The uncompressed size of a record's key, value and headers, in bytes. Default: [`Traffic::SIZE`].
     pub size: Option<u32>,
-    /// How many times smaller batches are once they are compressed. Default: 1, not at all.
+    /// The compression ratio of batches. Default: 1, uncompressed.
     pub compression: f64,
-    /// How many consumer groups read the topic that are not in the manifest. Default: none.
+    /// The number of consumer groups outside the manifest. Default: 0.
     pub readers: u32,
-    /// How many different keys there are, which is what a compacted topic comes to.
+    /// The number of distinct keys, which determines the size of a compacted topic.
     pub keys: Option<u32>,
 }
 
 impl Traffic {
-    /// The bytes of a record that nobody has measured.
+    /// The assumed size of a record, in bytes.
     pub const SIZE: u32 = 1000;
 }
 
-/// What the system may cost.
+/// The cost budget of a system.
 #[derive(Clone, Debug)]
 pub struct Budget {
-    /// Whose prices count.
+    /// The provider whose prices apply.
     pub provider: Spanned<Provider>,
     /// In US dollars a month.
     pub dollars: f64,
-    /// Where it is written.
+    /// Its source location.
     pub declared: Location,
 }

@@ -1,4 +1,5 @@
-//! What follows for a stage from those before it: which these are, whether its records are still those that were read, and how long they were held back.
+//! Analyzes what is upstream of a stage: which stages, whether the records are still the consumed ones, and how long
+//! they were delayed.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -8,12 +9,12 @@ use super::{
 };
 
 impl Operation {
-    /// Whether it passes on records as they are, at once, or not at all.
+    /// Whether it only passes or drops records, immediately and unchanged.
     pub fn chooses(&self) -> bool {
         matches!(self, Self::Filter { .. } | Self::Else | Self::Peek { .. })
     }
 
-    /// For how long after its own time it can pass something on, if it waits for time to pass.
+    /// How long after its event time the stage can emit a record, if it waits for stream time.
     pub fn holds_back(&self) -> Option<Duration> {
         match self {
             Self::Suppress { wait } => Some(*wait),
@@ -31,7 +32,7 @@ impl Operation {
 }
 
 impl Window {
-    /// How long one is; of sessions, how long a pause ends one.
+    /// The window size, or the inactivity gap of sessions.
     pub fn length(&self) -> Duration {
         let (WindowShape::Regular { size: length, .. } | WindowShape::Sliding(length) | WindowShape::Session(length)) =
             self.shape;
@@ -40,13 +41,13 @@ impl Window {
 }
 
 impl Processor {
-    /// The stages before one, the nearest first, each by what it reads `from`.
+    /// The stages upstream of a stage along `from`, nearest first.
     pub fn upstream<'p>(&'p self, stage: &'p Stage) -> impl Iterator<Item = (StageId, &'p Stage)> {
         let from = |stage: &Stage| stage.inputs.first().map(|input| (input.value, self.stage(input.value)));
         std::iter::successors(from(stage), move |(_, stage)| from(stage))
     }
 
-    /// A stage, and all whose records reach it.
+    /// A stage and all stages upstream of it.
     pub fn leading_to(&self, stage: StageId) -> BTreeSet<StageId> {
         self.walk_back(stage, |_| true)
     }
@@ -62,28 +63,28 @@ impl Processor {
         seen
     }
 
-    /// The nearest stage before one that does more than filter or map.
+    /// The nearest upstream stage that does more than filter or map.
     pub fn mapped_from<'p>(&'p self, stage: &'p Stage) -> Option<(StageId, &'p Stage)> {
         self.upstream(stage)
             .find(|(_, stage)| !stage.operation.chooses() && !matches!(stage.operation, Operation::Map { .. }))
     }
 
-    /// The aggregate over windows whose values come to a stage, with nothing but filters and maps between.
+    /// The windowed aggregate upstream of a stage, if only filters and maps are between them.
     pub fn windows_before<'p>(&'p self, stage: &'p Stage) -> Option<(StageId, &'p Window)> {
         let (id, first) = self.mapped_from(stage)?;
         let Operation::Aggregate(Aggregate { window: Some(window), .. }) = &first.operation else { return None };
         Some((id, window))
     }
 
-    /// The nearest stage before one that does more than choose records or look at them. An `enrich` needs a source there.
+    /// The nearest upstream stage that does more than filter or peek. For an `enrich`, this must be a source.
     pub fn chosen_from<'p>(&'p self, stage: &'p Stage) -> Option<&'p Stage> {
         self.upstream(stage).map(|(_, stage)| stage).find(|stage| !stage.operation.chooses())
     }
 
-    /// For each stage, whether its expressions are about the record that was read, so that this one's headers are theirs.
+    /// For each stage, whether its expressions can see the headers of the consumed record.
     pub fn sees_headers(&self) -> Vec<bool> {
         let gives = self.gives();
-        // Whether all that a stage passes on follows from the record in work, and from no earlier one.
+        // Whether a stage's output derives only from the current record, and from no earlier one.
         let mut passes_them: Vec<bool> = Vec::with_capacity(self.flow.len());
         let mut sees = Vec::with_capacity(self.flow.len());
         for (stage, gives) in self.flow.iter().zip(gives) {
@@ -100,8 +101,8 @@ impl Processor {
         sees
     }
 
-    /// For each stage, by how much what comes to it can be behind the records that were read: stages before it have held that back.
-    /// Behind a topic of the flow's own it is `idle` more, which is how long the part before may take to notice that time has passed.
+    /// For each stage, the longest time for which upstream stages delay its input. Each internal topic adds `idle`,
+    /// which is how long the upstream sub-topology may take to advance its stream time.
     pub fn delays(&self, idle: Duration) -> Vec<Duration> {
         let repartitions = self.repartitions();
         let mut delays: Vec<Duration> = Vec::with_capacity(self.flow.len());
@@ -117,7 +118,7 @@ impl Processor {
         delays
     }
 
-    /// Its stages that ask other systems.
+    /// Its `enrich` stages.
     pub fn enrichers(&self) -> impl Iterator<Item = (StageId, &Enrich)> {
         self.flow.iter().enumerate().filter_map(|(index, stage)| match &stage.operation {
             Operation::Enrich(enrich) => Some((StageId(index), enrich)),

@@ -1,6 +1,6 @@
-//! Users whom the cluster knows by a password.
+//! SCRAM users.
 //!
-//! A topology says where a password is to be had, and never what it is.
+//! A topology contains the source of a password, never the password itself.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -13,30 +13,31 @@ use crate::source::Spanned;
 /// A user that the manifest declares.
 #[derive(Clone, Debug)]
 pub struct User {
-    /// The name that it logs in with.
+    /// The user name.
     pub name: Spanned<UserName>,
-    /// Where its password is.
+    /// The source of its password.
     pub password: PasswordSource,
-    /// How it can log in; never empty.
+    /// Its SCRAM mechanisms; never empty.
     pub credentials: Credentials,
-    /// Which password it is: another number means another password. Absent where only the first one is set.
+    /// The revision of the password. A new revision sets the password again. If absent, only the initial password is
+    /// set.
     pub revision: Option<u32>,
 }
 
-/// The mechanisms that a password can be used with, and how often it is hashed for each: 4096 to 16384 times.
+/// The SCRAM mechanisms of a user, each with its iteration count from 4096 to 16384.
 pub type Credentials = BTreeMap<ScramMechanism, u32>;
 
-/// Where a password is to be had, when it is needed.
+/// The source from which a password is read when it is needed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum PasswordSource {
-    /// In this variable of the process environment.
+    /// An environment variable.
     Variable(String),
-    /// In this file, by its path relative to the manifest.
+    /// A file, by its path relative to the manifest.
     File(String),
 }
 
-/// A way to prove that one knows a password without sending it (RFC 5802).
+/// A SCRAM mechanism (RFC 5802).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum ScramMechanism {
     /// With SHA-256.
@@ -57,7 +58,7 @@ impl fmt::Display for PasswordSource {
 }
 
 impl ScramMechanism {
-    /// The word of a manifest.
+    /// Its name in the manifest.
     pub fn as_str(self) -> &'static str {
         match self {
             Self::Sha256 => "scram-sha-256",

@@ -1,4 +1,4 @@
-//! Rights that the manifest gives twice or that reach too far, and principals that nothing comes of.
+//! Checks for redundant or overly broad grants, and for principals that get no ACLs.
 
 mod acls;
 

@@ -1,4 +1,4 @@
-//! Aggregates: whether their history is whole, and stays, and whether somebody has written their rules.
+//! Checks that aggregates have a complete, permanent event log and a decider.
 
 mod skeleton;
 

@@ -1,4 +1,4 @@
-//! What the system may cost.
+//! Checks the estimated cost against the budget.
 
 use crate::cost::{Estimate, Load, Prices, estimate};
 use crate::diagnostic::{Diagnostic, Severity};

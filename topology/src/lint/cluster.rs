@@ -1,4 +1,4 @@
-//! Environments: versions, quorums, registries, and secrets on the way.
+//! Checks environments: Kafka versions, quorums, registries and unprotected secrets.
 
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;

@@ -1,4 +1,4 @@
-//! Aggregates over several stages: whether their records can be put together.
+//! Checks that the inputs of a cogroup can be aggregated together.
 
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;

@@ -1,4 +1,4 @@
-//! Settings of topics under `config`: known to Kafka, and with a value that it takes.
+//! Checks that the settings under `config` are known Kafka topic configs with valid values.
 
 mod settings;
 

@@ -1,4 +1,4 @@
-//! Contracts: subjects and their names, what a registry holds them to, and who enforces them.
+//! Checks subject names, registry settings and schema validation.
 
 use std::collections::BTreeMap;
 

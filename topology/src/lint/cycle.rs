@@ -1,4 +1,4 @@
-//! Circles of processors: a topic whose records come back to it.
+//! Finds cycles of processors and topics.
 
 use std::collections::{BTreeMap, VecDeque};
 

@@ -1,15 +1,15 @@
-//! Expressions: whether they are Rust, and whether what they name is there.
+//! Checks the syntax, names and types of expressions.
 //!
-//! `rustc` has the last word when the generated crate is built. What is checked here is what can be decided without
-//! it, sooner and in the words of the manifest: every finding is a certain error of the compiler, and an expression
-//! without a finding may still have one.
+//! `rustc` does the complete check when the generated crate is built. This module reports what can be decided without
+//! it, sooner and in terms of the manifest. Every finding is certain to be a compiler error, but an expression without
+//! findings may still fail to compile.
 //!
 //! * [`rules`]: the explanations.
-//! * [`syntax`]: text to syntax, safe against hostile depth.
-//! * [`mod@scope`]: what an expression sees, by its Rust names.
-//! * [`infer`]: the type of an expression, where it is plain.
-//! * [`walk`]: the checks of everything inside of an expression.
-//! * [`mod@aggregate`]: what functions over records make.
+//! * [`syntax`]: parsing, with a limit on nesting.
+//! * [`mod@scope`]: the names in scope.
+//! * [`infer`]: type inference for simple cases.
+//! * [`walk`]: checks every subexpression.
+//! * [`mod@aggregate`]: the result types of aggregate functions.
 //! * [`keys`]: the types of keys, headers, times and partitions.
 //! * [`hidden`]: fields that hide a variable.
 

@@ -1,4 +1,4 @@
-//! Who writes and who reads each topic.
+//! Finds the producers and consumers of each topic.
 
 use crate::ir::{ServiceId, TopicId, Topology};
 use crate::source::Location;

@@ -1,4 +1,4 @@
-//! Joins: whether the records that belong together meet.
+//! Checks joins: their inputs, key types, windows and co-partitioning.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! JSON Schemas: what their types in Rust cannot say.
+//! Finds the parts of JSON Schemas that have no Rust type.
 
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;

@@ -1,6 +1,6 @@
-//! What a manifest asks for and the platform of an environment cannot do, by the facts of `platform`.
+//! Checks a manifest against the platform restrictions in `platform`.
 //!
-//! All of it can be allowed: platforms change, and so do contracts with their makers.
+//! All these findings can be allowed, because platforms and vendor contracts change.
 
 use std::collections::BTreeMap;
 

@@ -1,5 +1,4 @@
-//! Services with an earlier name (`was`), which go on with the group and the code of that time, and topics, which go on with
-//! the records.
+//! Checks renamed services and topics (`was`).
 
 use std::collections::BTreeMap;
 

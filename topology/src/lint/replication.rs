@@ -1,4 +1,4 @@
-//! Replicas of topics against the brokers of each environment, and against the replicas that a write waits for.
+//! Checks replication factors against broker counts and `min.insync.replicas`.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Stages over the rows of tables: a row that changes has to be taken out of what it was counted in, so they must know what it was.
+//! Checks stages that read tables, which must be able to retract the previous value of a row.
 
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;
@@ -47,7 +47,7 @@ const WINDOW: Rule = Rule {
     fix: stores!("source", "window: { tumbling: 1h }, aggregate: sum(event)"),
 };
 
-/// A manifest whose processor has these stages behind a table of prices.
+/// A manifest whose processor has these stages downstream of a table of prices.
 macro_rules! prices {
     ($($stage:literal),*) => {
         concat!(

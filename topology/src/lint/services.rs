@@ -1,4 +1,4 @@
-//! Services: how many there are and who shares a consumer group.
+//! Checks services: instance counts, consumer groups, guarantees and error handling.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -280,7 +280,7 @@ fn missed_while_down(reader: &Reader<'_>, topic: &Topic) -> Option<Diagnostic> {
         )),
     ];
     limits.into_iter().flatten().find_map(|(what, name, key, default_ms, default)| {
-        // What is kept for ever is -1.
+        // Unlimited retention is -1.
         let (kept_ms, place, label) = match topic.config.get(name) {
             Some(setting) => (setting.value.parse().ok()?, setting.location, format!("the retention of {what}")),
             None => (

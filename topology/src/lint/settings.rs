@@ -1,4 +1,4 @@
-//! The settings of services, and what environments say of them.
+//! Checks the settings of services and their values in environments.
 
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;

@@ -1,4 +1,4 @@
-//! Sinks that say where each record goes: whether that is a place where its readers look.
+//! Checks sinks that choose the topic or the partition of a record.
 
 use std::collections::BTreeSet;
 
@@ -97,7 +97,7 @@ fn unlisted(topology: &Topology, stage: &Stage, sink: &Sink) -> Option<Diagnosti
     )
 }
 
-/// The texts that an expression can end with, as far as they are written out.
+/// The string literals that an expression can evaluate to.
 fn texts(expression: &Expr) -> Vec<&LitStr> {
     fn of_block(block: &syn::Block) -> Vec<&LitStr> {
         if let Some(Stmt::Expr(last, None)) = block.stmts.last() { texts(last) } else { Vec::new() }

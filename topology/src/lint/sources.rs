@@ -1,4 +1,4 @@
-//! What a flow reads, against what it does with it: tables, branches, calls of other systems, and records that it writes once more.
+//! Checks how a flow uses its sources: tables, branches, `enrich` stages and repartitioning.
 
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;

@@ -1,4 +1,4 @@
-//! Stages of flows: whether what goes in comes out, and fits where it goes.
+//! Checks that the output of every stage is used, and matches the type of its destination.
 
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;

@@ -1,4 +1,4 @@
-//! Stages that keep something for each key: whether they have keys, and topics of their own to keep it in.
+//! Checks stateful stages: their keys, internal topics and state store settings.
 
 use std::collections::BTreeMap;
 

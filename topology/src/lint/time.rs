@@ -1,4 +1,4 @@
-//! Stages that go by time: whether their windows are what somebody means, and whether time passes for them as it should.
+//! Checks stages that depend on event time: windows, grace periods and idle timeouts.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! What is declared and not used: schemas, and topics that nobody writes or reads.
+//! Finds unused schemas, and topics without producers or consumers.
 
 use std::collections::BTreeSet;
 

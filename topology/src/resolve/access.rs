@@ -1,6 +1,6 @@
-//! `access`: who may do what, besides what services need.
+//! Resolves `access`.
 //!
-//! * here: `grants`; `acls`: any Kafka ACL; `users`: who can log in; `quotas`: how much clients may use.
+//! This module reads `grants`; the submodules read `acls`, `users` and `quotas`.
 
 mod acls;
 mod quotas;
@@ -18,7 +18,7 @@ use crate::syntax::Kind;
 const ACCESS: Shape = Shape { noun: "`access`", keys: &["grants", "acls", "users", "quotas"], later: &[] };
 const GRANT: Shape = Shape { noun: "the grant to", keys: &["principal", "read", "write", "group"], later: &["host"] };
 
-/// Reads `access`. Without anything in it, it still says that the manifest decides about rights.
+/// Reads `access`. Even an empty section means that the manifest manages ACLs.
 pub(super) fn resolve<'t>(
     field: &Field<'t>,
     topics: &Declared<'t, TopicId>,

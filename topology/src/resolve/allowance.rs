@@ -1,6 +1,6 @@
-//! `allow`, which any entry of the manifest may have: codes of findings, each with the reason why it is accepted.
+//! Resolves `allow`, which maps codes to reasons and can appear in any declaration.
 //!
-//! It is read in a walk of its own, because it means the same wherever it stands.
+//! It is read in a separate pass, because it has the same meaning everywhere.
 
 use super::fields::{Field, Fields, Shortened, Subject, both_names};
 use crate::diagnostic::{Diagnostic, Severity};

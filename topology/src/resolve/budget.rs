@@ -1,4 +1,4 @@
-//! `cost`: what the system may cost a month.
+//! Resolves `cost`, the monthly budget.
 
 use super::fields::{Field, Fields, Shape};
 use crate::findings::Findings;

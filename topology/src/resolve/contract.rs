@@ -1,16 +1,16 @@
-//! Schemas: the files that `schemas` names, read and linked.
+//! Reads and links the files that `schemas` names.
 //!
-//! Two schemas may name one file; it is read once. What a file refers to is found by its name: among the other
-//! schemas of the manifest, or on disk. An Avro file whose root has no name (`"string"`) cannot be the type
-//! of a topic or a definition for others, so it is refused here; a root that is an enum or a fixed may be used by
-//! other files and is refused where a topic needs a record. Of a list of types the manifest chooses one.
+//! A file that two schemas name is read once. References are resolved by name, among the other schemas of the manifest
+//! or on disk. An Avro file whose root has no name (`"string"`) can be neither the type of a topic nor a definition for
+//! other files, so it is rejected here. A root that is an enum or a fixed can be used by other files, but not by a
+//! topic. From a list of types, the manifest selects one.
 //!
 //! In reading order:
-//! * `file`: paths and texts.
+//! * `file`: paths and file contents.
 //! * [`draft`]: an entry of `schemas`, read but not parsed.
-//! * [`settings`], [`rules`]: what a registry shall hold a subject to.
-//! * [`references`]: those names to files; [`itself`]: a text that names itself.
-//! * [`avro`], [`document`]: texts to types.
+//! * [`settings`], [`rules`]: the registry settings of a subject.
+//! * [`references`]: resolves references to files; [`itself`]: self-references.
+//! * [`avro`], [`document`]: parses schemas to types.
 
 pub(super) mod file;
 mod draft;
@@ -39,7 +39,7 @@ pub(super) const PAYLOAD_WORDS: [&str; 5] = ["string", "bytes", "int", "long", "
 
 /// The files of a project.
 pub(crate) struct Project<'p> {
-    /// The texts that have been read; what is read here is added.
+    /// The source files. Files that are read here are added.
     pub(crate) sources: &'p mut Sources,
     /// Reads a file, its path relative to the manifest.
     pub(crate) read: &'p dyn Fn(&str) -> io::Result<Vec<u8>>,

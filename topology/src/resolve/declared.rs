@@ -1,4 +1,4 @@
-//! What a section of the manifest declares, and references to it.
+//! The names that a section of the manifest declares, and references to them.
 
 use indexmap::IndexMap;
 

@@ -302,7 +302,7 @@ fn refuse_sasl(fields: &Fields<'_>, findings: &mut Findings) {
     }
 }
 
-/// A text with `${VARIABLE}`s.
+/// Reads a string that may contain `${VARIABLE}`s.
 fn template(field: &Field<'_>, findings: &mut Findings) -> Option<Template> {
     let text = field.verbatim("a string", findings)?;
     let is_open = |rest: &str| rest.split_once('}').is_none_or(|(name, _)| name.is_empty());

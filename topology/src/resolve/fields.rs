@@ -1,7 +1,7 @@
-//! Reads the keys of a mapping by name and the values behind them by type.
+//! Reads the keys of a mapping by name, and their values by type.
 //!
-//! Whatever does not fit is a finding here, so that the modules about environments, topics and services read only
-//! what is right: a `None` from this module has been reported.
+//! This module reports every mismatch, so that the modules for environments, topics and services see only valid values.
+//! A `None` from this module has already been reported.
 
 use std::fmt;
 use std::num::NonZeroU32;
@@ -91,7 +91,7 @@ impl fmt::Display for Subject<'_> {
     }
 }
 
-/// A text for a message, cut where it is too long to read.
+/// A string for a message, truncated if it is too long.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Shortened<'t>(pub(super) &'t str);
 
@@ -257,7 +257,7 @@ impl<'t> Field<'t> {
         self.has_no_variable(text.value, findings).then_some(text)
     }
 
-    /// Whether a text is without `${...}`, which is reported.
+    /// Whether a string contains no `${...}`. If it does, that is reported.
     pub(super) fn has_no_variable(&self, text: &str, findings: &mut Findings) -> bool {
         if !text.contains("${") {
             return true;
@@ -283,7 +283,7 @@ impl<'t> Field<'t> {
         }
     }
 
-    /// A text for people.
+    /// Reads a free-form description.
     pub(super) fn prose(&self, findings: &mut Findings) -> Option<String> {
         self.verbatim("a string", findings).map(|text| text.value.trim_end().to_owned())
     }
@@ -467,7 +467,7 @@ impl<'t> Field<'t> {
     }
 }
 
-/// A text as a name, or a finding about what it breaks.
+/// Parses a name, or reports the rule that it violates.
 pub(super) fn name<N>(noun: &'static str, text: &str, location: Location, findings: &mut Findings) -> Option<N>
 where
     N: FromStr<Err = NameError>,

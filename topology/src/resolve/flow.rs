@@ -1,18 +1,18 @@
-//! Processors: their flows, stage by stage.
+//! Resolves processors and the stages of their flows.
 //!
-//! Stages may be written in any order. Here they are put in the order of reading, so that everything downstream
-//! walks a flow from front to back once.
+//! Stages may be written in any order. They are sorted topologically here, so that later passes can walk a flow once
+//! from front to back.
 //!
-//! * [`stage`]: which keys a stage has, and which operation they mean.
-//! * [`mapping`]: expressions, and what a `map` makes.
-//! * [`aggregate`]: what the records of a key come to, and over which time.
-//! * [`join`]: what a record is put beside.
-//! * [`enrich`]: how other systems are asked.
-//! * [`sink`]: where records are written.
-//! * [`functions`]: a file with functions of its own.
-//! * [`decided`]: aggregates, whose flow is always the same.
-//! * [`order`]: every stage after those that it reads.
-//! * [`mod@test`]: what a processor is to make of which records.
+//! * [`stage`]: the keys of a stage and its operation.
+//! * [`mapping`]: expressions and `map`.
+//! * [`aggregate`]: aggregate functions and windows.
+//! * [`join`]: stream and table joins.
+//! * [`enrich`]: calls to external systems.
+//! * [`sink`]: output topics and partitions.
+//! * [`functions`]: the `functions` file.
+//! * [`decided`]: event-sourced aggregates, which have a fixed flow.
+//! * [`order`]: the topological order.
+//! * [`mod@test`]: manifest tests.
 
 mod aggregate;
 mod decided;

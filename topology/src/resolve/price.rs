@@ -1,4 +1,4 @@
-//! Price files: regions, the items that something costs in them, and for each the price, its date and its source.
+//! Reads price files, which have a price, a date and a source for each region and item.
 
 use std::collections::BTreeMap;
 

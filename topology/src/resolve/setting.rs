@@ -1,4 +1,4 @@
-//! The settings of services, and what environments say of them.
+//! Resolves the settings of services and their values in environments.
 
 use super::fields::{Field, Fields, Shape, name};
 use crate::diagnostic::Diagnostic;

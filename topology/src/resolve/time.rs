@@ -1,4 +1,4 @@
-//! Lengths of time, as the values of keys.
+//! Reads durations.
 
 use std::time::Duration;
 

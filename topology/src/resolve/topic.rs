@@ -255,7 +255,7 @@ fn retention_ms(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<St
     }
 }
 
-/// The finding about a text that is no duration, without help.
+/// The finding for a value that is not a duration, without help.
 pub(super) fn no_duration(field: &Field<'_>, text: &str, error: &UnitError) -> Diagnostic {
     let message = format!("`{}` of {} is `{}`, which {error}", field.key_name(), field.subject, Shortened(text));
     field.point(Diagnostic::error("manifest::unit", message), "not a duration").note(

@@ -1,4 +1,4 @@
-//! The fixed words of the manifest and what they mean.
+//! The enumerated values of manifest keys.
 
 use schema::Format;
 use schema::compatibility::{Level, Policy};

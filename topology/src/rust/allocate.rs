@@ -1,4 +1,4 @@
-//! Gives every type a place in the events crate: a module for each part of its namespace, and a name there.
+//! Assigns every type a path in the events crate: a module for each part of its namespace, and a name.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,7 +14,7 @@ pub struct TypePath {
     pub modules: Vec<String>,
     /// Its name.
     pub ident: String,
-    /// Whether the crate's root has it by its name alone.
+    /// Whether the crate root re-exports it under its simple name.
     pub at_root: bool,
 }
 

@@ -1,7 +1,7 @@
-//! Defaults of Avro schemas that have a value in Rust.
+//! Decides which Avro defaults can be expressed in Rust.
 //!
-//! Three kinds have none: a decimal on a `fixed`, whose type checks what it is given, text that is not what its logical
-//! type says, and a record that would contain itself forever. A field with such a default is one that has to be given.
+//! Three kinds cannot: a decimal on a `fixed`, whose type validates its input; a string that is not valid for its
+//! logical type; and an infinitely recursive record. A field with such a default is required.
 
 use std::collections::BTreeMap;
 
@@ -71,7 +71,7 @@ impl Defaults<'_> {
     }
 }
 
-/// The bytes of a default, which is a text whose characters are the bytes.
+/// Decodes a `bytes` default, which is a string with one character per byte.
 pub fn bytes(text: &str) -> Option<Vec<u8>> {
     text.chars().map(|c| u8::try_from(u32::from(c)).ok()).collect()
 }

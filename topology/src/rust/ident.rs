@@ -1,4 +1,4 @@
-//! One name from one case to another, and names that are taken.
+//! Converts names between cases, and resolves collisions.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -82,10 +82,10 @@ fn words_of_part(part: &str) -> Vec<&str> {
     words
 }
 
-/// Gives each of these names an identifier of its own: `wanted`, or where two want the same, with a number at the end.
+/// Assigns each name a unique identifier: `wanted`, with a numeric suffix on a collision.
 ///
-/// Who is written as its identifier keeps it, whatever joins later; then the first in the order of the names.
-/// The result is in the order of the input.
+/// A name that already equals its identifier always keeps it. Otherwise the first name in sort order gets it. The
+/// result is in the order of the input.
 pub fn allocate(names: &[&str], wanted: impl Fn(&str) -> String, taken: &BTreeSet<String>) -> Vec<String> {
     let mut taken = taken.clone();
     let mut order: Vec<(bool, &str, usize, String)> = Vec::with_capacity(names.len());

@@ -1,10 +1,9 @@
-//! JSON Schemas as Rust types: structs and enums, and any JSON where Rust cannot say what a schema does.
+//! Maps JSON Schemas to Rust types: structs and enums, or any JSON where Rust has no equivalent.
 //!
-//! The types hold everything that a schema accepts; what it checks beyond that (lengths, patterns, ranges, conditions)
-//! is not checked. What a schema does not name is ignored when it is read, so that a reader gets along with what later
-//! versions add.
+//! The types can hold every value that a schema accepts. Further constraints (lengths, patterns, ranges, conditions)
+//! are not checked. Unknown properties are ignored on read, so that a reader tolerates additions in later versions.
 //!
-//! * `read`: schemas to shapes, each definition once.
+//! * `read`: converts schemas to shapes, each definition once.
 
 mod read;
 
@@ -24,10 +23,10 @@ const AMBIGUOUS: &str = "its branches cannot be distinguished by their propertie
 /// The number of a definition.
 pub type DefinitionId = usize;
 
-/// What a value is.
+/// The Rust type of a value.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Shape {
-    /// Any JSON, and why nothing better; empty where the schema itself says no more.
+    /// Any JSON, with the reason why no better type exists; empty if the schema itself allows any value.
     Any(&'static str),
     /// `null`.
     Null,
@@ -43,7 +42,7 @@ pub enum Shape {
     Text,
     /// `Vec`.
     List(Box<Shape>),
-    /// `BTreeMap` with texts as keys.
+    /// `BTreeMap` with string keys.
     Map(Box<Shape>),
     /// `Option`.
     Option(Box<Shape>),
@@ -56,35 +55,36 @@ pub enum Shape {
 pub struct Definition {
     /// The file that it is in.
     pub module: String,
-    /// What it would be called if there were no others.
+    /// Its preferred name, before collisions are resolved.
     pub wanted: String,
     /// Its name.
     pub name: String,
-    /// What the schema says about it.
+    /// Its description in the schema.
     pub doc: Option<String>,
-    /// What it is.
+    /// Its kind.
     pub kind: Kind,
-    /// Where the schema has it.
+    /// Its location in the schema.
     location: Option<Location>,
 }
 
-/// What a definition is.
+/// The kind of a definition.
 #[derive(Debug)]
 pub enum Kind {
     /// An object.
     Struct {
-        /// The members that the schema names.
+        /// The declared properties.
         fields: Vec<Field>,
-        /// The field and the type of all other members, if they have one.
+        /// The field and the type for additional properties, if they have a type.
         rest: Option<(String, Shape)>,
-        /// Whether the schema allows no other members. They are ignored all the same, except to tell branches apart.
+        /// Whether the schema forbids additional properties. They are still ignored on read, except to distinguish
+        /// branches.
         is_closed: bool,
     },
-    /// One of these texts.
+    /// One of these strings.
     Enum(Vec<String>),
-    /// One of several, told apart by what they are; each with a name.
+    /// One of several named branches, which are distinguished by their content.
     OneOf(Vec<(String, Shape)>),
-    /// A value that needs a name for being a key or a value of a topic.
+    /// A wrapper that gives a name to the key or value type of a topic.
     Wrapper(Shape),
 }
 
@@ -112,29 +112,29 @@ impl Shape {
     }
 }
 
-/// A member of an object.
+/// A property of an object.
 #[derive(Debug)]
 pub struct Field {
     /// Its name in the schema.
     pub key: String,
     /// Its name in Rust.
     pub ident: String,
-    /// What the schema says about it.
+    /// Its description in the schema.
     pub doc: Option<String>,
-    /// Where the schema has it.
+    /// Its location in the schema.
     pub location: Option<Location>,
-    /// What it is where it is there.
+    /// Its type when it is present.
     pub shape: Shape,
-    /// Whether it must be there.
+    /// Whether it is required.
     pub is_required: bool,
 }
 
 /// A part of a schema that became any JSON.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Fallback {
-    /// Where the schema has it.
+    /// Its location in the schema.
     pub location: Location,
-    /// Why, as what follows "because".
+    /// The reason; completes the phrase "because ...".
     pub reason: &'static str,
 }
 
@@ -146,7 +146,7 @@ pub struct JsonTypes {
     fallbacks: BTreeSet<Fallback>,
 }
 
-/// The members of a schema's records; none if they are no objects with named members.
+/// The properties of a schema's records; `None` if they are not objects with named properties.
 pub fn fields(schema: &Schema, document: &schema::json_schema::Document) -> Option<Vec<Field>> {
     // Its own module for each file, as in [`JsonTypes`]: a root that only refers to another file is a type around it.
     let modules = schema.document_files.iter().enumerate().map(|(number, file)| (*file, number.to_string()));
@@ -190,7 +190,8 @@ impl JsonTypes {
         Some(&self.definitions[*self.roots.get(&id)?])
     }
 
-    /// The members of a schema's records and the type that has them; none if they are no objects with named members.
+    /// The properties of a schema's records and the type that has them; `None` if they are not objects with named
+    /// properties.
     pub fn fields(&self, id: SchemaId) -> Option<(DefinitionId, &[Field])> {
         let root = *self.roots.get(&id)?;
         match &self.definitions[root].kind {
@@ -275,7 +276,7 @@ impl JsonTypes {
         }
     }
 
-    /// Whether no text is both: the members by which the branches of a `oneOf` are told apart.
+    /// Whether no value matches both shapes, so that a property can distinguish the branches of a `oneOf`.
     fn are_disjoint(&self, left: &Shape, right: &Shape) -> bool {
         let (Shape::Named(left), Shape::Named(right)) = (left, right) else { return false };
         match (&self.definitions[*left].kind, &self.definitions[*right].kind) {

@@ -1,4 +1,4 @@
-//! The fields of a schema's records by their names in the schema, whatever the format: what a `map` can make.
+//! The fields of a schema's records in any format, which a `map` can set.
 
 use schema::Document;
 use schema::avro::NamedKind;
@@ -16,13 +16,13 @@ pub struct RecordField {
     pub name: String,
     /// Where the schema declares it.
     pub location: Option<Location>,
-    /// Whether a record cannot be made without it.
+    /// Whether the field is required.
     pub is_required: bool,
-    /// Whether the schema has a default for it, be it one without a value in Rust.
+    /// Whether the schema has a default for it, even one that cannot be expressed in Rust.
     pub has_default: bool,
-    /// The `oneof` that it is in or is: at most one of these can be made.
+    /// The `oneof` that it is or belongs to. At most one field of a `oneof` can be set.
     pub one_of: Option<String>,
-    /// Its type, where Avro has the same.
+    /// Its type, if Avro has an equivalent.
     pub rust_type: Option<RustType>,
 }
 

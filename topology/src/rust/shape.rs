@@ -77,7 +77,7 @@ pub struct Union {
     pub record: TypeId,
     /// Where the union is, for messages: `shop.Order.payment`.
     pub place: String,
-    /// What of the field it is.
+    /// Which part of the field the union is.
     pub part: Part,
     /// The enum.
     pub path: TypePath,
@@ -98,10 +98,10 @@ impl Union {
     }
 }
 
-/// What of a field a union is.
+/// Which part of the field the union is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Part {
-    /// All of it, or all of it that is not null.
+    /// The whole field, or its non-null part.
     Whole,
     /// An item of an array.
     Item,

@@ -1,7 +1,7 @@
-//! Which types can be `Copy` and `Eq`, and which contain themselves.
+//! Determines which types can be `Copy` and `Eq`, and which are recursive.
 //!
-//! A type has a trait if everything in it has; types refer to one another, so the answer is the greatest fixed point:
-//! all have it until something speaks against it.
+//! A type has a trait if all its parts do. Types refer to one another, so the result is the greatest fixed point: every
+//! type is assumed to have the trait until one of its parts lacks it.
 
 use std::collections::{BTreeMap, BTreeSet};
 

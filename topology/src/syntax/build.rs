@@ -15,12 +15,12 @@ use crate::import::{UNRESOLVED_TAG, unresolved};
 use crate::source::{FileId, Location};
 use crate::verbatim::{Quotes, Verbatim};
 
-/// Parses the text of a file to the tree of its one document, and reports what breaks the rules of YAML.
+/// Parses a file with one document, and reports YAML errors.
 pub(crate) fn parse<'t>(file: FileId, text: &'t str, findings: &mut Findings) -> Tree<'t> {
     build(Builder::new(file, text, findings))
 }
 
-/// Parses a text that may hold several documents, as files of other tools do.
+/// Parses a file that may have several documents, as the files of other tools do.
 pub(crate) fn parse_all<'t>(file: FileId, text: &'t str, findings: &mut Findings) -> Tree<'t> {
     build(Builder { takes_several: true, ..Builder::new(file, text, findings) })
 }
@@ -232,7 +232,7 @@ impl<'t, 'f> Builder<'t, 'f> {
         }
     }
 
-    /// Pairs keys with values, resolves merge keys, and reports keys that are no text or come twice.
+    /// Pairs keys with values, resolves merge keys, and reports keys that are duplicated or are not strings.
     fn entries(&mut self, children: &[Link]) -> Vec<Entry> {
         let mut entries = Vec::with_capacity(children.len() / 2);
         let mut merged = Vec::new();
@@ -324,8 +324,8 @@ impl<'t, 'f> Builder<'t, 'f> {
         mishap::second_document(self.location(span), first)
     }
 
-    /// Keeps what was complete when the text broke off: whole sections and, of the open section, whole entries.
-    /// What is deeper is likely cut or misread, and so is a scalar right before the break.
+    /// Keeps what was complete at a syntax error: whole sections, and whole entries of the open section. Deeper nodes
+    /// are likely truncated or misread, and so is a scalar just before the error.
     fn break_off(&mut self) {
         const KEPT: usize = 2;
         self.findings.break_off();

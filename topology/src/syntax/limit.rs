@@ -1,6 +1,7 @@
-//! How much a manifest may ask for.
+//! The size limits of a manifest.
 //!
-//! Every limit is far above what people write and far below what hurts; the finding that reports one names it.
+//! Every limit is far above real manifests and far below what exhausts resources. A finding names the limit that was
+//! exceeded.
 
 /// How deep collections may nest.
 pub(crate) const DEPTH: usize = 64;

@@ -1,5 +1,5 @@
-//! Characters that look like a space, or like nothing, and are letters to YAML: a text that was copied from a web
-//! page or a chat has them.
+//! Detects characters that look like a space or are invisible, but are ordinary characters in YAML. Text copied from a
+//! web page or a chat often contains them.
 
 use schema::Span;
 
@@ -34,7 +34,7 @@ fn in_line(line: &str) -> Option<(usize, char)> {
     })
 }
 
-/// The finding about the first one in a part of a text, if there is one.
+/// The finding for the first such character in a byte range, if any.
 pub(super) fn between(start: usize, end: usize, file: FileId, text: &str) -> Option<Diagnostic> {
     let mut at = start;
     for line in text.get(start..end)?.split_inclusive('\n') {
@@ -46,7 +46,7 @@ pub(super) fn between(start: usize, end: usize, file: FileId, text: &str) -> Opt
     None
 }
 
-/// The finding about the first one in a text without quotes that was meant as a key with its value.
+/// The finding for the first such character in an unquoted scalar that was meant as a key and its value.
 pub(crate) fn within(scalar: &Scalar<'_>, location: Location) -> Option<Diagnostic> {
     let (inside, letter) = in_line(&scalar.text).filter(|_| scalar.is_plain)?;
     Some(finding(letter, location.span.start as usize + inside, location.file))

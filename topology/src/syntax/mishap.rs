@@ -1,4 +1,4 @@
-//! What breaks the rules of YAML, as findings.
+//! Converts YAML errors to findings.
 
 use granit_parser::{ErrorKind, ScanError};
 use schema::Span;
@@ -33,7 +33,7 @@ pub(super) fn of(error: &ScanError, file: FileId, text: &str, opened: Option<Loc
     }
 }
 
-/// A character before the place that cannot be seen, and that explains why the text breaks off.
+/// An invisible character before the error that explains it.
 fn hidden_cause(place: Location, opened: Option<Location>, text: &str) -> Option<Diagnostic> {
     let start = opened.map_or(0, |opened| opened.span.start as usize);
     let start = text[..start].rfind('\n').map_or(0, |end| end + 1);
@@ -42,8 +42,8 @@ fn hidden_cause(place: Location, opened: Option<Location>, text: &str) -> Option
     look_alike::between(start, end, place.file, text)
 }
 
-/// The first tab that indents a line, from the line of a byte on. A text without quotes goes on over lines, so the
-/// parser reports a tab in its second line at its beginning.
+/// The first tab in an indentation, starting at the line of `from`. An unquoted scalar can span lines, and the parser
+/// reports a tab in a later line at the start of the scalar.
 fn tab_in_indentation(from: usize, text: &str) -> Option<Span> {
     let mut start = text[..from].rfind('\n').map_or(0, |end| end + 1);
     for line in text[start..].split_inclusive('\n') {
@@ -56,7 +56,7 @@ fn tab_in_indentation(from: usize, text: &str) -> Option<Span> {
     None
 }
 
-/// The character at an error, or the last one of the text.
+/// The character at an error, or the last character of the file.
 fn at(error: &ScanError, file: FileId, text: &str) -> Location {
     let mut start = error.marker().byte_offset().unwrap_or(text.len()).min(text.len());
     if start == text.len() {
@@ -65,7 +65,7 @@ fn at(error: &ScanError, file: FileId, text: &str) -> Location {
     Location { file, span: first_character(text, start) }
 }
 
-/// The character at a byte; nothing at the end of the text.
+/// The character at a byte offset; empty at the end of the file.
 pub(super) fn first_character(text: &str, start: usize) -> Span {
     let width = text.get(start..).and_then(|rest| rest.chars().next()).map_or(0, char::len_utf8);
     Span::from(start..start + width)
@@ -92,7 +92,7 @@ fn needs_opening(kind: &ErrorKind) -> bool {
     )
 }
 
-/// What the parser's error means to somebody who writes a manifest, and what to do.
+/// Translates a parser error to a message and advice.
 fn explain(kind: &ErrorKind) -> (String, &'static str) {
     const INDENT: &str = "indent the line with spaces to match the lines around it";
     const BRACKETS: &str = "close every `{` with `}` and every `[` with `]`, and separate entries with `,`";

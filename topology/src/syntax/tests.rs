@@ -7,7 +7,7 @@ use crate::findings::Findings;
 use crate::source::Sources;
 use crate::testing::{chapters, codes, findings, load_manifest, render, repeat, section_findings};
 
-/// The tree of a text without faults, for a look at it.
+/// Parses valid YAML, and passes its tree to `look`.
 fn with_tree<T>(text: &str, look: impl FnOnce(Value<'_>) -> T) -> T {
     let mut sources = Sources::default();
     let file = sources.add("topology.yaml", text);
@@ -26,7 +26,7 @@ fn slice<'t>(text: &'t str, value: Value<'_>) -> &'t str {
     &text[value.location().span.range()]
 }
 
-/// The value of `a`: whether it is `null` or plain, its text, and what stands in the file for it.
+/// The value of `a`: whether it is `null` or plain, its content, and its source in the file.
 fn scalar(text: &str) -> (String, Option<String>) {
     with_tree(text, |root| match child(root, "a").kind() {
         Kind::Scalar(scalar) => {

@@ -1,6 +1,6 @@
-//! What is in DescribeAcls, CreateAcls and DeleteAcls, in the version that every Kafka since 2.0 speaks.
+//! Encodes DescribeAcls, CreateAcls and DeleteAcls in the version that every Kafka since 2.0 supports.
 //!
-//! All three name rights by the same seven fields. In questions each of them can be open.
+//! All three identify an ACL by the same seven fields. In a filter, each field can be a wildcard.
 
 use bytes::Bytes;
 use krafka::__private::protocol::{Decode as _, Encode as _, KafkaString, TryEncode as _};
@@ -49,7 +49,7 @@ pub(super) type Outcome = Result<(), KrafkaError>;
 /// Reads what became of each change of an answer.
 pub(super) type ReadOutcomes = fn(&mut Bytes) -> Result<Vec<Outcome>, KrafkaError>;
 
-/// The question for all rights.
+/// The DescribeAcls request for all ACLs.
 pub(super) fn about_all() -> Vec<u8> {
     let any = ANY.cast_unsigned();
     // Null for names, principals and hosts.
@@ -63,7 +63,7 @@ pub(super) fn about(right: &ObservedRight) -> Result<Vec<u8>, KrafkaError> {
     Ok(question)
 }
 
-/// The list of rights of a change.
+/// The list of ACLs in a CreateAcls or DeleteAcls request.
 pub(super) fn about_each(rights: &[&ObservedRight]) -> Result<Vec<u8>, KrafkaError> {
     let mut question = Vec::new();
     i32::try_from(rights.len()).unwrap_or(i32::MAX).encode(&mut question);
@@ -83,7 +83,7 @@ fn put(right: &ObservedRight, question: &mut Vec<u8>) -> Result<(), KrafkaError>
     Ok(())
 }
 
-/// The rights that a cluster tells. Those with numbers of a later Kafka are left out.
+/// Decodes a DescribeAcls response. ACLs with codes from a newer Kafka version are skipped.
 pub(super) fn told(answer: &mut Bytes) -> Result<Vec<ObservedRight>, KrafkaError> {
     i32::decode(answer)?;
     outcome(answer)??;
@@ -102,13 +102,13 @@ pub(super) fn told(answer: &mut Bytes) -> Result<Vec<ObservedRight>, KrafkaError
     Ok(resources.into_iter().flatten().flatten().collect())
 }
 
-/// What became of rights that were to be granted.
+/// Decodes a CreateAcls response.
 pub(super) fn granted(answer: &mut Bytes) -> Result<Vec<Outcome>, KrafkaError> {
     i32::decode(answer)?;
     list(answer, outcome)
 }
 
-/// What became of rights that were to be revoked.
+/// Decodes a DeleteAcls response.
 pub(super) fn revoked(answer: &mut Bytes) -> Result<Vec<Outcome>, KrafkaError> {
     i32::decode(answer)?;
     list(answer, |answer| {

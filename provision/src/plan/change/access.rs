@@ -1,54 +1,54 @@
-//! Changes of who can log in, and of how much clients may use.
+//! Changes to SCRAM users and client quotas.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use topology::ir::{Clients, Credentials, Limit, PasswordSource, ScramMechanism, Usage};
 
-/// A user that comes, changes or goes.
+/// A user to create, update or delete.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetUser {
     /// Its name.
     pub user: String,
-    /// How it can log in now; nothing where it is not there.
+    /// The current credentials; empty if the user does not exist.
     #[serde(default, skip_serializing_if = "Credentials::is_empty")]
     pub earlier: Credentials,
-    /// How it shall log in; nothing where it goes.
+    /// The new credentials; empty if the user is deleted.
     #[serde(default, skip_serializing_if = "Credentials::is_empty")]
     pub credentials: Credentials,
-    /// Where the password is that it gets, for each of these ways. It keeps the one that it has if absent.
+    /// The source of the new password for all mechanisms. If absent, the password is unchanged.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password: Option<PasswordSource>,
-    /// Which password that is, by the manifest.
+    /// The revision of that password, as the manifest declares it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revision: Option<u32>,
 }
 
-/// Clients that may use more or less than before.
+/// A client quota to change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SetQuota {
-    /// Whose clients.
+    /// The quota entity.
     pub clients: Clients,
-    /// The limits; those that stay are not here.
+    /// The changed limits.
     pub limits: BTreeMap<Usage, LimitChange>,
 }
 
-/// A limit before and after; without one, the next that fits the clients holds.
+/// A limit before and after. Without a limit, the next less specific quota applies.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LimitChange {
-    /// What it is.
+    /// The current value.
     pub before: Option<Limit>,
-    /// What it shall be.
+    /// The new value.
     pub after: Option<Limit>,
 }
 
 impl SetUser {
-    /// Whether the user comes into being.
+    /// Whether the user is created.
     pub fn adds(&self) -> bool {
         self.earlier.is_empty()
     }
 
-    /// Whether it goes.
+    /// Whether the user is deleted.
     pub fn destroys(&self) -> bool {
         self.credentials.is_empty()
     }
@@ -60,12 +60,12 @@ impl SetUser {
 }
 
 impl SetQuota {
-    /// Whether these clients had no quota.
+    /// Whether the quota is created.
     pub fn adds(&self) -> bool {
         self.limits.values().all(|limit| limit.before.is_none())
     }
 
-    /// Whether they have none afterwards.
+    /// Whether the quota is deleted.
     pub fn destroys(&self) -> bool {
         self.limits.values().all(|limit| limit.after.is_none())
     }

@@ -1,4 +1,4 @@
-//! The parts of an Avro schema: its name, every field with type and default, and every attribute beside them.
+//! Splits an Avro schema into parts: its name, each field with its type and default, and each attribute.
 
 use serde_json::{Map, Value};
 
@@ -66,7 +66,7 @@ fn field(path: &str, field: &Value, found: &mut Vec<Part>) {
     collect(&path, schema, found);
 }
 
-/// Documentation, aliases, and whatever else somebody has written beside a type or a field.
+/// Collects the documentation, aliases and custom attributes of a type or a field.
 fn attributes(path: &str, object: &Map<String, Value>, found: &mut Vec<Part>) {
     let own = object.iter().filter(|(key, _)| !STRUCTURE.contains(&key.as_str()));
     found.extend(own.map(|(key, value)| Part::new(below(path, key), value.to_string())));

@@ -1,4 +1,4 @@
-//! The parts of a JSON Schema: every keyword that has a value of its own.
+//! Splits a JSON Schema into parts: each keyword with a leaf value.
 
 use serde_json::Value;
 

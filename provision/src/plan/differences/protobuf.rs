@@ -1,4 +1,4 @@
-//! The parts of a Protobuf file, line by line: the text that registries store has a statement on each.
+//! Splits a Protobuf file into parts by line. The canonical form has one statement per line.
 
 use super::{Part, below};
 

@@ -1,7 +1,8 @@
-//! Spreads the partitions of topics over brokers, where somebody asks for that.
+//! Rebalances the replicas of topics across brokers, on request.
 //!
-//! Copying is what it costs, so a replica moves only where it has to leave its broker, or where another broker has at least two
-//! less of the topic, or one less of the topic and two less of all. It never gets to a rack that has more of the partition.
+//! Copying is the main cost, so a replica moves only if it must leave its broker, or if another broker has at least two
+//! fewer replicas of the topic, or one fewer of the topic and two fewer in total. It never moves to a rack that has
+//! more replicas of the partition.
 
 use std::collections::BTreeSet;
 
@@ -53,7 +54,7 @@ impl<'a> Placer<'a> {
         self.even_out_leaders(placed, |at| !partitions[at].is_reassigning());
     }
 
-    /// The replica that should move first, if one should: from whoever has the most to whoever has the least.
+    /// The next replica to move, if any: from the most loaded broker to the least loaded.
     fn better(&self, partitions: &[PlacedPartition], placed: &[Vec<i32>], counts: &Counts) -> Option<Move> {
         let load = |id: &i32| (counts.get(id).copied().unwrap_or_default(), self.brokers[id].replicas);
         let mut brokers: Vec<i32> = self.brokers.keys().copied().collect();

@@ -1,8 +1,8 @@
-//! What a topic's changed settings do to its records, its producers and its readers.
+//! Assesses how changed topic configs affect records, producers and consumers.
 //!
-//! Values in force are compared: an override, or else what the cluster says that holds without one. A warning of what
-//! does not happen teaches reviewers to skip the one that counts, so each text has the condition under which it is
-//! true. A value that the cluster does not tell may be any.
+//! Effective values are compared: the override, or else the cluster's default. False warnings teach reviewers to ignore
+//! real ones, so each risk is reported only under the condition that makes it true. An unknown value is assumed to be
+//! any value.
 
 use std::collections::BTreeMap;
 

@@ -196,7 +196,7 @@ impl Dice {
     }
 }
 
-/// What no plan may change of rights: those of others, and what is denied.
+/// The ACLs that no plan may change: those of other principals, and denials.
 fn untouchable(world: &Observed) -> Vec<&ObservedRight> {
     let Some(ObservedAccess::Told(rights)) = &world.access else { return Vec::new() };
     rights.iter().filter(|right| right.is_denial || right.principal == "User:foreign").collect()
@@ -250,7 +250,7 @@ fn steps_are_in_the_order_in_which_they_may_run() {
     }
 }
 
-/// What of a world can come back: replicas and settings of topics, levels of subjects, and rights.
+/// The state that `undo` can restore: replicas and configs of topics, compatibility levels of subjects, and ACLs.
 fn returnable(world: &Observed) -> (BTreeSet<String>, Vec<(&Subject, Level)>, BTreeSet<String>) {
     // Kafka has its own spelling.
     let topic = |(name, topic): (&String, &ObservedTopic)| {

@@ -67,7 +67,7 @@ fn a_throttle_is_left_over_only_where_nothing_is_reassigned() {
     assert_eq!(ids(&plan(&declared, &seen)), ["topic/orders/throttle"]);
     seen.placement.is_reassigning = true;
     assert!(plan(&declared, &seen).is_empty());
-    // Somebody has set it on purpose.
+    // An operator has set it on purpose.
     assert!(plan(&declared, &observed(&[("orders", existing(1, 1, &[(KEPT_CONFIG[0], "*")]))])).is_empty());
 }
 

@@ -1,7 +1,7 @@
-//! Plans how replicas go back to the brokers that had them before a run.
+//! Plans the return of replicas to the brokers that had them before a run.
 //!
-//! Only partitions that still are where the run has brought them go back. Those that were added since stay: the next plan compares
-//! them with what is declared.
+//! Only partitions that have not moved since the run are reverted. Partitions that were added since are left for the
+//! next plan.
 
 use std::collections::{BTreeMap, BTreeSet};
 

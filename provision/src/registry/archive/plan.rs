@@ -1,4 +1,4 @@
-//! What of an archive a registry lacks, and what stands in the way.
+//! Computes the parts of an archive that a registry lacks, and the conflicts between them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +10,7 @@ use super::{Archive, ImportPlan, Settings, context, qualified};
 use crate::registry::SchemaVersion;
 
 impl Archive {
-    /// What `target` lacks of this.
+    /// Plans the import of this archive into `target`.
     pub fn missing_in(&self, target: &Self) -> ImportPlan {
         let mut plan = ImportPlan::default();
         let mut claims = Claims::of(target, self);

@@ -1,7 +1,7 @@
-//! Whether two versions are the same schema, as a registry sees it: then they have one id in a context.
+//! Decides whether a registry treats two versions as the same schema, which gives them one id in a context.
 //!
-//! Registries write the same schema in different words. What the text says is compared in canonical form, so that what
-//! was taken from one registry is recognised in another. Where a text cannot be understood, its bytes count.
+//! Registries format the same schema differently, so canonical forms are compared. A schema that cannot be parsed is
+//! compared byte by byte.
 
 use std::collections::BTreeSet;
 
@@ -50,7 +50,7 @@ fn canonical(version: &SchemaVersion, archives: [&Archive; 2]) -> Option<String>
     Some(Document::parse(&source, Strictness::Lenient).document?.canonical())
 }
 
-/// The texts that a schema leads to, each after those that it refers to itself.
+/// Collects the direct and transitive references of a schema, in dependency order.
 struct Search<'a> {
     archives: [&'a Archive; 2],
     seen: BTreeSet<(String, u32, &'a str)>,

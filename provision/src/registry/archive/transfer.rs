@@ -1,4 +1,4 @@
-//! An archive taken out of a registry, and what another one lacks written to it.
+//! Exports an archive from a registry, and imports its missing parts into another.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
@@ -16,8 +16,8 @@ use crate::registry::{Client, Config, Listing, NewSchema, Refusal, SchemaVersion
 const SIDE_BY_SIDE: usize = 16;
 
 impl Client {
-    /// Takes out everything whose subject begins with `prefix`, which may name a context; `:*:` is all of them. The
-    /// aliases of these subjects come with them, where the registry tells them.
+    /// Exports all subjects that start with `prefix`, which may name a context; `:*:` selects all contexts. Aliases of
+    /// these subjects are included if the registry reports them.
     pub fn archive(&self, prefix: &str) -> Result<Archive, Refusal> {
         let mut archive = Archive { global: self.settings(Scope::Global)?, ..Archive::default() };
         for mut version in self.every_version(prefix)? {
@@ -77,11 +77,12 @@ impl Client {
         Ok(versions.into_iter().flat_map(|(_, versions)| versions).collect())
     }
 
-    /// Writes what is missing. `watch` is told how many versions are written so far, and says whether to go on.
+    /// Writes the missing versions and settings. `watch` receives the number of written versions, and can stop the
+    /// import.
     ///
     /// # Errors
     ///
-    /// With what the registry refused first. What was written stays; the modes of subjects are put back.
+    /// The registry's first refusal. Written versions stay, and the modes of subjects are restored.
     pub fn import(&self, plan: &ImportPlan, watch: &Watch<'_>) -> Result<Imported, Refusal> {
         let names: BTreeSet<String> = plan.steps.iter().flatten().map(|version| version.subject.clone()).collect();
         let names: Vec<String> = names.into_iter().collect();
@@ -153,7 +154,7 @@ fn scope(name: &str) -> Scope<'_> {
     if name.is_empty() { Scope::Global } else { Scope::Subject(name) }
 }
 
-/// Whoever is to take modes away must know of which subjects.
+/// Names the subjects that are still in IMPORT mode, so that the user can reset them.
 fn left_in_import(left: &[(&str, Refusal)]) -> String {
     const SHOWN: usize = 10;
     let shown: Vec<_> =

@@ -1,4 +1,4 @@
-//! Which Kafka topic a channel of an AsyncAPI document is. A name is never made up.
+//! Determines the Kafka topic of an AsyncAPI channel. A name is never guessed.
 
 use super::{Application, constant};
 use crate::convert::node::{Kind, Node};

@@ -1,4 +1,4 @@
-//! What the messages of an AsyncAPI document are made of: schemas of records, or words of the manifest.
+//! Converts the keys and payloads of AsyncAPI messages to schemas or primitive types.
 
 use std::collections::BTreeSet;
 

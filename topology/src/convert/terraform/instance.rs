@@ -281,7 +281,7 @@ impl<'c> Instance<'c> {
         }
     }
 
-    /// The text of a file, whose path is relative to the root module.
+    /// Reads a file whose path is relative to the root module.
     pub(super) fn file(&self, path: &str) -> Result<String, Fault> {
         subjects::text(&paths::join(self.root, path), self.configuration.read).map_err(Fault::unknown)
     }

@@ -1,4 +1,4 @@
-//! How high things are: the order of each layer stays, nothing touches, and edges are as straight as that allows.
+//! Assigns vertical positions that preserve the order of each layer, avoid overlaps, and straighten edges.
 
 use super::{Rows, Slot};
 

@@ -1,7 +1,7 @@
-//! The order of what is in a layer, so that few edges cross each other.
+//! Orders each layer to minimize edge crossings.
 //!
-//! Each layer is sorted by where its neighbours are, back and forth, and neighbours in a layer are exchanged where that helps;
-//! the best order of all is taken. Here the `y` of a slot is its position in its layer.
+//! Layers are sorted by the positions of their neighbours in alternating sweeps, and adjacent slots are swapped where
+//! that helps. The best order found is used. Here the `y` of a slot is its index in its layer.
 
 use super::{Rows, Slot};
 

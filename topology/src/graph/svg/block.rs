@@ -1,4 +1,4 @@
-//! What has a place of its own in a picture: a node, a group whose nodes belong together, or the text of an edge.
+//! The units of layout: a node, a group of nodes, or the label of an edge.
 
 use super::{Escaped, Place, line};
 use crate::graph::letters::{Line, lines, width};
@@ -9,7 +9,7 @@ const NAME: (i64, i64) = (13, 16);
 const ABOUT: (i64, i64) = (11, 14);
 /// Between the sides of a box and what is in it.
 const PADDING: i64 = 12;
-/// Above and below the texts of a node.
+/// The padding above and below the labels of a node.
 const ABOVE: i64 = 6;
 
 /// Texts of edges have at least so much room. They are figures of a system that runs: while they change, the rest stays where
@@ -154,7 +154,7 @@ fn highest(blocks: &[Block<'_>]) -> i64 {
     blocks.iter().map(|block| block.height).max().unwrap_or_default()
 }
 
-/// The texts of a node below each other, around the middle of its upper side.
+/// Stacks the labels of a node, centred below the middle of its top edge.
 fn texts(name: &[Line], about: &[Line], Corner { x, y }: Corner) -> String {
     let mut baseline = y + ABOVE - 2;
     let mut out = String::new();
@@ -168,7 +168,7 @@ fn texts(name: &[Line], about: &[Line], Corner { x, y }: Corner) -> String {
     out
 }
 
-/// A text that is just so wide, whatever the font.
+/// Writes a label that has exactly this width in any font.
 fn written(text: &str, width: i64, Corner { x, y }: Corner, style: &str) -> String {
     let text = Escaped(text);
     format!(

@@ -1,6 +1,6 @@
-//! The rules of an aggregate as somebody begins to write them.
+//! Generates the skeleton of an aggregate's decider.
 //!
-//! Types are called as in the generated crate; only where two schemas want the same name does that know better.
+//! Type names match the generated crate, except where two schemas have the same name.
 
 use crate::ir::{Payload, Processor, SchemaKind, Side, Topology};
 use crate::rust::{RustTypes, ident};

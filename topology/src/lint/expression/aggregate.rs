@@ -1,4 +1,4 @@
-//! Functions over records: whether they make what their fields hold.
+//! Checks that the results of aggregate functions match the types of their fields.
 
 use schema::avro::{Logical, NamedKind};
 

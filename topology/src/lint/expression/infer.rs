@@ -1,7 +1,7 @@
-//! The type of an expression, where it is plain.
+//! Infers the type of an expression in simple cases.
 //!
-//! References are not told apart from what they refer to, and texts not from `String`: the question is only whether
-//! a type is certainly another one. Whatever is not known here is left to the compiler.
+//! References are not distinguished from their targets, nor `&str` from `String`: the only question is whether two
+//! types certainly differ. Anything unknown is left to the compiler.
 
 use std::collections::BTreeSet;
 
@@ -44,7 +44,7 @@ pub(super) fn fits(made: &Made, wanted: &RustType) -> Option<bool> {
         Made::Nothing => Some(option.is_some()),
         Made::Something(inner) => match (option, inner) {
             (None, _) => Some(false),
-            // A text is not a `String` inside of an `Option`, or it is: both are written alike.
+            // Inside an `Option`, `&str` and `String` cannot be distinguished here.
             (Some(RustType::String), _) | (_, None) => None,
             (Some(wanted), Some(inner)) => fits(inner, wanted),
         },

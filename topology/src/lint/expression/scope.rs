@@ -1,4 +1,4 @@
-//! What an expression sees: the fields of the value, `event`, `key`, and the types of the events crate.
+//! The scope of an expression: the fields of the value, `event`, `key`, and the types of the events crate.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! Text to syntax.
+//! Parses expressions, and reports syntax errors.
 
 use std::ops::Range;
 

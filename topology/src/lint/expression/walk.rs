@@ -1,4 +1,4 @@
-//! The checks of everything inside of an expression.
+//! Checks the names and operand types of every subexpression.
 
 use std::collections::BTreeSet;
 

@@ -136,7 +136,7 @@ fn shorthand<'t>(item: &Field<'t>, written: &'t str, findings: &mut Findings) ->
     None
 }
 
-/// A text that is not empty, exactly as it is written.
+/// Reads a non-empty string exactly as it is written.
 fn text<'t>(field: &Field<'t>, expected: &str, findings: &mut Findings) -> Option<Spanned<&'t str>> {
     let text = field.verbatim(expected, findings)?;
     if text.value.is_empty() { field.mismatch(expected, findings) } else { Some(text) }

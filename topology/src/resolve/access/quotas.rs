@@ -1,4 +1,4 @@
-//! `quotas` of `access`: how much clients may use.
+//! Resolves the client quotas under `access`.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! `users` of `access`: who can log in with a password, and where that is to be had.
+//! Resolves the SCRAM users under `access`, and the sources of their passwords.
 
 use super::super::fields::{Field, Fields, Shape, name};
 use super::super::word::Word as _;
@@ -26,7 +26,7 @@ fn user(entry: &Field<'_>, findings: &mut Findings) -> Option<User> {
     let declared = entry.key.location();
     let name = name("user", entry.key.text(), declared, findings);
     if let Kind::Scalar(_) = entry.value.kind() {
-        // Somebody may have written the password here.
+        // The value may be a password that was written here by mistake.
         findings.conceal(entry.value.location());
     }
     let fields = Fields::of_named(&USER, entry.key, entry.value, findings)?;
@@ -79,7 +79,7 @@ fn password(fields: &Fields<'_>, findings: &mut Findings) -> Option<PasswordSour
     file.text("the path of a file", findings).map(|path| PasswordSource::File(path.value.to_owned()))
 }
 
-/// The variable that is all of a text. A password that is written in the manifest is shown to nobody any more.
+/// Reads a value that consists of one variable. A literal password is concealed in all findings.
 fn variable(field: &Field<'_>, findings: &mut Findings) -> Option<PasswordSource> {
     let text = field.verbatim("a variable such as `\"${PASSWORD}\"`", findings)?;
     let name = text.value.strip_prefix("${").and_then(|rest| rest.strip_suffix('}'));

@@ -1,4 +1,4 @@
-//! Texts to schemas: each with everything that it refers to, as a registry has it.
+//! Parses each schema together with its references, as a registry does.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use crate::findings::Findings;
 use crate::ir::{Reference, Schema, SchemaKind};
 use crate::source::{FileId, Location};
 
-/// A text with what it refers to, and the file of each.
+/// A schema with its references, and the file of each.
 struct Whole {
     source: Source,
     files: Vec<FileId>,
@@ -133,8 +133,8 @@ fn message(draft: &Draft<'_>, document: &protobuf::Document, findings: &mut Find
     Some(SchemaKind::Protobuf { message, indexes })
 }
 
-/// Every message of a file with its indexes, in the order of the text. Entries of maps are messages that nobody wrote:
-/// they are not counted, as Confluent's serializers find messages in the text.
+/// Every message of a file with its indexes, in source order. Synthetic map entry messages are not counted, because
+/// Confluent's serializers index only the messages in the source.
 fn messages(document: &protobuf::Document) -> Vec<(String, Vec<u32>)> {
     let mut found = Vec::new();
     let mut work: Vec<_> = document.file().messages().zip(0..).map(|(message, at)| (message, vec![at])).collect();

@@ -1,4 +1,4 @@
-//! Paths of schema files, and their texts, each read once.
+//! Validates the paths of schema files, and reads each file once.
 
 use std::io;
 
@@ -13,7 +13,7 @@ use crate::findings::Findings;
 use crate::source::{FileId, Spanned};
 use crate::syntax::limit;
 
-/// The texts that have been read, by path.
+/// The files that have been read, by path.
 pub(super) struct Files<'f, 'p> {
     project: &'f mut Project<'p>,
     /// What was read; nothing where a finding says why not.
@@ -25,7 +25,7 @@ impl<'f, 'p> Files<'f, 'p> {
         Self { project, known: IndexMap::new() }
     }
 
-    /// The text of a file that was read.
+    /// The contents of a file that has been read.
     pub(super) fn text(&self, file: FileId) -> &str {
         &self.project.sources.get(file).text
     }
@@ -71,7 +71,7 @@ impl<'f, 'p> Files<'f, 'p> {
     }
 }
 
-/// The text of a file that the manifest names.
+/// Reads a file that the manifest names.
 pub(in crate::resolve) fn read_named(
     project: &mut Project<'_>,
     path: &str,

@@ -1,13 +1,13 @@
-//! A JSON Schema that refers to itself by another name than its `$id`: the name of its file, or one that the manifest
-//! gives it.
+//! Handles a JSON Schema that refers to itself by a name other than its `$id`: its file name, or a name from the
+//! manifest.
 //!
-//! A registry cannot store a text that needs itself, so such a reference is shortened to its fragment. Spaces take the
-//! place of the rest, and every other part stays where it is in the file.
+//! A registry cannot store a schema that references itself, so such a reference is shortened to its fragment. The
+//! removed part is replaced with spaces, which preserves all other positions in the file.
 
 use schema::json::{self, Json, JsonKind};
 
-/// The text with `name` taken out of its references. A part with an `$id` of its own is left alone: there a fragment means
-/// that part.
+/// Removes `name` from the references of a schema. A subschema with its own `$id` is left alone, because fragments in
+/// it are relative to that subschema.
 pub(super) fn without_name(text: &str, name: &str) -> String {
     let mut places = Vec::new();
     if let Ok(root) = json::read(text) {

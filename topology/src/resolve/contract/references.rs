@@ -1,4 +1,4 @@
-//! The names in a text to files: of other schemas of the manifest, or of files beside them.
+//! Resolves the references of a schema to files: those of other declared schemas, or neighbouring files.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,6 +1,6 @@
-//! Rule sets: what serializers and deserializers do to records.
+//! Resolves rule sets, which serializers and deserializers apply to records.
 //!
-//! They are stored with the schema and come back from the registry as they are; nothing here runs them.
+//! They are stored with the schema, and the registry returns them unchanged. This crate does not execute them.
 
 use super::super::fields::{Field, Fields, Shape, Shortened};
 use super::settings::{entries, words};

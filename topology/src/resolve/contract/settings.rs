@@ -1,4 +1,4 @@
-//! What a registry shall hold a subject to, as an entry of `schemas` says it.
+//! Resolves the registry settings in an entry of `schemas`.
 
 use schema::Format;
 use schema::compatibility::{Level, Policy};
@@ -70,7 +70,7 @@ pub(super) fn entries<'t>(field: Option<Field<'t>>, findings: &mut Findings) -> 
     field.and_then(|field| field.named_entries(findings)).unwrap_or_default()
 }
 
-/// A text or a list of texts.
+/// Reads a string or a list of strings.
 pub(super) fn words(field: &Field<'_>, expected: &str, findings: &mut Findings) -> Vec<String> {
     let items: Vec<Field<'_>> = match field.value.kind() {
         Kind::Sequence(items) => items.iter().map(|value| Field { value, ..*field }).collect(),

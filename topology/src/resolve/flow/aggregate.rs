@@ -1,4 +1,4 @@
-//! What the records of a key come to: `aggregate`, and its `window`.
+//! Resolves `aggregate` and its `window`.
 
 use std::time::Duration;
 

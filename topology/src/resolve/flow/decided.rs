@@ -1,7 +1,7 @@
-//! Aggregates: `aggregates`, each with its commands, its events and what it is.
+//! Resolves `aggregates`, each with its commands, events and state.
 //!
-//! An aggregate is a processor whose flow follows from that: it reads commands, decides about each, and writes the events. So
-//! everything that holds for processors holds for it.
+//! An aggregate is a processor with a fixed flow: it reads commands, runs the decider on each, and writes the events.
+//! Everything that applies to processors therefore applies to aggregates.
 
 use super::super::contract::Contracts;
 use super::super::declared::Declared;

@@ -1,4 +1,4 @@
-//! How other systems are asked about records: `enrich`.
+//! Resolves `enrich`, which calls external systems for each record.
 
 use std::num::NonZeroU32;
 

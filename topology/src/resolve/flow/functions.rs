@@ -1,7 +1,7 @@
-//! A processor's own functions: a file of Rust that its expressions can call.
+//! Reads a processor's `functions` file, whose Rust functions its expressions can call.
 //!
-//! The compiler reads it. Here it is read for the names of what can be called, so that an expression that calls something else is
-//! found before anything is built.
+//! Only the names of its functions are extracted, so that a call to an unknown function is reported before anything is
+//! built.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! What a record is put beside: `join`, with its `kind`, `within`, `map` and `into`.
+//! Resolves `join`, with its `kind`, `within`, `map` and `into`.
 
 use std::time::Duration;
 

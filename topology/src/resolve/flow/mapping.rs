@@ -1,4 +1,4 @@
-//! Expressions, and what a `map` makes of a value.
+//! Resolves expressions, and the mapping and output type of a `map`.
 
 use indexmap::{IndexMap, IndexSet};
 use schema::Format;
@@ -111,7 +111,7 @@ pub(super) fn payload<'t>(
     Some(Spanned::new(Payload::Schema(schema), text.location))
 }
 
-/// Reads `key_by` as a `map`, whose `into` is a text unless it says otherwise. A mapping of fields has to name their schema.
+/// Reads `key_by` as a `map` whose `into` defaults to `string`. A mapping of fields must name its schema.
 pub(super) fn key<'t>(
     fields: &Fields<'t>,
     operation: &Field<'t>,

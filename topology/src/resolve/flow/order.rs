@@ -1,4 +1,4 @@
-//! Puts every stage of a flow after those that it reads.
+//! Sorts the stages of a flow topologically.
 
 use indexmap::IndexMap;
 

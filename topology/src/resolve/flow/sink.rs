@@ -1,4 +1,4 @@
-//! Where records are written: `sink`, with `choose` and `partition`.
+//! Resolves `sink`, with `choose` and `partition`.
 
 use super::super::declared::Declared;
 use super::super::fields::{Field, Fields};

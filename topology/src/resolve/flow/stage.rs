@@ -1,4 +1,4 @@
-//! One stage as it is written: which keys it has, which operation they mean, and which stages it names.
+//! Reads one stage: its keys, its operation and the names of its inputs.
 
 use super::super::fields::{Field, Fields, Shape, either, list, name};
 use super::super::time;

@@ -1,6 +1,7 @@
-//! Tests of a processor: `tests`, each with what is `given` and what to `expect`.
+//! Resolves the `tests` of a processor, each with its `given` and `expect`.
 //!
-//! Times become moments here. Values stay as they are written: the schemas judge them when they are written as bytes.
+//! Times are converted to timestamps here. Values stay as written, and are validated against their schemas when they
+//! are serialized.
 
 use std::time::Duration;
 
@@ -303,7 +304,7 @@ impl<'t> Subject<'_, 't> {
     }
 }
 
-/// The headers of a record, each a name and a text.
+/// Reads the headers of a record, as names and string values.
 fn headers(fields: &Fields<'_>, findings: &mut Findings) -> Vec<(String, String)> {
     let entries = fields.get("headers").and_then(|field| field.named_entries(findings)).unwrap_or_default();
     let header =

@@ -1,4 +1,4 @@
-//! What the keys and values of a topic are, and how their subjects are named.
+//! Resolves the key and value types of a topic, and their subject name strategies.
 
 use indexmap::IndexSet;
 use schema::avro::NamedKind;

@@ -1,4 +1,4 @@
-//! `traffic`: how much a topic has to carry.
+//! Resolves `traffic`, the expected load of a topic.
 
 use super::super::fields::{Field, Fields, Shape, Shortened};
 use super::super::unit::{self, UnitError};

@@ -88,8 +88,8 @@ fn line() -> impl Strategy<Value = String> {
         .prop_map(|(depth, key, pieces, end)| format!("{}{key}{}{end}", "  ".repeat(depth), pieces.concat()))
 }
 
-/// A value as `serde_yaml` would say it. To this reader, types are the keys' business: a number or a flag is its text,
-/// without quotes.
+/// Converts a value to the form that `serde_yaml` gives it. This parser leaves types to the keys, so a number or a
+/// boolean is an unquoted string.
 fn in_their_words(ours: Value<'_>) -> Theirs {
     match ours.kind() {
         Kind::Null | Kind::Unusable => Theirs::Null,

@@ -1,4 +1,4 @@
-//! Rights in Kafka's bytes, written by hand from its definitions of the messages.
+//! Tests the ACL encoding against bytes derived from Kafka's message definitions.
 
 use super::*;
 
