@@ -451,14 +451,14 @@ topics: { a: { key: string, value: string }, b: { key: string, value: string } }
 processors:
   copy:
     flow: { in: { source: a }, out: { from: in, sink: b } }
-    tests: { a text is copied: { given: [{ in: b, key: k, value: v }], expect: { b: [{ key: k, value: v }] } } }
+    tests: { a string is copied: { given: [{ in: b, key: k, value: v }], expect: { b: [{ key: k, value: v }] } } }
 ",
         fix: "\
 topics: { a: { key: string, value: string }, b: { key: string, value: string } }
 processors:
   copy:
     flow: { in: { source: a }, out: { from: in, sink: b } }
-    tests: { a text is copied: { given: [{ in: a, key: k, value: v }], expect: { b: [{ key: k, value: v }] } } }
+    tests: { a string is copied: { given: [{ in: a, key: k, value: v }], expect: { b: [{ key: k, value: v }] } } }
 ",
     },
     Rule {
@@ -471,14 +471,14 @@ topics: { a: { key: string, value: string }, b: { key: string, value: string } }
 processors:
   copy:
     flow: { in: { source: a }, out: { from: in, sink: b } }
-    tests: { a text is copied: { given: [{ in: a, key: k, value: v }], expect: { a: [{ key: k, value: v }] } } }
+    tests: { a string is copied: { given: [{ in: a, key: k, value: v }], expect: { a: [{ key: k, value: v }] } } }
 ",
         fix: "\
 topics: { a: { key: string, value: string }, b: { key: string, value: string } }
 processors:
   copy:
     flow: { in: { source: a }, out: { from: in, sink: b } }
-    tests: { a text is copied: { given: [{ in: a, key: k, value: v }], expect: { b: [{ key: k, value: v }] } } }
+    tests: { a string is copied: { given: [{ in: a, key: k, value: v }], expect: { b: [{ key: k, value: v }] } } }
 ",
     },
     Rule {
@@ -491,7 +491,7 @@ topics: { a: { key: string, value: string }, b: { key: string, value: string } }
 processors:
   copy:
     flow: { in: { source: a }, out: { from: in, sink: b } }
-    tests: { a text is copied: { given: [{ in: a, key: k, value: v }], dead_letters: [] } }
+    tests: { a string is copied: { given: [{ in: a, key: k, value: v }], dead_letters: [] } }
 ",
         fix: "\
 topics: { a: { key: string, value: string }, b: { key: string, value: string } }
@@ -499,7 +499,7 @@ processors:
   copy:
     on_error: { then: dead_letter }
     flow: { in: { source: a }, out: { from: in, sink: b } }
-    tests: { a text is copied: { given: [{ in: a, key: k, value: v }], dead_letters: [] } }
+    tests: { a string is copied: { given: [{ in: a, key: k, value: v }], dead_letters: [] } }
 ",
     },
     Rule {
@@ -513,14 +513,14 @@ topics: { a: { key: string, value: string }, b: { key: string, value: string } }
 processors:
   copy:
     flow: { in: { source: a }, out: { from: in, sink: b } }
-    tests: { a text is copied: { given: [{ in: a, key: k, value: v }], rejected: [] } }
+    tests: { a string is copied: { given: [{ in: a, key: k, value: v }], rejected: [] } }
 ",
         fix: "\
 topics: { a: { key: string, value: string }, b: { key: string, value: string } }
 processors:
   copy:
     flow: { in: { source: a }, out: { from: in, sink: b } }
-    tests: { a text is copied: { given: [{ in: a, key: k, value: v }], expect: { b: [{ key: k }] } } }
+    tests: { a string is copied: { given: [{ in: a, key: k, value: v }], expect: { b: [{ key: k }] } } }
 ",
     },
 ];
