@@ -116,14 +116,15 @@ impl Notation {
 
     /// A decimal without its point, if it has at most `scale` digits after the point.
     fn unscaled(self, scale: u32, value: &Value) -> Option<i128> {
-        let is_lenient = self.dialect.is_lenient();
         let text = match value {
             Value::String(text) => text.clone(),
-            _ if is_lenient => value.as_number().map(ToString::to_string).unwrap_or_default(),
+            Value::Number(number) if self.dialect.is_lenient() => number.to_string(),
             _ => return None,
         };
         let (whole, fraction) = text.split_once('.').unwrap_or((&text, ""));
-        if is_lenient && !fraction.bytes().all(|digit| digit.is_ascii_digit()) {
+        let is_digit = |byte: u8| byte.is_ascii_digit();
+        // The zeros below would turn a string without digits into 0.
+        if !text.bytes().any(is_digit) || !fraction.bytes().all(is_digit) {
             return None;
         }
         // With 39 zeros, every number but 0 is out of range already.

@@ -105,6 +105,18 @@ fn only_the_lenient_dialect_accepts_shorthand() {
 }
 
 #[test]
+fn a_value_that_is_not_a_number_is_not_encoded_as_a_decimal_zero() {
+    let decimal = r#"{"type": "bytes", "logicalType": "decimal", "scale": 2}"#;
+    for codec in [lenient(decimal), JsonCodec::parse(decimal).expect("it is a schema")] {
+        for value in [json!(null), json!(true), json!({}), json!(""), json!("-"), json!("."), json!(".-5")] {
+            assert!(codec.encode(&value).is_err(), "{value}");
+        }
+    }
+    let optional = lenient(&format!(r#"[{decimal}, "null"]"#));
+    assert_eq!(optional.encode(&json!(null)).expect("it matches"), [2]);
+}
+
+#[test]
 fn recursive_schemas_and_large_scales_cause_no_hang_or_panic() {
     let list = lenient(
         r#"{"type": "record", "name": "L", "fields": [{"name": "next", "type": ["L", "null"], "default": {}}]}"#,
