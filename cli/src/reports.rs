@@ -4,7 +4,6 @@ use operate::dlq::DlqReplay;
 use operate::offsets::OffsetChange;
 use operate::pause::ChangeOptions;
 use serde::Serialize;
-use serde_json::json;
 
 use crate::args::{Format, MoveArgs};
 use crate::plural::counted;
@@ -20,8 +19,13 @@ pub(crate) fn options(args: MoveArgs, terminal: &Terminal) -> ChangeOptions<'_> 
 pub(crate) fn print<R: Serialize>(report: &R, text: impl FnOnce(&R) -> String, format: Format, terminal: Terminal) {
     terminal.result(&match format {
         Format::Human => text(report),
-        Format::Json => format!("{:#}\n", json!(report)),
+        Format::Json => json(report),
     });
+}
+
+/// A report as indented JSON, with a final line feed.
+pub(crate) fn json(report: &impl Serialize) -> String {
+    format!("{:#}\n", serde_json::json!(report))
 }
 
 /// The offsets before and after a change. A default start offset, which is not committed, is in parentheses.

@@ -13,9 +13,9 @@ use std::sync::Arc;
 
 use launch::folder::Project as StateFolder;
 use provision::Connection;
-use records::partitions::{Bounds, PartitionId};
+use records::partitions::PartitionId;
 use records::read::Range;
-use records::{Cluster, Partitions, Payload, Point, Reader, Record};
+use records::{Cluster, Partitions, Payload, Reader, Record};
 use schema::near::nearest;
 use topology::Topology;
 use topology::ir::{self, SaslMechanism};
@@ -112,15 +112,14 @@ impl ClusterContext {
         interrupt::block_on(async { Ok(Reader::open(&self.cluster, ranges)?.next().await?) })
     }
 
-    /// The offset range of each partition from a point to the current log end.
-    pub fn ranges(&self, partitions: &[PartitionId], from: Point) -> Result<BTreeMap<PartitionId, Range>, Failure> {
-        let bounds = self.client.bounds(partitions)?;
-        let begins = self.client.resolve(from, &bounds)?;
-        let range = |(partition, Bounds { end, .. }): (PartitionId, Bounds)| {
-            let from = begins.get(&partition).copied().unwrap_or(end);
-            (partition, Range { from, to: Some(end) })
-        };
-        Ok(bounds.into_iter().map(range).collect())
+    /// The given partitions of a topic, which must exist, or all if there are none.
+    pub(crate) fn select_partitions(&self, topic: &str, numbers: &[i32]) -> Result<Vec<PartitionId>, Failure> {
+        let existing = self.partitions(topic)?;
+        if let Some(missing) = numbers.iter().find(|number| !existing.contains(number)) {
+            return Err(no_partition(topic, *missing, existing.len()));
+        }
+        let selected = existing.into_iter().filter(|number| numbers.is_empty() || numbers.contains(number));
+        Ok(selected.map(|number| (topic.to_owned(), number)).collect())
     }
 
     /// The partitions of a topic.
@@ -141,7 +140,7 @@ impl ClusterContext {
 }
 
 /// The failure for a partition number that a topic of `count` partitions does not have.
-pub fn no_partition(topic: &str, number: i32, count: usize) -> Failure {
+pub(crate) fn no_partition(topic: &str, number: i32, count: usize) -> Failure {
     let failure = Failure::usage(format!("`{topic}` has no partition {number}"));
     match count {
         1 => failure.help("its only partition is 0"),

@@ -2,9 +2,11 @@
 
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use records::moment;
-use serde_json::Value;
+use serde::Serialize;
+use serde_json::{Map, Value};
 use ureq::Agent;
 
+use crate::FORMAT_VERSION;
 use crate::failure::Failure;
 use crate::text::harmless;
 
@@ -25,8 +27,75 @@ pub struct StateQuery<'a> {
     pub until: Option<i64>,
 }
 
+/// The report of `topology query`. It passes on every field of the response, because the runtime of a service may be
+/// newer than this crate.
+#[derive(Debug, Serialize)]
+pub struct StateReport {
+    format_version: u32,
+    #[serde(flatten)]
+    response: Map<String, Value>,
+}
+
+/// The size of a stage's state store on one instance.
+#[derive(Debug)]
+pub struct StoreSummary<'a> {
+    /// The stage.
+    pub stage: &'a str,
+    /// The instance.
+    pub instance: &'a str,
+    /// The number of keys.
+    pub keys: u64,
+    /// The partitions that the instance owns.
+    pub partitions: Vec<i64>,
+}
+
+impl StateReport {
+    /// Queries the instance at `address`, and fails unless it is an instance of `service`.
+    pub fn fetch(address: &str, service: &str, request: StateQuery<'_>) -> Result<Self, Failure> {
+        match query(address, request)? {
+            Value::Object(response) if response.get("service").is_some_and(|name| name == service) => {
+                Ok(Self { format_version: FORMAT_VERSION, response })
+            }
+            response => {
+                let other = harmless(response["service"].as_str().unwrap_or("another program"));
+                Err(Failure::usage(format!("the instance at {address} is `{other}`, not `{service}`")))
+            }
+        }
+    }
+
+    /// The result of a query without a stage, summed over the partitions of each instance.
+    pub fn stores(&self) -> Vec<StoreSummary<'_>> {
+        let mut stores: Vec<StoreSummary<'_>> = Vec::new();
+        for item in self.array("stages") {
+            let [stage, instance] = ["stage", "instance"].map(|field| item[field].as_str().unwrap_or("-"));
+            let index = stores.iter().position(|store| (store.stage, store.instance) == (stage, instance));
+            let index = index.unwrap_or_else(|| {
+                stores.push(StoreSummary { stage, instance, keys: 0, partitions: Vec::new() });
+                stores.len() - 1
+            });
+            stores[index].keys += item["keys"].as_u64().unwrap_or_default();
+            stores[index].partitions.extend(item["partition"].as_i64());
+        }
+        stores
+    }
+
+    /// The result of a query of one stage.
+    pub fn rows(&self) -> &[Value] {
+        self.array("rows")
+    }
+
+    /// Whether more keys match than the limit allows.
+    pub fn is_truncated(&self) -> bool {
+        self.response.get("more") == Some(&Value::Bool(true))
+    }
+
+    fn array(&self, field: &str) -> &[Value] {
+        self.response.get(field).and_then(Value::as_array).map_or(&[], Vec::as_slice)
+    }
+}
+
 /// Sends an interactive query to the instance at `address`, which answers for all instances.
-pub fn query(address: &str, query: StateQuery<'_>) -> Result<Value, Failure> {
+pub(crate) fn query(address: &str, query: StateQuery<'_>) -> Result<Value, Failure> {
     let parameters = [
         ("key", query.key.map(str::to_owned)),
         ("prefix", query.prefix.map(str::to_owned)),

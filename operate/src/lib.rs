@@ -6,6 +6,7 @@
 //! * [`local`]: the processes of `topology up`; [`instance`]: the HTTP API of a running service;
 //!   [`program`]: running a service's executable outside its consumer group.
 //! * [`pause`]: stopping a consumer group for the duration of a change.
+//! * [`topic`]: reading and writing records; [`processor`]: internal topics, watermarks and state resets.
 //! * [`offsets`]: showing and changing committed offsets; [`dlq`]: dead-letter queues.
 //! * [`replay`]: reprocessing records; [`rebuild`]: rebuilding the state of a processor.
 //! * [`aggregates`]: the history of event-sourced aggregates, and verifying or rebuilding their state.
@@ -22,6 +23,8 @@ pub mod local;
 pub mod instance;
 pub mod program;
 pub mod pause;
+pub mod topic;
+pub mod processor;
 pub mod offsets;
 pub mod dlq;
 pub mod replay;

@@ -21,8 +21,8 @@ use crate::failure::Failure;
 use crate::pause::ChangeOptions;
 
 pub use self::backup::OffsetBackup;
-pub(crate) use self::change::change;
-pub use self::change::{OffsetChange, PartitionChange, commit};
+pub use self::change::{OffsetChange, PartitionChange};
+pub(crate) use self::change::{change, commit};
 pub use self::listing::{GroupOffsets, OffsetListing, PartitionOffsets, list};
 pub use self::selection::Selection;
 

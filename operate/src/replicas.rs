@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 
 use provision::{Connection, Outcome, Parallelism, Plan, Report, observe, plan};
+use serde::Serialize;
 
+use crate::FORMAT_VERSION;
 use crate::failure::Failure;
 use crate::interrupt;
 
@@ -48,6 +50,41 @@ impl ReplicaOperation {
             Self::Cancel => "no reassignment is in progress",
         }
     }
+}
+
+/// The report of `topology topic reassignments`.
+#[derive(Debug, Serialize)]
+pub struct ReassignmentListing {
+    format_version: u32,
+    /// The reassignments in progress.
+    pub reassignments: Vec<Reassignment>,
+}
+
+/// A partition whose replicas are moving.
+#[derive(Debug, Serialize)]
+pub struct Reassignment {
+    /// The topic.
+    pub topic: String,
+    /// The partition number.
+    pub partition: i32,
+    /// The original replicas.
+    pub from: Vec<i32>,
+    /// The target replicas.
+    pub to: Vec<i32>,
+}
+
+/// Lists the reassignments in progress in the given topics, or in all if there are none.
+pub fn reassignments(connection: &Connection, topics: &[String]) -> Result<ReassignmentListing, Failure> {
+    let observed = interrupt::block_on(async { Ok(observe::replicas(connection).await?) })?;
+    let mut reassignments = Vec::new();
+    for (topic, partitions) in observed.placement.topics.iter().filter(|it| topics.is_empty() || topics.contains(it.0))
+    {
+        for (partition, state) in (0..).zip(partitions).filter(|(_, state)| state.is_reassigning()) {
+            let (from, to) = (state.before(), state.replicas.clone());
+            reassignments.push(Reassignment { topic: topic.clone(), partition, from, to });
+        }
+    }
+    Ok(ReassignmentListing { format_version: FORMAT_VERSION, reassignments })
 }
 
 /// Applies a plan without reporting progress, and fails with the first step that did not complete.

@@ -4,21 +4,24 @@ use std::collections::BTreeMap;
 
 use schema::Document;
 use schema::compatibility::{Difference, Direction, Effect, Level, Older, Policy, check, differences};
-use serde_json::{Value, json};
+use serde::{Serialize, Serializer};
 
+use crate::FORMAT_VERSION;
 use crate::failure::Failure;
 
 /// The differences between two schemas, and the compatibility levels that the new one satisfies.
-#[derive(Debug)]
+#[derive(Debug, Serialize)]
 pub struct SchemaDiff {
+    format_version: u32,
     /// The differences, in the order in which they were found.
-    pub changes: Vec<SchemaChange>,
+    pub differences: Vec<SchemaChange>,
     /// `BACKWARD`, `FORWARD` and `FULL`, each with whether it holds.
+    #[serde(serialize_with = "by_level")]
     pub levels: [(Level, bool); 3],
 }
 
 /// One difference between two schemas.
-#[derive(Debug)]
+#[derive(Debug, Serialize)]
 pub struct SchemaChange {
     /// The compatibility rule that found it.
     pub rule: &'static str,
@@ -26,7 +29,10 @@ pub struct SchemaChange {
     pub path: String,
     /// Its description.
     pub what: String,
-    effects: BTreeMap<Direction, Effect>,
+    /// The effect on new readers of old data: `safe`, `risky` or `breaks`. `None` if they do not see the change.
+    pub backward: Option<&'static str>,
+    /// The effect on old readers of new data.
+    pub forward: Option<&'static str>,
 }
 
 impl SchemaDiff {
@@ -41,40 +47,29 @@ impl SchemaDiff {
             let found = differences(new, old, direction, policy).ok_or_else(formats_differ)?;
             for Difference { rule, effect, path, what, .. } in found {
                 let index = *indexes.entry((rule.name, path.clone(), what.clone())).or_insert_with(|| {
-                    changes.push(SchemaChange { rule: rule.name, path, what, effects: BTreeMap::new() });
+                    changes.push(SchemaChange { rule: rule.name, path, what, backward: None, forward: None });
                     changes.len() - 1
                 });
-                changes[index].effects.insert(direction, effect);
+                match direction {
+                    Direction::Backward => changes[index].backward = Some(effect_name(effect)),
+                    Direction::Forward => changes[index].forward = Some(effect_name(effect)),
+                }
             }
         }
         let holds = |level| check(new, &[Older { version: 0, document: old }], level, policy).is_compatible();
-        Ok(Self { changes, levels: [Level::Backward, Level::Forward, Level::Full].map(|level| (level, holds(level))) })
-    }
-
-    /// The document that `topology schema diff --format json` prints.
-    pub fn to_json(&self) -> Value {
-        let change = |change: &SchemaChange| {
-            json!({
-                "rule": change.rule,
-                "path": change.path,
-                "what": change.what,
-                "backward": change.effect(Direction::Backward),
-                "forward": change.effect(Direction::Forward),
-            })
-        };
-        let changes: Value = self.changes.iter().map(change).collect();
-        let levels: Value = self.levels.iter().map(|(level, holds)| (level.as_str(), *holds)).collect();
-        json!({ "format_version": 1, "differences": changes, "levels": levels })
+        let levels = [Level::Backward, Level::Forward, Level::Full].map(|level| (level, holds(level)));
+        Ok(Self { format_version: FORMAT_VERSION, differences: changes, levels })
     }
 }
 
-impl SchemaChange {
-    /// The effect on readers: `safe`, `risky` or `breaks`. `None` if only the other direction sees the change.
-    pub fn effect(&self, direction: Direction) -> Option<&'static str> {
-        Some(match self.effects.get(&direction)? {
-            Effect::Safe => "safe",
-            Effect::Risky => "risky",
-            Effect::Breaking => "breaks",
-        })
+fn effect_name(effect: Effect) -> &'static str {
+    match effect {
+        Effect::Safe => "safe",
+        Effect::Risky => "risky",
+        Effect::Breaking => "breaks",
     }
+}
+
+fn by_level<S: Serializer>(levels: &[(Level, bool)], serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_map(levels.iter().map(|(level, holds)| (level.as_str(), holds)))
 }

@@ -4,27 +4,27 @@
 //!
 //! * `codecs`: encoding and decoding keys and values; `validation`: values that do not match their topics.
 //! * `script`: the input lines of a test; `runner`: its processes.
-//! * `comparison`: the differences between the expected and the actual output.
+//! * `comparison`: the differences between the expected and the actual output; `report`: the results as JSON.
 
 mod codecs;
 mod validation;
 mod script;
 mod runner;
 mod comparison;
+mod report;
 
 use schema::near::nearest;
-use serde_json::{Value, json};
 use topology::ir::{NEEDS_ONE_PARTITION, Service, Test, TestPartitions};
-use topology::source::Sources;
 use topology::{Diagnostic, Topology};
 
 use self::codecs::TopicCodecs;
 use crate::failure::Failure;
+use crate::interrupt;
 use crate::program::ServiceProgram;
 use crate::text::harmless;
-use crate::{FORMAT_VERSION, interrupt};
 
 pub use self::comparison::{FieldDiff, Mismatch, RecordDiff};
+pub use self::report::{TestReport, TestSummary};
 pub use self::validation::validate;
 
 /// Runs the tests of one manifest.
@@ -123,43 +123,4 @@ pub fn select<'t>(topology: &'t Topology, names: &[String]) -> Result<Vec<(&'t S
         }
     }
     Ok(tests.into_iter().filter(|test| names.is_empty() || names.iter().any(|name| matches(test, name))).collect())
-}
-
-/// The document that `topology test --format json` prints.
-pub fn report(results: &[TestResult<'_>], sources: &Sources) -> Value {
-    let passed = results.iter().filter(|result| result.failures.is_empty()).count();
-    json!({
-        "format_version": FORMAT_VERSION,
-        "tests": results.iter().map(|result| document(result, sources)).collect::<Value>(),
-        "summary": { "passed": passed, "failed": results.len() - passed },
-    })
-}
-
-fn document(result: &TestResult<'_>, sources: &Sources) -> Value {
-    let name = &result.test.name;
-    let line = |location| sources.line_column(location).line;
-    let failure = |mismatch: &Mismatch| {
-        let places = mismatch.labels.iter().map(|(place, text)| json!({ "line": line(*place), "text": text }));
-        let records =
-            mismatch.diffs.iter().map(|diff| json!({ "key": diff.key, "expected": diff.expected, "got": diff.actual }));
-        json!({
-            "message": mismatch.message,
-            "places": places.collect::<Vec<_>>(),
-            "records": records.collect::<Vec<_>>(),
-        })
-    };
-    let warnings = result.warning().map(|warning| {
-        let failures: Vec<Value> = result.on_declared_partitions.iter().map(failure).collect();
-        json!({ "code": warning.code, "message": warning.message, "failures": failures })
-    });
-    json!({
-        "processor": result.service.name.as_str(),
-        "name": name.value,
-        "file": sources.get(name.location.file).name,
-        "line": line(name.location),
-        "passed": result.failures.is_empty(),
-        "output": result.logs,
-        "failures": result.failures.iter().map(failure).collect::<Vec<_>>(),
-        "warnings": warnings.as_slice(),
-    })
 }

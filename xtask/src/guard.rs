@@ -58,6 +58,7 @@ const RULES: &[(&str, &[&str], &str)] = &[
         &["topology-codegen", "topology-registry", "topology-broker", "topology-runtime", "clap", "indicatif"],
         "operations neither parse arguments nor print, and work on any cluster",
     ),
+    ("topology-operate", &["topology-console", "axum"], "operations return data and serve no pages"),
     ("topology-runtime", &["topology-broker", "topology-records"], "services talk to any cluster"),
     (
         "topology-records",

@@ -3,14 +3,13 @@
 use operate::offsets::{self, GroupOffsets, OffsetBackup, OffsetListing, Selection};
 use operate::pause::describe_members;
 use records::Place;
-use serde_json::json;
 
 use crate::args::OffsetsCommand;
 use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::project::read_input;
-use crate::reports::{offset_change, options, print};
+use crate::reports::{json, offset_change, options, print};
 use crate::session::Session;
 use crate::table::Table;
 
@@ -36,7 +35,7 @@ pub(crate) fn run(command: OffsetsCommand, scope: &Scope) -> Result<ExitStatus, 
         }
         OffsetsCommand::Export(args) => {
             let backup = OffsetBackup::export(&connect(args.endpoints)?, args.service.as_deref())?;
-            let text = format!("{:#}\n", json!(backup));
+            let text = json(&backup);
             match &args.file {
                 None => terminal.result(&text),
                 Some(file) => std::fs::write(file, text)

@@ -1,38 +1,138 @@
 //! `processors`: inspects or resets the state of a stream processor.
 
-mod describe;
-mod reset;
-mod watermarks;
-
 use operate::context::ClusterContext;
+use operate::local;
+use operate::processor::{self, Instances, ProcessorReport, ProcessorReset, ResetReport, Watermark};
+use records::moment;
 use topology::Topology;
-use topology::ir::{FlowTopic, Service};
+use topology::ir::{FlowRole, FlowTopic, Service};
 
-use crate::args::ProcessorsCommand;
+use crate::args::{FlowFormat, ProcessorsCommand, ProcessorsDescribeArgs, ProcessorsResetArgs};
 use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::session;
+use crate::render::record::harmless;
+use crate::session::{self, Session};
+use crate::table::Table;
+use crate::{project, reports};
 
 pub(crate) fn run(command: ProcessorsCommand, scope: &Scope) -> Result<ExitStatus, Failure> {
     match command {
-        ProcessorsCommand::Describe(args) => describe::run(&args, scope),
-        ProcessorsCommand::Reset(args) => reset::run(&args, scope),
+        ProcessorsCommand::Describe(args) => describe(&args, scope)?,
+        ProcessorsCommand::Reset(args) => reset(&args, scope)?,
     }
+    Ok(ExitStatus::Clean)
 }
 
-/// A processor of the manifest, and its internal topics.
-struct DeclaredProcessor<'a> {
-    topology: &'a Topology,
-    service: &'a Service,
-    topics: Vec<FlowTopic>,
+fn describe(args: &ProcessorsDescribeArgs, scope: &Scope) -> Result<(), Failure> {
+    let context = Session::open(scope, &args.endpoints)?.context;
+    let (topology, service) = find(&context, &args.processor)?;
+    let mut report = processor::describe(&context, topology, service)?;
+    if args.format != FlowFormat::Mermaid {
+        let instances = instances(&context, topology, args, scope)?;
+        report.watermarks = processor::watermarks(service, &instances, &scope.terminal)?;
+    }
+    scope.terminal.result(&match args.format {
+        FlowFormat::Json => reports::json(&report),
+        FlowFormat::Human => topic_table(&report) + &watermark_table(&report.watermarks),
+        FlowFormat::Mermaid => diagram(topology, service, &report),
+    });
+    Ok(())
 }
 
-impl<'a> DeclaredProcessor<'a> {
-    fn find(context: &'a ClusterContext, name: &str) -> Result<Self, Failure> {
-        let missing = || Failure::usage(format!("cannot find processor `{name}` without a manifest"));
-        let topology = context.topology().ok_or_else(|| missing().help(session::MANIFEST_HELP))?;
-        let service = session::processor(topology, name)?;
-        Ok(Self { topology, service, topics: topology.flow_topics(service) })
+fn reset(args: &ProcessorsResetArgs, scope: &Scope) -> Result<(), Failure> {
+    let (session, name, terminal) = (Session::open(scope, &args.endpoints)?, &args.processor, scope.terminal);
+    let (topology, service) = find(&session.context, name)?;
+    let reset = ProcessorReset::new(&session.context, topology, service, args.to)?;
+    let options = reports::options(args.moving, &terminal);
+    let mut report = reset.plan(options)?;
+    if !options.dry_run {
+        session.permit_deletion(terminal)?;
+        let count = report.emptied.len();
+        let question = format!("Delete the state of `{name}` ({count} topics)?");
+        if count > 0 && !args.yes && !terminal.confirm(&question, "pass `--yes` to delete without a prompt")? {
+            terminal.say("nothing was changed");
+            return Ok(());
+        }
+        report = reset.apply(options)?;
     }
+    reports::print(&report, reset_text, args.moving.format, terminal);
+    Ok(())
+}
+
+fn find<'c>(context: &'c ClusterContext, name: &str) -> Result<(&'c Topology, &'c Service), Failure> {
+    let missing = || Failure::usage(format!("cannot find processor `{name}` without a manifest"));
+    let topology = context.topology().ok_or_else(|| missing().help(session::MANIFEST_HELP))?;
+    Ok((topology, session::processor(topology, name)?))
+}
+
+/// The instances of `--at`, or else those that `up` runs on the cluster of this command.
+fn instances(
+    context: &ClusterContext,
+    topology: &Topology,
+    args: &ProcessorsDescribeArgs,
+    scope: &Scope,
+) -> Result<Instances, Failure> {
+    let is_local = args.at.is_empty() && args.endpoints.bootstrap_servers.is_none();
+    let Some(folder) = context.folder.as_ref().filter(|_| is_local) else {
+        return Ok(Instances::Named(args.at.clone()));
+    };
+    let environment = project::environment(topology, &scope.global)?;
+    let state = local::state(folder)?.filter(|state| state.environment == environment.name.as_str());
+    Ok(Instances::Supervised(state.map(|state| local::addresses(&state, &args.processor)).unwrap_or_default()))
+}
+
+fn topic_table(ProcessorReport { processor, topics, .. }: &ProcessorReport) -> String {
+    if topics.is_empty() {
+        return format!("{processor} is stateless and has no internal topics\n");
+    }
+    let mut table = Table::new(&["STAGE", "ROLE", "TOPIC", "PARTITIONS", "OFFSETS"]);
+    for row in topics {
+        let role = match row.role {
+            FlowRole::Changelog(_) | FlowRole::References(_) => "changelog",
+            FlowRole::Repartition(_) => "repartition",
+            FlowRole::Questions(_) => "subscription",
+            FlowRole::Answers(_) => "response",
+        };
+        let partitions = row.partitions.map_or_else(|| "missing".to_owned(), |count| count.to_string());
+        table.row(vec![row.stage.clone(), role.to_owned(), row.topic.clone(), partitions, row.offsets.to_string()]);
+    }
+    table.to_string()
+}
+
+/// A table that follows other output; empty without watermarks.
+fn watermark_table(watermarks: &[Watermark]) -> String {
+    if watermarks.is_empty() {
+        return String::new();
+    }
+    let mut table = Table::new(&["STAGE", "PARTITION", "WATERMARK", "HELD BY", "INSTANCE"]);
+    for watermark in watermarks {
+        let held_by =
+            watermark.held_by.as_ref().map(|input| format!("{}[{}]", harmless(&input.topic), input.partition));
+        table.row(vec![
+            harmless(&watermark.stage),
+            watermark.partition.to_string(),
+            watermark.time.map_or_else(|| "none yet".to_owned(), moment::text),
+            held_by.unwrap_or_else(|| "-".to_owned()),
+            watermark.instance.clone(),
+        ]);
+    }
+    format!("\n{table}")
+}
+
+/// A diagram of the flow with the sizes of its internal topics.
+fn diagram(topology: &Topology, service: &Service, report: &ProcessorReport) -> String {
+    let size = |topic: &FlowTopic| {
+        let found = report.topics.iter().find(|row| row.topic == topic.name.as_str());
+        match found.and_then(|row| Some((row.partitions?, row.offsets))) {
+            Some((partitions, offsets)) => format!("{partitions} partitions, {offsets} offsets"),
+            None => "missing".to_owned(),
+        }
+    };
+    topology::graph::flow(topology, service, size).map(|graph| graph.mermaid()).unwrap_or_default()
+}
+
+fn reset_text(ResetReport { change, emptied }: &ResetReport) -> String {
+    let verb = if change.dry_run { "would be emptied" } else { "emptied" };
+    emptied.iter().map(|topic| format!("{verb}: {topic}\n")).collect::<String>() + &reports::offset_change(change)
 }

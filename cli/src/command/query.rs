@@ -2,9 +2,9 @@
 //!
 //! Any instance answers for all of them, so one address is enough.
 
-use operate::instance::{self, StateQuery};
+use operate::instance::{StateQuery, StateReport, StoreSummary};
 use operate::local;
-use serde_json::{Value, json};
+use serde_json::Value;
 use topology::ir::Processor;
 
 use crate::args::{Format, QueryArgs};
@@ -14,8 +14,8 @@ use crate::failure::Failure;
 use crate::local::running;
 use crate::project::Project;
 use crate::render::record::{harmless, text};
-use crate::session;
 use crate::table::Table;
+use crate::{reports, session};
 
 pub(crate) fn run(args: &QueryArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let address = match &args.at {
@@ -24,25 +24,13 @@ pub(crate) fn run(args: &QueryArgs, scope: &Scope) -> Result<ExitStatus, Failure
     };
     let [stage, key, prefix] = [&args.stage, &args.key, &args.prefix].map(Option::as_deref);
     let query = StateQuery { stage, key, prefix, limit: args.limit, since: args.since, until: args.until };
-    let response = instance::query(&address, query)?;
-    if response["service"] != args.processor.as_str() {
-        let other = harmless(response["service"].as_str().unwrap_or("another program"));
-        return Err(Failure::usage(format!("the instance at {address} is `{other}`, not `{}`", args.processor)));
-    }
-    if args.format == Format::Json {
-        let mut document = json!({ "format_version": 1 });
-        if let (Some(document), Value::Object(response)) = (document.as_object_mut(), response) {
-            document.extend(response);
-        }
-        scope.terminal.result(&format!("{document:#}\n"));
-        return Ok(ExitStatus::Clean);
-    }
-    let text = match &args.stage {
-        None => stages(&args.processor, items(&response, "stages")),
-        Some(stage) => rows(stage, args.key.as_deref(), items(&response, "rows")),
+    let report = StateReport::fetch(&address, &args.processor, query)?;
+    let text = |report: &StateReport| match stage {
+        None => stores(&args.processor, &report.stores()),
+        Some(stage) => rows(stage, key, report.rows()),
     };
-    scope.terminal.result(&text);
-    if response["more"] == true {
+    reports::print(&report, text, args.format, scope.terminal);
+    if args.format == Format::Human && report.is_truncated() {
         scope.terminal.say("there are more keys: raise `--limit`, or narrow the query with `--prefix`");
     }
     Ok(ExitStatus::Clean)
@@ -71,29 +59,13 @@ fn supervised(name: &str, scope: &Scope) -> Result<String, Failure> {
     address.ok_or_else(|| Failure::world(format!("`{name}` is not running")).help(help))
 }
 
-fn items<'a>(response: &'a Value, field: &str) -> &'a [Value] {
-    response[field].as_array().map_or(&[], Vec::as_slice)
-}
-
-/// A row for each stage and instance.
-fn stages(processor: &str, stages: &[Value]) -> String {
-    let mut places: Vec<(&str, &str, u64, Vec<String>)> = Vec::new();
-    for one in stages {
-        let [stage, instance] = ["stage", "instance"].map(|field| one[field].as_str().unwrap_or("-"));
-        let (keys, partition) = (one["keys"].as_u64().unwrap_or_default(), one["partition"].to_string());
-        match places.iter_mut().find(|place| (place.0, place.1) == (stage, instance)) {
-            Some(place) => {
-                place.2 += keys;
-                place.3.push(partition);
-            }
-            None => places.push((stage, instance, keys, vec![partition])),
-        }
-    }
-    if places.is_empty() {
+fn stores(processor: &str, stores: &[StoreSummary<'_>]) -> String {
+    if stores.is_empty() {
         return format!("{processor} has no state yet\n");
     }
     let mut table = Table::new(&["STAGE", "KEYS", "INSTANCE", "PARTITIONS"]);
-    for (stage, instance, keys, partitions) in places {
+    for StoreSummary { stage, instance, keys, partitions } in stores {
+        let partitions: Vec<String> = partitions.iter().map(i64::to_string).collect();
         table.row(vec![harmless(stage), keys.to_string(), harmless(instance), partitions.join(", ")]);
     }
     table.to_string()

@@ -1,6 +1,6 @@
 //! `test`: runs the tests of the manifest, and prints the expected and the actual records of those that fail.
 
-use operate::testing::{self, RecordDiff, TestResult, TestRunner};
+use operate::testing::{self, RecordDiff, TestReport, TestResult, TestRunner, TestSummary};
 use serde_json::Value;
 use topology::Diagnostic;
 use topology::ir::FAILED;
@@ -13,6 +13,7 @@ use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::project::Project;
 use crate::render::record::harmless;
+use crate::reports;
 use crate::table::Table;
 use crate::terminal::Terminal;
 
@@ -39,12 +40,12 @@ pub(crate) fn run(args: &TestArgs, scope: &Scope) -> Result<ExitStatus, Failure>
         }
         results.push(result);
     }
-    let failed = results.iter().filter(|result| !result.failures.is_empty()).count();
-    let passed = results.len() - failed;
+    let report = TestReport::new(&results, &project.sources);
+    let TestSummary { passed, failed } = report.summary;
     match args.format {
         Format::Human if failed == 0 => scope.terminal.say(&format!("{passed} passed")),
         Format::Human => scope.terminal.say(&format!("{passed} passed, {failed} failed")),
-        Format::Json => scope.terminal.result(&format!("{:#}\n", testing::report(&results, &project.sources))),
+        Format::Json => scope.terminal.result(&reports::json(&report)),
     }
     Ok(if failed > 0 { ExitStatus::Findings } else { ExitStatus::Clean })
 }

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use console::Letters;
+use monitoring::DlqSummary;
 use records::decode::Decoder;
 use serde_json::json;
 use tokio::time::timeout;
@@ -21,7 +21,7 @@ const MAX_SHOWN: usize = 20;
 const COUNT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The number of dead letters of each service, and the latest ones.
-pub fn dead_letters(context: &ClusterContext) -> Result<Vec<Letters>, Failure> {
+pub fn dead_letters(context: &ClusterContext) -> Result<Vec<DlqSummary>, Failure> {
     let mut decoder = decoding::decoder(context)?;
     DeadLetterQueue::existing(context)?.iter().map(|queue| summary(context, &mut decoder, queue)).collect()
 }
@@ -30,7 +30,7 @@ fn summary(
     context: &ClusterContext,
     decoder: &mut Decoder<LenientSchemas>,
     queue: &DeadLetterQueue<'_>,
-) -> Result<Letters, Failure> {
+) -> Result<DlqSummary, Failure> {
     let (mut last, mut count, mut waiting) = (VecDeque::new(), 0, 0);
     let reading = queue.read(DlqFilter::default(), |record, letter| {
         count += 1;
@@ -47,5 +47,5 @@ fn summary(
         Ok(document)
     });
     let last = last.collect::<Result<_, Failure>>()?;
-    Ok(Letters { service: queue.owner.name().to_owned(), count, waiting, is_whole, last })
+    Ok(DlqSummary { service: queue.owner.name().to_owned(), count, waiting, is_whole, last })
 }

@@ -5,6 +5,7 @@ use records::decode::{Decoder, Schemas};
 use records::frame::Frame;
 use records::{Payload, Record};
 use schema::Document;
+use serde::Serialize;
 use serde_json::{Value, json};
 
 use crate::context::{ClusterContext, Decoded, RegistrySchemas};
@@ -53,16 +54,34 @@ pub(super) fn decode(
 /// How much of an unreadable key or value is shown as text.
 const MAX_CHARACTERS: usize = 500;
 
-/// Adds `tried` to each unreadable key or value: the attempted type in `as`, and the error in `why` or the `value`.
+/// An attempt to decode bytes as one type.
+#[derive(Serialize)]
+struct Attempt {
+    #[serde(rename = "as")]
+    type_name: String,
+    #[serde(flatten)]
+    outcome: AttemptOutcome,
+}
+
+#[derive(Serialize)]
+enum AttemptOutcome {
+    #[serde(rename = "value")]
+    Decoded(String),
+    #[serde(rename = "why")]
+    Failed(String),
+}
+
+/// Adds the attempts to each unreadable key or value, in the field `tried`.
 pub(super) fn add_attempts(context: &ClusterContext, record: &Record, document: &mut Value) {
     let (key, value) = context.payloads(record);
     for (side, payload, bytes) in [("key", key, &record.key), ("value", value, &record.value)] {
         let (Some(unreadable), Some(bytes)) = (document.pointer_mut(&format!("/unreadable/{side}")), bytes) else {
             continue;
         };
-        let declared = json!({ "as": name(payload, bytes), "why": unreadable["reason"] });
+        let reason = unreadable["reason"].as_str().unwrap_or_default().to_owned();
+        let declared = Attempt { type_name: name(payload, bytes), outcome: AttemptOutcome::Failed(reason) };
         let text = (payload != Payload::String).then(|| as_text(bytes));
-        unreadable["tried"] = [Some(declared), text].into_iter().flatten().collect();
+        unreadable["tried"] = json!([declared].into_iter().chain(text).collect::<Vec<_>>());
     }
 }
 
@@ -77,11 +96,12 @@ fn name(payload: Payload, bytes: &[u8]) -> String {
     }
 }
 
-fn as_text(bytes: &[u8]) -> Value {
+fn as_text(bytes: &[u8]) -> Attempt {
     let text = std::str::from_utf8(bytes).ok();
     let text = text.filter(|text| !text.chars().any(|character| character.is_control() && !character.is_whitespace()));
-    match text {
-        Some(text) => json!({ "as": "text", "value": text.chars().take(MAX_CHARACTERS).collect::<String>() }),
-        None => json!({ "as": "text", "why": "it contains bytes that are not printable characters" }),
-    }
+    let outcome = match text {
+        Some(text) => AttemptOutcome::Decoded(text.chars().take(MAX_CHARACTERS).collect()),
+        None => AttemptOutcome::Failed("it contains bytes that are not printable characters".to_owned()),
+    };
+    Attempt { type_name: "text".to_owned(), outcome }
 }

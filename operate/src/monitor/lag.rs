@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 use std::time::Instant;
 
-use console::Now;
+use monitoring::Sample;
 use provision::{Follower, GroupStatus};
 use topology::Topology;
 use topology::ir::{FailureRole, Service};
 
 /// Takes one sample. The caller adds the processes and any failed action.
-pub async fn observe_lag(follower: &Follower, topology: Option<&Topology>) -> Now {
+pub async fn observe_lag(follower: &Follower, topology: Option<&Topology>) -> Sample {
     let readings = topology.into_iter().flat_map(|topology| &topology.services).filter_map(Service::reading);
     let declared: Vec<_> = readings.map(|reading| (reading.group.clone(), reading.start)).collect();
     let start = Instant::now();
@@ -17,7 +17,7 @@ pub async fn observe_lag(follower: &Follower, topology: Option<&Topology>) -> No
     let unread = groups.as_ref().map(|groups| unread(topology, groups)).unwrap_or_default();
     let written = follower.written(&unread).await;
     let (took, delayed) = (start.elapsed(), topology.map(delayed).unwrap_or_default());
-    Now { processes: None, groups, written, delayed, took, failure: None }
+    Sample { processes: None, groups, written, delayed, took, failure: None }
 }
 
 /// The declared topics whose end offsets no consumer group reports.

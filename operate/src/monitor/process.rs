@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use console::{Question, Told};
 use launch::folder::EnvironmentFolder;
 use launch::logs::tail;
 use launch::state::State;
+use monitoring::{ProcessDetails, StateRequest};
 use serde_json::Value;
 use ureq::Agent;
 
@@ -19,12 +19,12 @@ const LOG_LINES: usize = 60;
 const METRICS_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The end of the log of a process, and its metrics.
-pub fn process_details(state: &State, folder: &EnvironmentFolder, process: &str) -> Told {
+pub fn process_details(state: &State, folder: &EnvironmentFolder, process: &str) -> ProcessDetails {
     let ports = state.processes.get(process).map_or(&[][..], |record| &record.ports);
     let port = ports.iter().find(|port| port.label == "http");
     let metrics =
         port.ok_or_else(|| "this process has no metrics endpoint".to_owned()).and_then(|port| metrics(port.number));
-    Told { log: tail(folder, process, LOG_LINES).map_err(|error| error.to_string()), metrics }
+    ProcessDetails { log: tail(folder, process, LOG_LINES).map_err(|error| error.to_string()), metrics }
 }
 
 fn metrics(port: u16) -> Result<String, String> {
@@ -34,7 +34,11 @@ fn metrics(port: u16) -> Result<String, String> {
 }
 
 /// Sends an interactive query to an instance of a service.
-pub fn query_state(state: &State, service: &str, Question { stage, key, prefix }: &Question) -> Result<Value, String> {
+pub fn query_state(
+    state: &State,
+    service: &str,
+    StateRequest { stage, key, prefix }: &StateRequest,
+) -> Result<Value, String> {
     let [stage, key, prefix] = [stage, key, prefix].map(|text| Some(text.as_str()).filter(|text| !text.is_empty()));
     let address = local::addresses(state, service).into_iter().next();
     let address = address.ok_or_else(|| format!("`{service}` is not running"))?;

@@ -2,10 +2,9 @@
 
 use std::time::Duration;
 
-use console::{Records, Wanted};
+use monitoring::{RecordQuery, SearchResult};
+use records::Point;
 use records::filter::Filter;
-use records::partitions::PartitionId;
-use records::{Point, Reader};
 use serde_json::Value;
 use tokio::time::timeout;
 
@@ -13,6 +12,7 @@ use super::decoding;
 use crate::context::ClusterContext;
 use crate::failure::Failure;
 use crate::interrupt;
+use crate::topic::TopicScan;
 
 /// The maximum number of records in a result.
 const MAX_RECORDS: usize = 100;
@@ -45,8 +45,8 @@ enum StopReason {
 }
 
 /// Returns the matching records, oldest first.
-pub fn search(context: &ClusterContext, topic: &str, wanted: &Wanted) -> Result<Records, String> {
-    let (from, filter) = (point(wanted)?, filter(wanted)?);
+pub fn search(context: &ClusterContext, topic: &str, query: &RecordQuery) -> Result<SearchResult, String> {
+    let (from, filter) = (point(query)?, filter(query)?);
     let (mut found, reason) = find(context, topic, from, filter.as_ref()).map_err(|failure| failure.sentence())?;
     // The last records of every partition were read; keep the last ones of the whole topic.
     found.keep_last();
@@ -63,20 +63,20 @@ pub fn search(context: &ClusterContext, topic: &str, wanted: &Wanted) -> Result<
         }
         StopReason::EndOfTopic => None,
     };
-    Ok(Records { records: records.into_iter().map(|(_, record)| record.into()).collect(), note })
+    Ok(SearchResult { records: records.into_iter().map(|(_, record)| record.into()).collect(), note })
 }
 
 /// Parses the start position.
-pub(super) fn point(wanted: &Wanted) -> Result<Point, String> {
-    match wanted.from.trim() {
+pub(super) fn point(query: &RecordQuery) -> Result<Point, String> {
+    match query.from.trim() {
         "" => Ok(Point::Relative(DEFAULT_START)),
         from => from.parse().map_err(|error| format!("`{from}` is not a valid start position: {error}")),
     }
 }
 
 /// Parses the filter.
-pub(super) fn filter(wanted: &Wanted) -> Result<Option<Filter>, String> {
-    match wanted.filter.trim() {
+pub(super) fn filter(query: &RecordQuery) -> Result<Option<Filter>, String> {
+    match query.filter.trim() {
         "" => Ok(None),
         filter => filter.parse().map(Some).map_err(|error| format!("cannot parse the filter: {error}")),
     }
@@ -88,14 +88,12 @@ fn find(
     from: Point,
     filter: Option<&Filter>,
 ) -> Result<(Matches, StopReason), Failure> {
-    let partitions: Vec<PartitionId> =
-        context.partitions(topic)?.into_iter().map(|number| (topic.to_owned(), number)).collect();
-    let ranges = context.ranges(&partitions, from)?;
+    let scan = TopicScan::new(context, topic, &[], from)?;
     let wants_last = matches!(from, Point::Relative(_));
     let mut decoder = decoding::decoder(context)?;
     let mut found = Matches::default();
     let reason = interrupt::runtime()?.block_on(async {
-        let mut reader = Reader::open(&context.cluster, ranges)?;
+        let mut reader = scan.open()?;
         let reading = async {
             while wants_last || !found.is_full() {
                 let Some(record) = reader.next().await? else {

@@ -2,11 +2,12 @@
 
 use std::time::{Duration, Instant};
 
-use console::{Subject, Version, Versions};
+use monitoring::{Subject, Version, Versions};
 use provision::Connection;
 use provision::registry::{Client, Listing, Refusal, SchemaVersion};
 use provision::status::LAG_TIMEOUTS;
 use schema::{Format, json, layout};
+use serde_json::json;
 use similar::TextDiff;
 
 use crate::context::document;
@@ -63,7 +64,7 @@ pub fn versions(
     let config = client.effective_config(subject).map_err(refused)?;
     let differences = old.as_ref().map(|old| {
         let read = |version| document(&client, version).map_err(refused)?.map_err(Failure::world);
-        SchemaDiff::between(&read(old)?, &read(&new)?, config.policy.unwrap_or_default()).map(|diff| diff.to_json())
+        SchemaDiff::between(&read(old)?, &read(&new)?, config.policy.unwrap_or_default()).map(|diff| json!(diff))
     });
     let (differences, problem) = match differences {
         None => (None, None),

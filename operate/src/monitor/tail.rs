@@ -3,9 +3,8 @@
 use std::ops::ControlFlow;
 use std::time::{Duration, Instant};
 
-use console::{Coming, Wanted};
-use records::partitions::PartitionId;
-use records::{Point, Reader};
+use monitoring::{RecordQuery, TailEvent};
+use records::Point;
 use tokio::time::timeout;
 
 use super::decoding;
@@ -13,6 +12,7 @@ use super::search::{filter, point};
 use crate::context::ClusterContext;
 use crate::failure::Failure;
 use crate::interrupt;
+use crate::topic::TopicScan;
 
 /// Where to resume after skipping records, relative to the end of each partition.
 const RESUME_AT: i64 = -10;
@@ -30,17 +30,17 @@ const SCHEMA_CACHE_TTL: Duration = Duration::from_secs(30);
 pub fn tail(
     context: &ClusterContext,
     topic: &str,
-    wanted: &Wanted,
-    each: &mut dyn FnMut(Coming) -> ControlFlow<()>,
+    query: &RecordQuery,
+    each: &mut dyn FnMut(TailEvent) -> ControlFlow<()>,
 ) -> Result<(), String> {
-    let (from, filter) = (point(wanted)?, filter(wanted)?);
+    let (from, filter) = (point(query)?, filter(query)?);
     let mut from = Some(from);
     while let Some(point) = from {
-        let mut each = |coming: Coming| match &coming {
-            Coming::Record { record, .. } if filter.as_ref().is_some_and(|filter| !filter.admits(record)) => {
+        let mut each = |event: TailEvent| match &event {
+            TailEvent::Record { record, .. } if filter.as_ref().is_some_and(|filter| !filter.admits(record)) => {
                 ControlFlow::Continue(())
             }
-            _ => each(coming),
+            _ => each(event),
         };
         from = read(context, topic, point, &mut each).map_err(|failure| failure.sentence())?;
     }
@@ -52,23 +52,18 @@ fn read(
     context: &ClusterContext,
     topic: &str,
     from: Point,
-    each: &mut dyn FnMut(Coming) -> ControlFlow<()>,
+    each: &mut dyn FnMut(TailEvent) -> ControlFlow<()>,
 ) -> Result<Option<Point>, Failure> {
-    let partitions: Vec<PartitionId> =
-        context.partitions(topic)?.into_iter().map(|number| (topic.to_owned(), number)).collect();
-    let mut ranges = context.ranges(&partitions, from)?;
-    for range in ranges.values_mut() {
-        range.to = None;
-    }
+    let scan = TopicScan::new(context, topic, &[], from)?.follow();
     interrupt::runtime()?.block_on(async {
-        let mut reader = Reader::open(&context.cluster, ranges)?.with_new_partitions(&context.cluster, topic)?;
+        let mut reader = scan.open()?;
         let (mut decoder, mut created) = (decoding::decoder(context)?, Instant::now());
         let (mut count, mut since) = (0, Instant::now());
         loop {
             let next = timeout(INTERVAL.saturating_sub(since.elapsed()), reader.next()).await;
             if since.elapsed() >= INTERVAL {
                 (count, since) = (0, Instant::now());
-                if each(Coming::Nothing).is_break() {
+                if each(TailEvent::Nothing).is_break() {
                     return Ok(None);
                 }
             }
@@ -79,12 +74,12 @@ fn read(
             }
             count += 1;
             let (bytes, record) = decoding::decode(context, &mut decoder, &record)?;
-            if each(Coming::Record { record, bytes }).is_break() {
+            if each(TailEvent::Record { record, bytes }).is_break() {
                 return Ok(None);
             }
             if count == MAX_RECORDS_PER_SECOND {
                 tokio::time::sleep(INTERVAL.saturating_sub(since.elapsed())).await;
-                return Ok(each(Coming::Skipped).is_continue().then_some(Point::Relative(RESUME_AT)));
+                return Ok(each(TailEvent::Skipped).is_continue().then_some(Point::Relative(RESUME_AT)));
             }
         }
     })

@@ -45,7 +45,7 @@ pub struct PartitionChange {
 
 impl OffsetChange {
     /// Describes the change from the committed offsets of `group` to `offsets`.
-    pub fn new(group: &Group, offsets: &Offsets, options: ChangeOptions<'_>) -> Self {
+    pub(crate) fn new(group: &Group, offsets: &Offsets, options: ChangeOptions<'_>) -> Self {
         let partitions = offsets.iter().map(|(id @ (topic, partition), after)| PartitionChange {
             topic: topic.clone(),
             partition: *partition,
@@ -88,7 +88,7 @@ pub(crate) fn change(
 }
 
 /// Commits offsets without metadata, which detaches them from any earlier changelog.
-pub fn commit(context: &ClusterContext, group: &Group, offsets: &Offsets) -> Result<(), Failure> {
+pub(crate) fn commit(context: &ClusterContext, group: &Group, offsets: &Offsets) -> Result<(), Failure> {
     commit_with(Partitions::commit, context, group, offsets)
 }
 

@@ -1,6 +1,7 @@
 //! Compares the output of a test with its expectations. Order matters only among records with the same key.
 
 use records::partial::is_same;
+use serde::Serialize;
 use serde_json::Value;
 use topology::ir::{Datum, DeadLetter, Expected, ExpectedRecord, FailureRole, Service, Side, Test, TopicId};
 use topology::source::Location;
@@ -20,16 +21,19 @@ pub struct Mismatch {
 }
 
 /// An expected record and the actual record at its position. One of them may be missing.
-#[derive(Debug)]
+#[derive(Debug, Serialize)]
 pub struct RecordDiff {
     /// The key.
     pub key: Value,
     /// The expected value.
     pub expected: Option<Value>,
     /// The actual value.
+    #[serde(rename = "got")]
     pub actual: Option<Value>,
     /// The compared fields, if both records exist.
+    #[serde(skip)]
     pub fields: Vec<FieldDiff>,
+    #[serde(skip)]
     location: Option<Location>,
 }
 

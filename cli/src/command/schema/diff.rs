@@ -2,14 +2,14 @@
 
 use operate::schema_diff::SchemaDiff;
 use schema::Strictness;
-use schema::compatibility::Direction;
 use topology::source::Sources;
 
 use super::text::{self, Text};
-use crate::args::{Format, SchemaDiffArgs};
+use crate::args::SchemaDiffArgs;
 use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
+use crate::reports;
 
 pub(crate) fn run(args: &SchemaDiffArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let mut sources = Sources::default();
@@ -19,10 +19,7 @@ pub(crate) fn run(args: &SchemaDiffArgs, scope: &Scope) -> Result<ExitStatus, Fa
         return Err(unreadable(&sources, scope, &[&old, &new]));
     };
     let diff = SchemaDiff::between(old_document, document, args.policy.into())?;
-    match args.format {
-        Format::Human => scope.terminal.result(&page(&diff)),
-        Format::Json => scope.terminal.result(&format!("{:#}\n", diff.to_json())),
-    }
+    reports::print(&diff, page, args.format, scope.terminal);
     Ok(ExitStatus::Clean)
 }
 
@@ -32,7 +29,7 @@ pub(super) fn unreadable(sources: &Sources, scope: &Scope, texts: &[&Text]) -> F
     Failure::findings("the schema cannot be read")
 }
 
-fn page(SchemaDiff { changes: rows, levels }: &SchemaDiff) -> String {
+fn page(SchemaDiff { differences: rows, levels, .. }: &SchemaDiff) -> String {
     let mut page = String::new();
     if rows.is_empty() {
         page += "no difference that matters to a reader\n";
@@ -40,8 +37,7 @@ fn page(SchemaDiff { changes: rows, levels }: &SchemaDiff) -> String {
         page += &format!("{:<16} {:<16} {}\n", "NEW READS OLD", "OLD READS NEW", "DIFFERENCE");
     }
     for row in rows {
-        let effect = |direction| row.effect(direction).unwrap_or("-");
-        let (backward, forward) = (effect(Direction::Backward), effect(Direction::Forward));
+        let (backward, forward) = (row.backward.unwrap_or("-"), row.forward.unwrap_or("-"));
         page += &format!("{backward:<16} {forward:<16} {}\n", row.what);
         page += &format!("{:<33} {} at {}\n", "", row.rule, if row.path.is_empty() { "/" } else { &row.path });
     }

@@ -1,82 +1,74 @@
 //! `topic produce`: writes records, after validating all of them.
 
-mod draft;
-
-use operate::context::{ClusterContext, no_partition};
-use records::{NewRecord, Place, Writer};
+use operate::topic::{Draft, ProduceOptions, TopicProducer};
+use records::misfit::Misfit;
 use serde_json::json;
 
-use self::draft::{RecordEncoders, drafts};
 use crate::args::{Format, ProduceArgs};
 use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::interrupt;
+use crate::project::read_input;
 use crate::session::Session;
-use crate::terminal::Terminal;
 
 pub(crate) fn run(args: &ProduceArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
-    let context = Session::open(scope, &args.endpoints)?.context;
-    let partitions = context.partitions(&args.topic)?;
-    if let Some(unknown) = args.partition.filter(|wanted| !partitions.contains(wanted)) {
-        return Err(no_partition(&args.topic, unknown, partitions.len()));
-    }
-    let encoders = RecordEncoders::of(&context, &args.topic)?;
-    let drafts = drafts(args, &encoders)?;
-    let records: Vec<NewRecord> =
-        drafts.iter().map(|draft| draft.encoded(args, &encoders)).collect::<Result<_, _>>()?;
-    let takes_null = context.declared(&args.topic).is_none_or(|topic| topic.tombstones);
-    if !takes_null && records.iter().any(|record| record.value.is_none()) {
-        let topic = &args.topic;
-        scope
-            .terminal
-            .say(&format!("warning: `{topic}` is not compacted, so services treat a null value as a poison record"));
-    }
-    if let Some(aggregate) = context.aggregate_of(&args.topic) {
-        scope.terminal.say(&format!(
-            "warning: `{}` is the event log of aggregate `{aggregate}`, which does not see events from other \
-             producers; send it a command with `topology aggregates send`",
-            args.topic
-        ));
+    let (context, terminal) = (Session::open(scope, &args.endpoints)?.context, scope.terminal);
+    let (topic, key, headers) = (&args.topic, args.key.as_deref(), &args.header);
+    let options = ProduceOptions { topic, partition: args.partition, key, timestamp: args.timestamp, headers };
+    let producer = TopicProducer::new(&context, options)?;
+    let drafts = drafts(args, &producer)?;
+    let records = drafts.iter().map(|(number, draft)| producer.encode(draft).map_err(rejected(args, *number)));
+    let records: Vec<_> = records.collect::<Result<_, _>>()?;
+    for warning in producer.warnings(&records) {
+        terminal.say(&format!("warning: {warning}"));
     }
     if args.dry_run {
-        for draft in &drafts {
-            scope.terminal.result(&format!("{}\n", draft.document()));
+        for (_, draft) in &drafts {
+            terminal.result(&format!("{}\n", json!(draft)));
         }
         return Ok(ExitStatus::Clean);
     }
-    write(&context, &records, args.format, scope.terminal)?;
+    producer.write(&records, |acknowledgement| {
+        terminal.result(&match args.format {
+            Format::Human => format!("{}\n", acknowledgement.0),
+            Format::Json => format!("{}\n", json!(acknowledgement)),
+        });
+    })?;
     Ok(ExitStatus::Clean)
 }
 
-fn write(context: &ClusterContext, records: &[NewRecord], format: Format, terminal: Terminal) -> Result<(), Failure> {
-    let writer = Writer::connect(&context.cluster)?;
-    let mut count = 0;
-    let written = interrupt::block_on(async {
-        let acknowledged = |place: Place| {
-            count += 1;
-            terminal.result(&acknowledged(&place, format));
-        };
-        Ok(writer.write(records, acknowledged).await)
-    })?;
-    written.map_err(|error| {
-        let total = records.len();
-        let failure = Failure::world(format!("{count} of {total} records were written; the next one was rejected"));
-        failure.because(&error).help(if error.is_invalid_record() {
-            "the brokers validate this topic against its schemas (`validate` in the manifest); pass \
-             `--registry-url` so that the records are encoded with them"
-        } else {
-            "fix the cause above and write the remaining records again"
-        })
-    })
+/// All records to produce, each with the number of its argument, line or sample.
+fn drafts(args: &ProduceArgs, producer: &TopicProducer<'_>) -> Result<Vec<(usize, Draft)>, Failure> {
+    if let Some(count) = args.sample {
+        return Ok((1..).zip(producer.samples(count, args.seed)?).collect());
+    }
+    if args.tombstone {
+        return Ok(vec![(1, producer.parse_value(None).map_err(rejected(args, 1))?)]);
+    }
+    let parse = |(number, text): (usize, &str)| {
+        let draft = if args.records { producer.parse_record(text) } else { producer.parse_value(Some(text)) };
+        Ok((number, draft.map_err(rejected(args, number))?))
+    };
+    if !args.values.is_empty() {
+        return (1..).zip(args.values.iter().map(String::as_str)).map(parse).collect();
+    }
+    let (name, bytes) = read_input(args.file.as_deref())?;
+    let text =
+        String::from_utf8(bytes).map_err(|error| Failure::usage(format!("{name} is not UTF-8")).because(&error))?;
+    (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty()).map(parse).collect()
 }
 
-fn acknowledged(place: &Place, format: Format) -> String {
-    match format {
-        Format::Human => format!("{place}\n"),
-        Format::Json => {
-            let place = json!({ "topic": place.topic, "partition": place.partition, "offset": place.offset });
-            format!("{place}\n")
-        }
+/// Converts a validation error to a failure that names the input of the record.
+fn rejected(args: &ProduceArgs, number: usize) -> impl FnOnce(Misfit) -> Failure {
+    move |error| {
+        let input = match (&args.file, args.values.len(), args.sample) {
+            (Some(file), ..) => format!("line {number} of `{}`", file.display()),
+            (None, 0, None) if !args.tombstone => format!("line {number} of stdin"),
+            (None, 0 | 1, None) => "the input".to_owned(),
+            (None, _, None) => format!("value {number}"),
+            (None, _, Some(_)) => format!("sample {number}"),
+        };
+        Failure::findings(format!("{input} is not a valid record for `{}`; nothing was written", args.topic))
+            .because(&error)
     }
 }

@@ -1,8 +1,7 @@
 //! `topic elect`, `topic reassign` and `topic reassignments`: leader elections and partition reassignments.
 
-use operate::replicas::ReplicaOperation;
+use operate::replicas::{self, ReplicaOperation};
 use provision::render::ids;
-use serde_json::json;
 
 use crate::args::{ElectArgs, Execution, Format, ReassignArgs, ReassignmentsArgs};
 use crate::command::Scope;
@@ -11,7 +10,7 @@ use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::session::Session;
 use crate::table::Table;
-use crate::{interrupt, planning};
+use crate::{planning, reports};
 
 pub(super) fn elect(args: ElectArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let ElectArgs { topics, dry_run, execution } = args;
@@ -30,28 +29,15 @@ pub(super) fn reassignments(args: ReassignmentsArgs, scope: &Scope) -> Result<Ex
         return Request { operation: ReplicaOperation::Cancel, topics, dry_run, execution }.run(scope);
     }
     let connection = Session::open(scope, &execution.endpoints)?.context.connection;
-    let observed = interrupt::block_on(async { Ok(provision::observe::replicas(&connection).await?) })?;
-    let partitions = observed
-        .placement
-        .topics
-        .iter()
-        .flat_map(|(topic, partitions)| (0..).zip(partitions).map(move |found| (topic, found)));
-    let running = partitions
-        .filter(|(topic, (_, partition))| partition.is_reassigning() && (topics.is_empty() || topics.contains(topic)));
-    let rows: Vec<(&String, i32, Vec<i32>, &Vec<i32>)> =
-        running.map(|(topic, (number, partition))| (topic, number, partition.before(), &partition.replicas)).collect();
+    let listing = replicas::reassignments(&connection, &topics)?;
     if execution.format == Format::Json {
-        let rows: Vec<_> = rows
-            .iter()
-            .map(|(topic, number, from, to)| json!({ "topic": topic, "partition": number, "from": from, "to": to }))
-            .collect();
-        scope.terminal.result(&format!("{:#}\n", json!({ "format_version": 1, "reassignments": rows })));
-    } else if rows.is_empty() {
+        scope.terminal.result(&reports::json(&listing));
+    } else if listing.reassignments.is_empty() {
         scope.terminal.say(ReplicaOperation::Cancel.nothing_to_do());
     } else {
         let mut table = Table::new(&["TOPIC", "PARTITION", "FROM BROKERS", "TO BROKERS"]);
-        for (topic, partition, from, to) in rows {
-            table.row(vec![topic.clone(), partition.to_string(), ids(&from), ids(to)]);
+        for row in listing.reassignments {
+            table.row(vec![row.topic, row.partition.to_string(), ids(&row.from), ids(&row.to)]);
         }
         scope.terminal.result(&table.to_string());
     }

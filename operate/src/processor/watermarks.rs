@@ -1,0 +1,102 @@
+//! Collects the watermarks of a running processor from `/ready` of its instances.
+//!
+//! Each instance reports only the partitions that it owns, so all of them are queried.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use topology::ir::Service;
+
+use crate::event::{Event, Observer};
+use crate::failure::Failure;
+use crate::instance;
+use crate::text::harmless;
+
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The HTTP addresses of the instances to query.
+#[derive(Debug)]
+pub enum Instances {
+    /// Instances that the user has named. Each must respond.
+    Named(Vec<String>),
+    /// Instances that `topology up` runs. One that has just started may not have opened its port yet.
+    Supervised(Vec<String>),
+}
+
+/// How far event time has advanced for one partition of a stage.
+#[derive(Debug, Deserialize, Serialize)]
+pub struct Watermark {
+    /// The stage.
+    pub stage: String,
+    /// The partition number.
+    pub partition: i32,
+    /// In milliseconds since the epoch; `None` until every input has a watermark.
+    #[serde(rename = "watermark")]
+    pub time: Option<i64>,
+    /// The input that holds the watermark back.
+    pub held_by: Option<InputPartition>,
+    /// The address of the instance that reported it.
+    #[serde(skip_deserializing)]
+    pub instance: String,
+}
+
+/// A partition that a stage reads.
+#[derive(Debug, Deserialize, Serialize)]
+pub struct InputPartition {
+    /// The topic.
+    pub topic: String,
+    /// The partition number.
+    pub partition: i32,
+}
+
+/// The relevant fields of the response to `/ready`.
+#[derive(Deserialize)]
+struct Readiness {
+    ready: bool,
+    #[serde(default)]
+    reasons: Vec<String>,
+    #[serde(default)]
+    watermarks: Vec<Watermark>,
+}
+
+/// The watermarks that instances report, in the order of the flow. Notices explain why any may be missing.
+pub fn watermarks(
+    service: &Service,
+    instances: &Instances,
+    observer: &dyn Observer,
+) -> Result<Vec<Watermark>, Failure> {
+    let Some(processor) = service.processor() else { return Ok(Vec::new()) };
+    let (Instances::Named(addresses) | Instances::Supervised(addresses)) = instances;
+    let notice = |text: &str| observer.notify(Event::Notice(text));
+    if addresses.is_empty() && processor.has_state() {
+        notice("no watermarks: `up` runs no instance on this cluster; pass `--at HOST:PORT` to query another instance");
+    }
+    let mut watermarks = Vec::new();
+    for address in addresses {
+        match (readiness(address), instances) {
+            (Ok(Readiness { ready, reasons, watermarks: reported }), _) => {
+                if !ready {
+                    notice(&format!("the instance at {address} is not ready: {}", harmless(&reasons.join("; "))));
+                }
+                watermarks.extend(reported.into_iter().map(|it| Watermark { instance: address.clone(), ..it }));
+            }
+            (Err(_), Instances::Supervised(_)) => {
+                notice(&format!("the instance at {address} does not answer, so its watermarks are missing"));
+            }
+            (Err(error), Instances::Named(_)) => {
+                return Err(Failure::world(format!("no instance of `{}` answers at {address}", service.name))
+                    .because(&error)
+                    .help("pass the address that the instance has in TOPOLOGY_HTTP_LISTEN"));
+            }
+        }
+    }
+    let position = |name: &str| processor.flow.iter().position(|stage| stage.name.as_str() == name);
+    watermarks.sort_by_key(|watermark| (position(&watermark.stage), watermark.partition));
+    Ok(watermarks)
+}
+
+fn readiness(address: &str) -> Result<Readiness, ureq::Error> {
+    // An instance that is not ready responds with status 503 and the same document.
+    let request = instance::agent().get(format!("http://{address}/ready"));
+    request.config().timeout_global(Some(REQUEST_TIMEOUT)).build().call()?.body_mut().read_json()
+}

@@ -1,0 +1,168 @@
+//! Parses or generates records, encodes them with the schemas of their topic, and writes them.
+//!
+//! These are separate steps, so that a caller can validate all records before it writes the first.
+
+use records::document::read_headers;
+use records::headers::Header;
+use records::misfit::Misfit;
+use records::sample::Dice;
+use records::{NewRecord, Place, Writer, moment};
+use serde::Serialize;
+use serde_json::{Value, json};
+use topology::ir::Side;
+
+use crate::context::{ClusterContext, Encoders, VALUE_TYPE};
+use crate::failure::Failure;
+use crate::interrupt;
+
+/// The settings that apply to every record.
+#[derive(Clone, Copy, Debug)]
+pub struct ProduceOptions<'a> {
+    /// The topic.
+    pub topic: &'a str,
+    /// The partition. By default, the key determines it.
+    pub partition: Option<i32>,
+    /// The key, as a string or as JSON. It does not apply to complete records.
+    pub key: Option<&'a str>,
+    /// The timestamp, in milliseconds since the epoch. It overrides that of a complete record.
+    pub timestamp: Option<i64>,
+    /// The headers to append.
+    pub headers: &'a [(String, String)],
+}
+
+/// Produces records to one topic.
+#[derive(Debug)]
+pub struct TopicProducer<'a> {
+    context: &'a ClusterContext,
+    options: ProduceOptions<'a>,
+    keys: Encoders,
+    values: Encoders,
+}
+
+/// A record before encoding.
+#[derive(Debug, Default, Serialize)]
+pub struct Draft {
+    key: Value,
+    value: Value,
+    #[serde(skip)]
+    headers: Vec<Header>,
+    #[serde(skip)]
+    timestamp: Option<i64>,
+}
+
+/// The location of a record that the brokers have acknowledged.
+#[derive(Debug, Serialize)]
+#[serde(transparent)]
+pub struct Acknowledgement(#[serde(with = "PlaceFields")] pub Place);
+
+#[derive(Serialize)]
+#[serde(remote = "Place")]
+struct PlaceFields {
+    topic: String,
+    partition: i32,
+    offset: i64,
+}
+
+impl<'a> TopicProducer<'a> {
+    /// Checks that the topic and the partition exist, and looks up the schemas.
+    pub fn new(context: &'a ClusterContext, options: ProduceOptions<'a>) -> Result<Self, Failure> {
+        context.select_partitions(options.topic, options.partition.as_slice())?;
+        let keys = Encoders::find(context, options.topic, Side::Key)?;
+        Ok(Self { context, options, keys, values: Encoders::find(context, options.topic, Side::Value)? })
+    }
+
+    /// Parses a value. `None` is a tombstone.
+    pub fn parse_value(&self, text: Option<&str>) -> Result<Draft, Misfit> {
+        let key = self.options.key.map(|key| self.keys.parse(key)).transpose();
+        let key = key.map_err(|error| Misfit::new(format!("--key: {error}")))?.unwrap_or_default();
+        let value = text.map(|text| self.values.parse(text)).transpose()?.unwrap_or_default();
+        Ok(Draft { key, value, ..Draft::default() })
+    }
+
+    /// Parses a complete record in the format of `topology topic tail --format json`.
+    pub fn parse_record(&self, text: &str) -> Result<Draft, Misfit> {
+        let record: Value =
+            serde_json::from_str(text).map_err(|error| Misfit::new(format!("not valid JSON: {error}")))?;
+        if record.get("unreadable").is_some() {
+            return Err(Misfit::at("unreadable", "an unreadable record cannot be produced again"));
+        }
+        let timestamp = record["timestamp"].as_str().and_then(moment::parse);
+        let headers = read_headers(&record["headers"]).map_err(|error| Misfit::new(format!("headers: {error}")))?;
+        // Without its type, a value would be written as the first type that has the same fields.
+        let named = record[VALUE_TYPE].as_str().map(|name| json!({ name: record["value"] }));
+        let value = named.filter(|named| self.values.named(named).is_some()).unwrap_or_else(|| record["value"].clone());
+        Ok(Draft { key: record["key"].clone(), value, headers, timestamp })
+    }
+
+    /// Generates sample records. A string key is the id field of the value, if it has one.
+    pub fn samples(&self, count: u32, seed: u64) -> Result<Vec<Draft>, Failure> {
+        let mut dice = Dice::new(seed);
+        let sample = |_| {
+            let value = self.values.sample("value", &mut dice)?;
+            let key = match (self.options.key, id_of(&value)) {
+                (Some(key), _) => self.keys.parse(key)?,
+                (None, Some(id)) if self.keys.is_text() => id.clone(),
+                _ => self.keys.sample("key_id", &mut dice)?,
+            };
+            Ok(Draft { key, value, ..Draft::default() })
+        };
+        (0..count).map(sample).collect::<Result<_, Misfit>>().map_err(|error| {
+            Failure::findings(format!("cannot generate sample records for `{}`", self.options.topic)).because(&error)
+        })
+    }
+
+    /// Encodes a record, or fails if it does not match its schemas.
+    pub fn encode(&self, draft: &Draft) -> Result<NewRecord, Misfit> {
+        let ProduceOptions { topic, partition, timestamp, headers, .. } = self.options;
+        let header = |(name, value): (String, String)| Header { name: name.into(), value: Some(value.into()) };
+        Ok(NewRecord {
+            topic: topic.to_owned(),
+            partition,
+            timestamp: timestamp.or(draft.timestamp),
+            key: self.keys.write(&draft.key).map_err(|error| Misfit::new(format!("the key: {error}")))?,
+            value: self.values.write(&draft.value)?,
+            headers: draft.headers.iter().cloned().chain(headers.iter().cloned().map(header)).collect(),
+        })
+    }
+
+    /// Describes how services would mishandle these records.
+    pub fn warnings(&self, records: &[NewRecord]) -> Vec<String> {
+        let (topic, mut warnings) = (self.options.topic, Vec::new());
+        let allows_null = self.context.declared(topic).is_none_or(|topic| topic.tombstones);
+        if !allows_null && records.iter().any(|record| record.value.is_none()) {
+            warnings.push(format!("`{topic}` is not compacted, so services treat a null value as a poison record"));
+        }
+        if let Some(aggregate) = self.context.aggregate_of(topic) {
+            warnings.push(format!(
+                "`{topic}` is the event log of aggregate `{aggregate}`, which does not see events from other \
+                 producers; send it a command with `topology aggregates send`"
+            ));
+        }
+        warnings
+    }
+
+    /// Writes records, and calls `each` in their order as they are acknowledged.
+    pub fn write(&self, records: &[NewRecord], mut each: impl FnMut(Acknowledgement)) -> Result<(), Failure> {
+        let (writer, mut count) = (Writer::connect(&self.context.cluster)?, 0);
+        let acknowledged = |place| {
+            count += 1;
+            each(Acknowledgement(place));
+        };
+        let written = interrupt::block_on(async { Ok(writer.write(records, acknowledged).await) })?;
+        written.map_err(|error| {
+            let total = records.len();
+            let failure = Failure::world(format!("{count} of {total} records were written; the next one was rejected"));
+            failure.because(&error).help(if error.is_invalid_record() {
+                "the brokers validate this topic against its schemas (`validate` in the manifest); pass \
+                 `--registry-url` so that the records are encoded with them"
+            } else {
+                "fix the cause above and write the remaining records again"
+            })
+        })
+    }
+}
+
+fn id_of(value: &Value) -> Option<&Value> {
+    let mut fields = value.as_object()?.iter();
+    fields.find(|(name, value)| name.to_lowercase().ends_with("id") && value.is_string()).map(|(_, value)| value)
+}
