@@ -48,8 +48,7 @@ pub(crate) fn connection(
 ) -> Result<Connection, Failure> {
     let mut connection = match (&environment.cluster, &overrides.bootstrap_servers) {
         (Cluster::External(cluster), _) => {
-            let external =
-                Connection::external(cluster, &environment.registry, lookup).map_err(|error| failed(&error))?;
+            let external = Connection::external(cluster, &environment.registry, lookup)?;
             match &overrides.bootstrap_servers {
                 Some(servers) => Connection { bootstrap_servers: split(servers), ..external },
                 None => external,
@@ -81,13 +80,13 @@ pub(crate) fn registry(project: &Project, environment: &Environment) -> Result<C
         Failure::usage(format!("environment `{}` has no schema registry", environment.name))
             .help("pass `--registry-url`")
     })?;
-    Client::of(endpoint, &connection).map_err(|error| failed(&error))
+    Client::of(endpoint, &connection).map_err(Failure::from)
 }
 
 /// A client for the registry at a URL, with the credentials of the process environment.
 pub(crate) fn registry_at(url: &str, ca_file: Option<&Path>, timeouts: Timeouts) -> Result<Client, Failure> {
     let ca_file = ca_file.map(|file| file.display().to_string());
-    Client::new(&endpoint(url), timeouts, ca_file.as_deref()).map_err(|error| failed(&error))
+    Client::new(&endpoint(url), timeouts, ca_file.as_deref()).map_err(Failure::from)
 }
 
 fn endpoint(url: &str) -> RegistryEndpoint {
@@ -105,16 +104,11 @@ pub(crate) fn external(environment: &Environment, endpoints: &Endpoints) -> Resu
     let Cluster::External(cluster) = &environment.cluster else {
         return Ok(None);
     };
-    let connection = Connection::external(cluster, &environment.registry, lookup).map_err(|error| failed(&error))?;
+    let connection = Connection::external(cluster, &environment.registry, lookup)?;
     Ok(Some(match (&environment.registry, &endpoints.registry_url) {
         (Registry::Local, Some(url)) => connection.with_registry(RegistryEndpoint::new(url, None)),
         _ => connection,
     }))
-}
-
-/// Converts an error of `provision`.
-pub(crate) fn failed(error: &provision::Error) -> Failure {
-    error.into()
 }
 
 fn running_endpoints(project: &Project, environment: &Environment) -> Result<Endpoints, Failure> {

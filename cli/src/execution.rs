@@ -7,7 +7,6 @@ use provision::{Connection, Errand, Event, Outcome, Parallelism, Plan, Purpose, 
 
 use self::copying::Copying;
 use crate::args::{Execution, Format};
-use crate::connect;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::interrupt;
@@ -111,7 +110,7 @@ pub(crate) async fn execute(work: &Work<'_>, parallelism: Parallelism, terminal:
             None => provision::apply(connection, plan, parallelism, progress).await,
         }
     };
-    patience::work(connection, terminal, applied).await.map_err(|error| connect::failed(&error))
+    patience::work(connection, terminal, applied).await.map_err(Failure::from)
 }
 
 /// Reports the steps that failed or were not attempted.

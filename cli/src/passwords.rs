@@ -3,7 +3,6 @@
 use provision::{Passwords, Plan};
 use topology::ir::PasswordSource;
 
-use crate::connect;
 use crate::failure::Failure;
 use crate::project::{self, Project};
 
@@ -22,5 +21,5 @@ pub(crate) fn read(project: &Project, plan: &Plan) -> Result<Passwords, Failure>
             String::from_utf8(project::without_byte_order_mark(bytes)).map_err(|_| "it is not valid UTF-8".to_owned())
         }
     };
-    Passwords::of(plan, read).map_err(|error| connect::failed(&error))
+    Passwords::of(plan, read).map_err(Failure::from)
 }

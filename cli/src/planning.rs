@@ -19,7 +19,6 @@ use topology::Topology;
 use topology::ir::Environment;
 
 use crate::args::Format;
-use crate::connect;
 use crate::failure::Failure;
 use crate::patience;
 use crate::project::Project;
@@ -67,16 +66,15 @@ pub(crate) async fn compare(
     desired: Desired,
     connection: &Connection,
 ) -> Result<(Plan, Compared), Failure> {
-    let seen = provision::observe_with_claims(connection, &desired).await;
-    let (observed, claims) = seen.map_err(|error| connect::failed(&error))?;
+    let (observed, claims) = provision::observe_with_claims(connection, &desired).await?;
     let mut plan = provision::plan_with_claims(&desired, &observed, &claims);
-    Box::pin(provision::validate(connection, &mut plan)).await.map_err(|error| connect::failed(&error))?;
+    Box::pin(provision::validate(connection, &mut plan)).await?;
     if !plan.destroys {
         plan.notices.extend(state::outdated(topology, &observed, connection).await);
         plan.notices.extend(partitioning::misplaced(topology, &observed, connection).await);
         Box::pin(abandoned::check(topology, (&desired, &observed), connection, &mut plan)).await;
     }
-    provision::measure(connection, &mut plan).await.map_err(|error| connect::failed(&error))?;
+    provision::measure(connection, &mut plan).await?;
     plan.target = Some(provision::Target::new(None, connection));
     Ok((plan, Compared { desired, observed }))
 }
@@ -90,7 +88,7 @@ pub(crate) fn finish(
 ) -> Result<Plan, Failure> {
     if plan.throttle().is_some() {
         patience::block_on(connection, terminal, async {
-            provision::note_replaced_throttles(connection, &mut plan).await.map_err(|error| connect::failed(&error))
+            provision::note_replaced_throttles(connection, &mut plan).await.map_err(Failure::from)
         })?;
     }
     Ok(target.label(plan))

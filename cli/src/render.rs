@@ -14,6 +14,8 @@ pub(crate) mod sarif;
 
 use topology::{Diagnostic, Severity};
 
+use crate::plural::counted;
+
 /// The word for a severity in every format.
 pub(crate) fn severity_word(severity: Severity) -> &'static str {
     match severity {
@@ -40,10 +42,9 @@ impl Summary {
 
 impl std::fmt::Display for Summary {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let plural = |count: usize, word: &str| format!("{count} {word}{}", if count == 1 { "" } else { "s" });
         let parts = [(self.errors, "error"), (self.warnings, "warning"), (self.advice, "hint")];
         let parts: Vec<String> =
-            parts.iter().filter(|(count, _)| *count > 0).map(|(count, word)| plural(*count, word)).collect();
+            parts.iter().filter(|(count, _)| *count > 0).map(|(count, word)| counted(count, word)).collect();
         if parts.is_empty() { f.write_str("no findings") } else { f.write_str(&parts.join(", ")) }
     }
 }

@@ -77,7 +77,7 @@ impl ClusterContext {
     }
 
     /// The aggregate that writes its events to a topic.
-    pub fn aggregate_of(&self, topic: &str) -> Option<&str> {
+    pub(crate) fn aggregate_of(&self, topic: &str) -> Option<&str> {
         let topology = self.topology()?;
         let found = topology
             .services

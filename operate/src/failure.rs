@@ -106,19 +106,13 @@ impl Failure {
     }
 }
 
-impl From<&provision::Error> for Failure {
-    fn from(error: &provision::Error) -> Self {
+impl From<provision::Error> for Failure {
+    fn from(error: provision::Error) -> Self {
         let failure = Self::world(error.to_string()).help(error.help());
         match error.source() {
             Some(source) => failure.because(source),
             None => failure,
         }
-    }
-}
-
-impl From<provision::Error> for Failure {
-    fn from(error: provision::Error) -> Self {
-        Self::from(&error)
     }
 }
 

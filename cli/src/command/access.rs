@@ -134,9 +134,8 @@ fn rights(endpoints: &Endpoints, project: &Project, topology: &Topology, scope: 
         let environment = project::environment(topology, &scope.global)?;
         let connection = connect::connection(project, environment, endpoints)?.with_timeouts(LAG_TIMEOUTS);
         let everything = Desired { access: Some(DesiredAccess::default()), ..Desired::default() };
-        let observed = interrupt::block_on(async {
-            provision::observe(&connection, &everything).await.map_err(|error| connect::failed(&error))
-        })?;
+        let observed =
+            interrupt::block_on(async { provision::observe(&connection, &everything).await.map_err(Failure::from) })?;
         Ok::<_, Failure>(observed.access)
     };
     let why = match asked() {

@@ -85,5 +85,5 @@ fn still_true(saved: &Plan, fresh: Plan) -> Result<Plan, Failure> {
 fn load(path: &Path) -> Result<Plan, Failure> {
     let text = std::fs::read_to_string(path)
         .map_err(|error| Failure::usage(format!("the plan `{}` could not be read", path.display())).because(&error))?;
-    Plan::from_json(&text).map_err(|error| connect::failed(&error))
+    Plan::from_json(&text).map_err(Failure::from)
 }

@@ -16,7 +16,7 @@ pub(crate) fn run(args: &DriftArgs, scope: &Scope) -> Result<ExitStatus, Failure
     let connection = connect::connection(&project, environment, &args.endpoints)?;
     let desired = planning::desired(&project, topology, environment).claimed_by(topology);
     let drift = patience::block_on(&connection, scope.terminal, async {
-        provision::drift(&connection, &desired).await.map_err(|error| connect::failed(&error))
+        provision::drift(&connection, &desired).await.map_err(Failure::from)
     })?;
     scope.terminal.result(&match args.format {
         Format::Human => drift.to_text(scope.terminal.color_stdout),

@@ -43,7 +43,7 @@ fn hand_over(
     let (connection, target) = connect::target(&project, environment, &execution.endpoints, scope)?;
     let desired = planning::goal(&project, topology, environment, None);
     let seen = patience::block_on(&connection, scope.terminal, async {
-        provision::observe_with_claims(&connection, &desired).await.map_err(|error| connect::failed(&error))
+        provision::observe_with_claims(&connection, &desired).await.map_err(Failure::from)
     });
     let (observed, claims) = seen?;
     let plan = target.label(planned(&desired, &observed, &claims));

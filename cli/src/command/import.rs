@@ -43,13 +43,11 @@ pub(crate) fn run(args: &ImportProjectArgs, scope: &Scope) -> Result<ExitStatus,
     let terminal = scope.terminal;
     let name = scaffold::name_for(folder)?;
     let (connection, written) = connection(&args.endpoints, scope)?;
-    let mut observed = interrupt::block_on(async {
-        provision::everything(&connection).await.map_err(|error| connect::failed(&error))
-    })?;
+    let mut observed = interrupt::block_on(async { provision::everything(&connection).await.map_err(Failure::from) })?;
     let archive = match &connection.registry {
         Some(endpoint) => {
-            let client = Client::of(endpoint, &connection).map_err(|error| connect::failed(&error))?;
-            client.archive("").map_err(|refusal| connect::failed(&client.error("list its contents", refusal)))?
+            let client = Client::of(endpoint, &connection)?;
+            client.archive("").map_err(|refusal| Failure::from(client.error("list its contents", refusal)))?
         }
         None => Archive::default(),
     };

@@ -64,7 +64,7 @@ fn recorded(listing: &RunsListing, scope: &Scope) -> Result<Runs, Failure> {
     let topology = project.checked(scope.terminal)?;
     let environment = project::environment(topology, &scope.global)?;
     let (connection, _) = connect::target(&project, environment, &listing.endpoints, scope)?;
-    interrupt::block_on(async { provision::runs(&connection).await.map_err(|error| connect::failed(&error)) })
+    interrupt::block_on(async { provision::runs(&connection).await.map_err(Failure::from) })
 }
 
 fn row(run: &Run) -> Vec<String> {

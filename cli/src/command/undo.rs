@@ -21,17 +21,16 @@ pub(crate) fn run(args: &UndoArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     let accepted = args.accept_loss.iter().cloned().collect();
     let desired = Desired::default().claimed_by(topology).deleting(accepted);
     let plan = patience::block_on(&connection, scope.terminal, async {
-        let remembered = provision::runs(&connection).await.map_err(|error| connect::failed(&error))?;
+        let remembered = provision::runs(&connection).await?;
         let run = planning::find_run(&remembered, &args.run)?;
         let manifest = &run.errand.manifest;
         if *manifest != topology.name.value.to_string() {
             return Err(Failure::usage(format!("run {} belongs to manifest `{manifest}`, not to this one", run.id))
                 .help("run `topology undo` in the project of that manifest"));
         }
-        let seen = provision::observe_run(&connection, run).await;
-        let (observed, claims) = seen.map_err(|error| connect::failed(&error))?;
+        let (observed, claims) = provision::observe_run(&connection, run).await?;
         let mut plan = provision::plan::undo(run, &desired, &observed, &claims);
-        provision::measure(&connection, &mut plan).await.map_err(|error| connect::failed(&error))?;
+        provision::measure(&connection, &mut plan).await?;
         Ok(plan)
     })?;
     let plan = planning::finish(plan.throttled(args.pace.rate()), &connection, &target, scope.terminal)?;

@@ -13,6 +13,7 @@ use crate::command::Scope;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::humanize::duration;
+use crate::plural::counted;
 use crate::table::Table;
 
 pub(super) fn run(args: &ClusterStatusArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
@@ -81,10 +82,10 @@ fn state(state: BrokerState) -> String {
 
 fn counts(status: &Status) -> String {
     let mut parts = vec![
-        of(status.topics, "topic"),
-        of(status.internal_topics, "internal topic"),
-        of(status.partitions, "partition"),
-        of(status.groups, "group"),
+        counted(status.topics, "topic"),
+        counted(status.internal_topics, "internal topic"),
+        counted(status.partitions, "partition"),
+        counted(status.groups, "group"),
     ];
     for (count, what) in [
         (status.under_replicated, "under-replicated"),
@@ -96,10 +97,6 @@ fn counts(status: &Status) -> String {
         }
     }
     parts.join(" · ") + "\n"
-}
-
-fn of(count: usize, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
 fn document(record: &Record, folder: &Path, status: &Status) -> serde_json::Value {

@@ -28,7 +28,7 @@ pub(super) fn load(
     let names: BTreeSet<&str> = load.topics.iter().map(|topic| topic.name.as_str()).collect();
     scope.terminal.say(&format!("measuring for {} s", pause.as_secs_f64()));
     let written = interrupt::block_on(async {
-        let look = || async { provision::logs(&connection, &names).await.map_err(|error| connect::failed(&error)) };
+        let look = || async { provision::logs(&connection, &names).await.map_err(Failure::from) };
         let (first, begin) = (look().await?, Instant::now());
         sleep(pause).await;
         let (second, seconds) = (look().await?, begin.elapsed().as_secs_f64());

@@ -9,6 +9,7 @@ use topology::cost::{Amount, Bottleneck, Change, Estimate, Limit, Line, Load, Pa
 
 use super::{Answer, Earlier, Question};
 use crate::humanize::grouped;
+use crate::plural::counted;
 use crate::table::Table;
 
 /// More topics than this are summed up.
@@ -31,11 +32,10 @@ pub(super) fn report(topology: &Topology, question: &Question, answer: &Answer, 
 fn heading(topology: &Topology, load: &Load) -> String {
     let [written, read, stored, partitions] =
         [load.written(), load.read(), load.stored(), load.partitions()].map(number);
-    let plural = if partitions == "1" { "" } else { "s" };
     format!(
-        "{}: {written} MiB/s written and {read} read on average, {stored} GiB stored before replication, \
-         {partitions} partition{plural}",
+        "{}: {written} MiB/s written and {read} read on average, {stored} GiB stored before replication, {}",
         topology.name,
+        counted(partitions, "partition"),
     )
 }
 

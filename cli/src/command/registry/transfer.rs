@@ -118,7 +118,7 @@ fn client(address: &RegistryAddress) -> Result<Client, Failure> {
 }
 
 fn refused(client: &Client, action: &str, refusal: Refusal) -> Failure {
-    connect::failed(&client.error(action, refusal))
+    Failure::from(client.error(action, refusal))
 }
 
 fn counted(archive: &Archive) -> String {

@@ -31,7 +31,7 @@ pub(super) fn project(args: &SchemaCheckArgs, scope: &Scope) -> Result<Checked, 
         subject.compatibility = args.level.map(Level::from).or(subject.compatibility);
         subject.policy = args.policy.map(Policy::from).or(subject.policy);
     }
-    let observing = async { client.observe(&desired.subjects).await.map_err(|error| connect::failed(&error)) };
+    let observing = async { client.observe(&desired.subjects).await.map_err(Failure::from) };
     let registry = interrupt::block_on(observing)?;
     let mut sources = project.sources.clone();
     let diagnostics = provision::contracts::diagnostics(topology, &mut sources, &desired, &registry);
@@ -52,7 +52,7 @@ pub(super) fn file(file: &str, args: &SchemaCheckArgs, scope: &Scope) -> Result<
         let topology = project.checked(scope.terminal)?;
         connect::registry(&project, project::environment(topology, &scope.global)?)?
     };
-    let refused = |refusal| connect::failed(&client.error(&format!("describe subject `{subject}`"), refusal));
+    let refused = |refusal| Failure::from(client.error(&format!("describe subject `{subject}`"), refusal));
     let mut diagnostics = new.diagnostics;
     let held = client.effective_config(subject).map_err(refused)?;
     let level = args.level.map(Level::from).or(held.compatibility).unwrap_or(Level::Backward);
