@@ -11,7 +11,7 @@ use topology::ir::{Service, Side};
 
 use crate::context::{ClusterContext, Encoders};
 use crate::failure::Failure;
-use crate::pause::{ChangeOptions, while_inactive};
+use crate::pause::{ChangeOptions, require_no_supervised_members, while_inactive};
 use crate::program::{Progress, ServiceProgram};
 use crate::text::harmless;
 use crate::{FORMAT_VERSION, interrupt};
@@ -142,21 +142,27 @@ pub fn verify(
 }
 
 /// Replaces the stored state of every aggregate with the state that its events produce. `build` provides the
-/// executable, and is called only once no instance is running.
+/// executable, and is called before any instance is stopped.
 pub fn rebuild<'p>(
     context: &ClusterContext,
     service: &Service,
     options: ChangeOptions<'_>,
-    build: impl FnOnce() -> Result<ServiceProgram<'p>, Failure> + Send,
+    build: impl FnOnce() -> Result<ServiceProgram<'p>, Failure>,
     progress: impl FnMut(Option<Progress>) + Send,
 ) -> Result<ReplayTotals, Failure> {
     // The service would wait for a missing changelog.
     for topic in context.topology().into_iter().flat_map(|topology| topology.flow_topics(service)) {
         context.partitions(topic.name.as_str()).map_err(|failure| failure.help("run `topology apply` first"))?;
     }
+    let group = || context.group(service.name.as_str());
+    if !options.restart {
+        require_no_supervised_members(context, &group()?)?;
+    }
+    // Built first, so that the instances are not down while it compiles.
+    let program = build()?;
     let mut totals = ReplayTotals::default();
-    while_inactive(context, &context.group(service.name.as_str())?, options, || {
-        execute(context, &build()?, HistoryRequest::Rebuild { rebuild: true }, progress, |output| {
+    while_inactive(context, &group()?, options, || {
+        execute(context, &program, HistoryRequest::Rebuild { rebuild: true }, progress, |output| {
             if let HistoryOutput::Totals { events, aggregates, .. } = output {
                 totals = ReplayTotals { events, aggregates };
             }

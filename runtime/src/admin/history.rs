@@ -125,7 +125,7 @@ impl History {
         let (mut events, mut failed) = (0, HashMap::new());
         let apply = |_, raw: &RawRecord<'_>| {
             if failed.is_empty() || !failed.contains_key(&self.event_log.id(raw)) {
-                match replays.entry(raw.partition).or_insert_with(|| self.event_log.begin()).happen(raw) {
+                match replays.entry(raw.partition).or_insert_with(|| self.event_log.begin()).apply(raw) {
                     Ok(()) => {}
                     Err(Failure::UnknownSchema { schemas, id }) => {
                         return Err(ProcessError::UnknownSchema { schemas, id });
@@ -157,7 +157,7 @@ impl History {
             memory.put(self.changelog, 0, key.to_vec(), (Some(value.to_vec()), 0));
             replay.resume(&memory, 0);
         }
-        replay.shown(key)
+        replay.state_json(key)
     }
 }
 

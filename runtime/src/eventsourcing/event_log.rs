@@ -38,13 +38,13 @@ pub(crate) type See<'a> = &'a mut dyn FnMut(&'static str, &[u8], &[u8], i64);
 /// The aggregates of one partition during a replay. They start empty.
 pub(crate) trait EventReplay: Send {
     /// Applies the next event of an aggregate.
-    fn happen(&mut self, raw: &RawRecord<'_>) -> Result<(), Failure>;
+    fn apply(&mut self, raw: &RawRecord<'_>) -> Result<(), Failure>;
 
     /// Visits the state of each aggregate as a changelog record: topic, key, value and timestamp.
     fn each(&mut self, see: See<'_>);
 
     /// The state of an aggregate as JSON.
-    fn shown(&self, key: &[u8]) -> String;
+    fn state_json(&self, key: &[u8]) -> String;
 
     /// A key as JSON.
     fn key_json(&self, key: &[u8]) -> String;
@@ -100,10 +100,10 @@ impl EventLog {
     }
 
     /// Applies an event to the in-memory state of a test.
-    pub(crate) fn happen_in(&self, memory: &MemoryChangelogs, raw: &RawRecord<'_>) -> Result<(), Failure> {
+    pub(crate) fn apply_in(&self, memory: &MemoryChangelogs, raw: &RawRecord<'_>) -> Result<(), Failure> {
         let mut replay = self.begin();
         replay.resume(memory, raw.partition);
-        replay.happen(raw)?;
+        replay.apply(raw)?;
         replay.each(&mut |changelog, key, value, time| {
             memory.put(changelog, raw.partition, key.to_vec(), (Some(value.to_vec()), time));
         });
@@ -133,7 +133,7 @@ impl<S: State> Replayed<S> {
 }
 
 impl<S: State> EventReplay for Replayed<S> {
-    fn happen(&mut self, raw: &RawRecord<'_>) -> Result<(), Failure> {
+    fn apply(&mut self, raw: &RawRecord<'_>) -> Result<(), Failure> {
         let Self { state, input, output, .. } = self;
         output.begin(raw);
         output.command(raw);
@@ -150,7 +150,7 @@ impl<S: State> EventReplay for Replayed<S> {
         });
     }
 
-    fn shown(&self, key: &[u8]) -> String {
+    fn state_json(&self, key: &[u8]) -> String {
         let wanted = QueryFilter { stage: self.stage, keys: Keys::One(key.to_vec()), time: (i64::MIN, i64::MAX) };
         let mut query = Query::new(Some(wanted));
         self.state.show(&mut query);

@@ -47,7 +47,7 @@ impl TestState for StreamState {
             return records.into_iter().map(put).fold(Outcome::Done, |_, last| last);
         }
         let Some(past) = past else { return Outcome::Done };
-        let applied = records.iter().try_for_each(|record| past.happen_in(kept, &RawRecord::given(record)));
+        let applied = records.iter().try_for_each(|record| past.apply_in(kept, &RawRecord::given(record)));
         applied.map_or_else(|failure| Outcome::Stopped(failure.to_string()), |()| Outcome::Done)
     }
 

@@ -47,7 +47,7 @@ impl History {
             if is_complete {
                 return Ok(());
             }
-            let applied = replay.happen(raw);
+            let applied = replay.apply(raw);
             applied.map_err(|failure| ProcessError::of(failure, |it| FailedEvent::of(raw, it).to_error(topic)))?;
             let mut state = Vec::new();
             replay.each(&mut |_, key, value, _| (store_key, state) = (key.to_vec(), value.to_vec()));

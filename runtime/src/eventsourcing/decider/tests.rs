@@ -88,7 +88,7 @@ fn event(id: &str, amount: i64, headers: Vec<(Vec<u8>, Option<Vec<u8>>)>) -> Own
 /// Replays the event of `ada` with this version.
 fn happens(replay: &mut dyn EventReplay, version: u64, amount: i64) -> Result<(), String> {
     let event = event("ada", amount, vec![(VERSION.into(), Some(version.to_string().into()))]);
-    replay.happen(&RawRecord::given(&event)).map_err(|failure| failure.to_string())
+    replay.apply(&RawRecord::given(&event)).map_err(|failure| failure.to_string())
 }
 
 /// The bytes of each account in its changelog.
@@ -147,7 +147,7 @@ fn restored_state_equals_a_replay_of_all_events() {
         let (mut from_the_beginning, mut from_the_snapshots) = (replay(), replay());
         for Message { key, value, headers, .. } in &events {
             let headers = headers.iter().map(|(name, value)| (name.into(), value.map(<[u8]>::to_vec))).collect();
-            from_the_beginning.happen(&RawRecord::given(&event(key, *value, headers))).expect("it is the next one");
+            from_the_beginning.apply(&RawRecord::given(&event(key, *value, headers))).expect("it is the next one");
         }
         from_the_snapshots.resume(harness.changelogs(), 0);
         assert_eq!(kept(&mut *from_the_snapshots), kept(&mut *from_the_beginning), "seed {seed}");
