@@ -15,7 +15,7 @@
 //! * [`passwords`]: the passwords that a running plan sets.
 //! * [`render`]: formats plans and reports.
 //! * [`apply`](mod@apply): executes exactly the steps of a plan.
-//! * [`make_anew`]: empties the internal topics of a service.
+//! * [`recreate_topics`]: empties the internal topics of a service.
 //! * [`status`]: broker readiness, consumer lag and topic sizes.
 //! * [`follower`]: polls a cluster over one connection; [`pulse`]: polls broker liveness.
 //! * [`error`]: errors with advice.
@@ -42,13 +42,12 @@ pub mod drift;
 pub mod passwords;
 pub mod render;
 pub mod apply;
-mod anew;
+mod recreate;
 pub mod status;
 pub mod follower;
 pub mod pulse;
 pub mod error;
 
-pub use anew::make_anew;
 pub use apply::{Event, Parallelism, Report, apply, apply_as, validate};
 pub use claims::Claims;
 pub use connection::{Connection, Timeouts};
@@ -62,6 +61,9 @@ pub use observed::{GroupMember, GroupStatus, Layout, Observed, Pulse, TopicLog};
 pub use passwords::Passwords;
 pub use plan::{Plan, plan, plan_with_claims};
 pub use pulse::BrokerFollower;
+pub use recreate::recreate_topics;
+#[doc(hidden)]
+pub use recreate::recreate_topics as make_anew;
 pub use runs::{Errand, Outcome, Purpose, RunId, runs};
 pub use status::{group_lag, groups, logs, probe, reach, silent};
 pub use target::{Target, cluster_id};

@@ -66,7 +66,7 @@ impl<'a> ProcessorReset<'a> {
             failure.help("run the command again before the processor starts: its state and offsets are inconsistent")
         };
         while_inactive(context, &self.group, options, || {
-            let recreate = async { Ok(provision::make_anew(&context.connection, &desired, &self.topics).await) };
+            let recreate = async { Ok(provision::recreate_topics(&context.connection, &desired, &self.topics).await) };
             interrupt::block_on(recreate)?.map_err(|error| incomplete(error.into()))?;
             let group = context.group(self.name).map_err(incomplete)?;
             let offsets = self.start_offsets(&group).map_err(incomplete)?;

@@ -20,7 +20,7 @@ const PAUSE: Duration = Duration::from_millis(100);
 /// # Errors
 ///
 /// If the cluster cannot be reached or rejects a request. The next `apply` creates any topic that is then missing.
-pub async fn make_anew(connection: &Connection, desired: &Desired, topics: &[TopicName]) -> Result<(), Error> {
+pub async fn recreate_topics(connection: &Connection, desired: &Desired, topics: &[TopicName]) -> Result<(), Error> {
     let cluster = Cluster::connect(connection).await?;
     delete(&cluster, topics).await?;
     let declared = topics.iter().filter_map(|name| Some((name.as_str(), desired.topics.get(name)?)));
