@@ -270,6 +270,32 @@ pub(crate) fn an_aggregate_survives_its_group_and_stops_for_its_changelog() {
     assert!(verified.contains(r#""differ":0"#), "{verified}");
 }
 
+pub(crate) fn a_rebuild_includes_events_that_follow_an_open_transaction() {
+    let cluster = admin::cluster();
+    for topic in ["account-commands", "account-events"] {
+        admin::create(&cluster, topic, 1, &[]);
+    }
+    admin::create(&cluster, ACCOUNTS, 1, COMPACT);
+    let account = Service::start("account", &cluster, &[]);
+    account.wait_ready();
+    let deposit = || assert_eq!(account.post("/commands?key=ada", &"deposit 1".into()).0, 200, "{}", account.said());
+    deposit();
+
+    // The transaction of a dead producer, which stays open until the broker aborts it.
+    let timeout = Duration::from_secs(8);
+    let mut config = config(&cluster);
+    config.set("transactional.id", "dead").set("transaction.timeout.ms", timeout.as_millis().to_string());
+    let dead: BaseProducer = config.create().expect("a client can be created");
+    dead.init_transactions(timeout).and_then(|()| dead.begin_transaction()).expect("a transaction begins");
+    dead.send(BaseRecord::to("account-events").key("eve").payload("aborted")).expect("the queue has room");
+    dead.flush(timeout).expect("the record is written");
+    deposit();
+    account.end_well();
+
+    let totals = ask(&cluster, "account", ("TOPOLOGY_HISTORY", &json!({ "rebuild": true })));
+    assert!(totals.contains(r#""events":2,"aggregates":1"#), "{totals}");
+}
+
 #[track_caller]
 fn expect_stop(mut service: Service, what: &str, command: &str) {
     assert_eq!(service.wait_end(), 1, "{}", service.said());

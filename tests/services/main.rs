@@ -168,6 +168,10 @@ const CLAIMS: &[Claim] = &[
         checkpoints::an_aggregate_survives_its_group_and_stops_for_its_changelog,
     ),
     (
+        "checkpoints::a_rebuild_includes_events_that_follow_an_open_transaction",
+        checkpoints::a_rebuild_includes_events_that_follow_an_open_transaction,
+    ),
+    (
         "checkpoints::lost_offsets_state_and_records_on_apache_kafka",
         checkpoints::lost_offsets_state_and_records_on_apache_kafka,
     ),

@@ -84,7 +84,11 @@ impl History {
             let message = "cannot rebuild the state: the aggregate's key has a schema";
             return Err(error(message, "use a string, number or bytes key for the aggregate"));
         }
-        let ReplayedAggregates { states, events, failed } = self.replay_all().await?;
+        // Committed events can follow an open transaction. The state would lose them if the read ended there.
+        let partitions = self.event_partitions()?;
+        let mut reader = blocking(|| MergingReader::open(&self.driver.config, &partitions))?;
+        blocking(|| reader.extend_to_ends())?;
+        let ReplayedAggregates { states, events, failed } = self.replay_all(reader).await?;
         if let Some(event) = failed.values().next() {
             return Err(event.to_error(self.event_log.schemas.topic));
         }
@@ -120,7 +124,7 @@ impl History {
     }
 
     /// Replays all events. The events of an aggregate are ignored after one of them has failed.
-    async fn replay_all(&self) -> Result<ReplayedAggregates, ServiceError> {
+    async fn replay_all(&self, mut reader: MergingReader) -> Result<ReplayedAggregates, ServiceError> {
         let mut replays: HashMap<i32, Box<dyn EventReplay>> = HashMap::new();
         let (mut events, mut failed) = (0, HashMap::new());
         let apply = |_, raw: &RawRecord<'_>| {
@@ -136,7 +140,6 @@ impl History {
             events += 1;
             Ok(())
         };
-        let mut reader = self.open(&self.driver.partitions(&[self.event_log.schemas.topic])?)?;
         self.driver.read(&mut reader, Phase::Replaying, apply).await?;
         let mut states = HashMap::new();
         for replay in replays.values_mut() {
@@ -145,7 +148,11 @@ impl History {
         Ok(ReplayedAggregates { states, events, failed })
     }
 
-    /// A reader of the records that are committed now.
+    fn event_partitions(&self) -> Result<Vec<(&'static str, i32)>, ServiceError> {
+        self.driver.partitions(&[self.event_log.schemas.topic])
+    }
+
+    /// A reader of the records up to the last stable offsets.
     fn open(&self, partitions: &[(&'static str, i32)]) -> Result<MergingReader, ServiceError> {
         blocking(|| MergingReader::open_to_stable_offsets(&self.driver.config, partitions))
     }

@@ -30,7 +30,7 @@ impl History {
         let (mut round, mut previous) = (0, HashMap::new());
         loop {
             round += 1;
-            let replayed = self.replay_all().await?;
+            let replayed = self.replay_all(self.open(&self.event_partitions()?)?).await?;
             let (events, aggregates) = (replayed.events, replayed.states.len() as u64);
             // Read the changelog second, so that it includes everything committed with these events.
             let mut current = mismatches(replayed, self.read_changelog().await?);
