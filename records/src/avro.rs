@@ -64,7 +64,9 @@ fn describe(problem: &Problem<'_>) -> Misfit {
             }
             (Cause::Type | Cause::Int(_), _) => wrong(&expectation(expected), found),
             (Cause::Bytes, _) => wrong("bytes in base64", found),
-            (Cause::Decimal, _) => wrong("a smaller decimal", found),
+            (Cause::Float, _) => wrong("a number within the range of a 32-bit float", found),
+            (Cause::Decimal, _) => wrong("a decimal within the precision of the type, and within 128 bits", found),
+            (Cause::Rounded, _) => wrong("a decimal in quotes, because a number with over 15 digits is rounded", found),
             (Cause::Length { size, length }, _) => Misfit::new(format!("expected {size} bytes, found {length}")),
         },
         Problem::Branch { names, found } => wrong(&format!("a value of one of {}", names.join(", ")), found),

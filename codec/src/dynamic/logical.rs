@@ -11,7 +11,7 @@ pub enum Logical {
     Time(Time),
     /// `decimal`
     Decimal {
-        /// The number of digits, which is not checked.
+        /// The number of digits, which only the lenient dialect checks.
         precision: u32,
         /// The number of digits after the point.
         scale: u32,

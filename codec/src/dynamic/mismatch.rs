@@ -53,8 +53,12 @@ pub enum Cause {
     Bytes,
     /// This integer needs more than 32 bits.
     Int(i64),
-    /// The decimal is too large for its fixed type.
+    /// The number is too large for a 32-bit float.
+    Float,
+    /// The decimal is too large for its precision, for its fixed type, or for 128 bits.
     Decimal,
+    /// The decimal is a JSON number with so many digits that parsing may have rounded it.
+    Rounded,
     /// It has `length` bytes, but its fixed type has `size`.
     Length { size: usize, length: usize },
 }

@@ -1,5 +1,6 @@
 //! Encodes JSON as primitives, enums and fixed types.
 
+use std::num::IntErrorKind;
 use std::str::FromStr;
 
 use base64::Engine as _;
@@ -55,10 +56,13 @@ impl Notation {
                 number if base == Primitive::Int && i32::try_from(number).is_err() => return Err(Cause::Int(number)),
                 number => encode::long(number, out),
             },
-            (Primitive::Float, _) => encode::float(self.number(value)? as f32, out),
+            (Primitive::Float, _) => match self.number(value)? as f32 {
+                number if number.is_infinite() && value.is_number() && !self.is_default => return Err(Cause::Float),
+                number => encode::float(number, out),
+            },
             (Primitive::Double, _) => encode::double(self.number(value)?, out),
-            (Primitive::Bytes, Some(Logical::Decimal { scale, .. })) if !self.is_default => {
-                Decimal::<0>::from_unscaled(self.unscaled(*scale, value).ok_or(Cause::Type)?).encode(out);
+            (Primitive::Bytes, Some(Logical::Decimal { precision, scale })) if !self.is_default => {
+                Decimal::<0>::from_unscaled(self.unscaled(*precision, *scale, value)?).encode(out);
             }
             (Primitive::Bytes, _) => encode::bytes(&self.bytes(value).ok_or(Cause::Bytes)?, out),
             (Primitive::String, Some(Logical::Uuid)) if self.dialect.is_lenient() => parsed::<Uuid>(value)?.encode(out),
@@ -96,8 +100,8 @@ impl Notation {
         match logical.filter(|_| !self.is_default) {
             Some(Logical::Uuid) => bytes.extend(parsed::<Uuid>(value)?.to_bytes()),
             Some(Logical::Duration) if !self.dialect.is_lenient() => parsed::<Duration>(value)?.encode(&mut bytes),
-            Some(Logical::Decimal { scale, .. }) => {
-                bytes = sign_extended(self.unscaled(*scale, value).ok_or(Cause::Type)?, size).ok_or(Cause::Decimal)?;
+            Some(Logical::Decimal { precision, scale }) => {
+                bytes = sign_extended(self.unscaled(*precision, *scale, value)?, size).ok_or(Cause::Decimal)?;
             }
             _ => bytes = self.bytes(value).ok_or(Cause::Bytes)?,
         }
@@ -115,21 +119,30 @@ impl Notation {
     }
 
     /// A decimal without its point, if it has at most `scale` digits after the point.
-    fn unscaled(self, scale: u32, value: &Value) -> Option<i128> {
+    fn unscaled(self, precision: u32, scale: u32, value: &Value) -> Result<i128, Cause> {
         let text = match value {
             Value::String(text) => text.clone(),
             Value::Number(number) if self.dialect.is_lenient() => number.to_string(),
-            _ => return None,
+            _ => return Err(Cause::Type),
         };
         let (whole, fraction) = text.split_once('.').unwrap_or((&text, ""));
         let is_digit = |byte: u8| byte.is_ascii_digit();
         // The zeros below would turn a string without digits into 0.
         if !text.bytes().any(is_digit) || !fraction.bytes().all(is_digit) {
-            return None;
+            return Err(Cause::Type);
+        }
+        let digits = format!("{whole}{fraction}");
+        if value.is_f64() && digits.trim_matches(['-', '0']).len() > f64::DIGITS as usize {
+            return Err(Cause::Rounded);
         }
         // With 39 zeros, every number but 0 is out of range already.
-        let zeros = (scale as usize).checked_sub(fraction.len())?.min(39);
-        format!("{whole}{fraction}{}", "0".repeat(zeros)).parse().ok()
+        let zeros = (scale as usize).checked_sub(fraction.len()).ok_or(Cause::Type)?.min(39);
+        let number = (digits + &"0".repeat(zeros)).parse::<i128>().map_err(|error| match error.kind() {
+            IntErrorKind::PosOverflow | IntErrorKind::NegOverflow => Cause::Decimal,
+            _ => Cause::Type,
+        })?;
+        let limit = 10_u128.checked_pow(precision).filter(|_| precision > 0 && self.dialect.is_lenient());
+        if limit.is_some_and(|limit| number.unsigned_abs() >= limit) { Err(Cause::Decimal) } else { Ok(number) }
     }
 }
 

@@ -117,6 +117,22 @@ fn a_value_that_is_not_a_number_is_not_encoded_as_a_decimal_zero() {
 }
 
 #[test]
+fn a_number_that_its_type_cannot_hold_is_refused() {
+    let decimal = |precision| {
+        lenient(&format!(r#"{{"type":"bytes","logicalType":"decimal","precision":{precision},"scale":2}}"#))
+    };
+    for (codec, largest, too_large) in [
+        (decimal(9), json!("-9999999.99"), json!("-10000000")),
+        (decimal(20), json!(1_234_567_890_123.45), json!(1_234_567_890_123_456.8)),
+        (decimal(60), json!("9".repeat(36)), json!("9".repeat(37))),
+        (lenient(r#""float""#), json!(3e38), json!(1e39)),
+    ] {
+        assert!(codec.encode(&largest).is_ok(), "{largest}");
+        assert!(codec.encode(&too_large).is_err(), "{too_large}");
+    }
+}
+
+#[test]
 fn recursive_schemas_and_large_scales_cause_no_hang_or_panic() {
     let list = lenient(
         r#"{"type": "record", "name": "L", "fields": [{"name": "next", "type": ["L", "null"], "default": {}}]}"#,
