@@ -130,7 +130,7 @@ impl Journal {
         let unreadable = |reason| SendError::Refused { topic: row.topic.clone(), reason };
         let headers = row.headers().map_err(unreadable)?;
         let headers: Vec<_> = headers.iter().map(|(name, value)| (name.as_bytes(), Some(&**value))).collect();
-        self.atomic.write(&Outgoing {
+        self.atomic.producer.write_blocking(&Outgoing {
             topic,
             key: row.key.as_deref(),
             value: row.value.as_deref(),

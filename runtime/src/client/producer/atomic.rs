@@ -20,7 +20,8 @@ const QUEUE_FULL_WAIT: Duration = Duration::from_millis(10);
 
 /// Writes transactions. All methods block.
 pub(crate) struct TransactionWriter {
-    producer: Producer,
+    /// Writes the records, with [`Producer::write_blocking`].
+    pub(crate) producer: Producer,
 }
 
 impl TransactionWriter {
@@ -34,11 +35,6 @@ impl TransactionWriter {
     /// Begins the next transaction.
     pub(crate) fn open(&self) -> Result<(), TransactionError> {
         self.writer().begin()
-    }
-
-    /// Writes a record, waiting while the client's queue is full.
-    pub(crate) fn write(&self, record: &Outgoing<'_>) -> Result<(), SendError> {
-        self.producer.write_blocking(record)
     }
 
     /// Waits until all written records are acknowledged or have failed.
