@@ -23,9 +23,10 @@ impl Words {
         Self { events: format!("{}::", rust_name(&events_package(names.topology))) }
     }
 
-    /// The text as it reads where the events crate is in scope.
+    /// The text as it reads where the events crate is in scope. rustc also prints the path of `String` if any dependency
+    /// has another item of that name.
     pub(super) fn plain(&self, text: &str) -> String {
-        text.replace(&self.events, "")
+        text.replace(&self.events, "").replace("std::string::String", "String")
     }
 
     /// The text as a sentence.
@@ -49,7 +50,7 @@ pub(super) fn help(
     let own = match code {
         "E0425" => unknown_name(names, function, primary),
         "E0599" => unknown_symbol(names, function, primary, message),
-        "E0277" => not_a_string(function, message),
+        "E0277" => not_a_string(function, &Words::new(names).plain(&message.text)),
         _ => None,
     };
     own.or_else(|| {
@@ -88,8 +89,8 @@ fn unknown_symbol(
 }
 
 /// A field of type `String` takes whatever becomes one, which rustc explains with a list of types.
-fn not_a_string(function: &Function<'_>, message: &Message) -> Option<String> {
-    let is_string = function.site.field()?.is_text() && message.text.starts_with("the trait bound `String: From<");
+fn not_a_string(function: &Function<'_>, message: &str) -> Option<String> {
+    let is_string = function.site.field()?.is_text() && message.starts_with("the trait bound `String: From<");
     is_string
         .then(|| "convert the value to a `String` or `&str`, for example with `.to_string()` or `format!`".to_owned())
 }
