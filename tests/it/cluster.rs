@@ -167,3 +167,17 @@ fn ctrl_c_ends_a_cluster_in_the_foreground() {
 fn path(folder: &Path) -> PathBuf {
     folder.join("cluster")
 }
+
+#[test]
+fn a_plan_waits_for_a_broker_that_does_not_know_a_new_topic_yet() {
+    let user = User::new();
+    user.run(&["up", "--detach", "--port", "0", "--ephemeral"]).expect_code(0);
+    let servers = user.status()["bootstrap_servers"].as_str().expect("it has an address").to_owned();
+    let manifest = "topology: shop\nversion: 1\ntopics: { orders: { key: string, value: string } }\n";
+    fs::write(user.home.path().join("topology.yaml"), manifest).expect("the directory is writable");
+    let run = |words: &[&str]| binary::run(user.home.path(), &[words, &["--bootstrap-servers", &servers]].concat());
+    run(&["apply", "--yes"]).expect_code(0);
+    user.run(&["fault", "fail", "UNKNOWN_TOPIC_OR_PARTITION", "--api", "DescribeConfigs", "--times", "5"])
+        .expect_code(0);
+    run(&["plan", "--detailed-exitcode"]).expect_code(0);
+}

@@ -1,9 +1,11 @@
 //! Reads and changes topic-level configs.
 
 use std::collections::{BTreeMap, HashMap};
+use std::time::Duration;
 
 use krafka::admin::{ConfigEntry, ConfigOp, ConfigResource, DescribeConfigsOptions, IncrementalAlterConfigsOptions};
 use krafka::error::{ErrorCode, KrafkaError};
+use tokio::time::{Instant, sleep};
 
 use super::{Answer, Cluster, answer_for, failed};
 use crate::error::Error;
@@ -22,6 +24,10 @@ const BROKER_RETENTION: [(&str, i64); 3] =
 /// How many topics one request for settings names: up to 6 KB of answer for each, so that a slow broker still answers
 /// within the request timeout.
 const TOPICS_PER_CONFIG_REQUEST: usize = 250;
+
+/// How long a broker may take to learn of a new topic that another broker has already listed.
+const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(10);
+const RETRY_BACKOFF: Duration = Duration::from_millis(200);
 
 /// Overrides by key, each with the value that it shall have; back to the broker's default if absent.
 pub(crate) type Changed<'a> = BTreeMap<&'a str, Option<&'a str>>;
@@ -98,8 +104,18 @@ impl Cluster {
         options: DescribeConfigsOptions,
     ) -> Result<Vec<(String, Option<Vec<ConfigEntry>>)>, Error> {
         let fail = |error| failed("return its topic configurations", error);
-        let answers =
-            self.admin.describe_configs(names.iter().map(ConfigResource::topic), options).await.map_err(fail)?;
+        let deadline = Instant::now() + PROPAGATION_TIMEOUT;
+        let answers = loop {
+            let resources = names.iter().map(ConfigResource::topic);
+            let answers = self.admin.describe_configs(resources, options.clone()).await.map_err(fail)?;
+            let has_unknown_topic = answers.values().any(|entries| {
+                matches!(entries, Err(KrafkaError::Broker { code: ErrorCode::UnknownTopicOrPartition, .. }))
+            });
+            if !has_unknown_topic || Instant::now() >= deadline {
+                break answers;
+            }
+            sleep(RETRY_BACKOFF).await;
+        };
         let told = answers.into_iter().map(|(resource, entries)| match entries {
             Err(KrafkaError::Broker { code: ErrorCode::TopicAuthorizationFailed, .. }) => Ok((resource.name, None)),
             entries => Ok((resource.name, Some(entries.map_err(fail)?))),
