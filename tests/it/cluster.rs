@@ -1,4 +1,4 @@
-//! `topology cluster` without a manifest: started, seen, made to fail, stopped.
+//! `topology cluster`: starting, inspecting and stopping it, and the effect of injected faults on other commands.
 
 use std::fs;
 use std::io::{BufRead, BufReader};
