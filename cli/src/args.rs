@@ -220,6 +220,15 @@ pub(crate) struct LintArgs {
     /// services.
     #[arg(long, value_name = "REVISION")]
     pub(crate) against: Option<String>,
+    /// If there are no errors, also print this to stdout, as YAML or with `--format json` as JSON.
+    #[arg(long, value_enum, value_name = "WHAT")]
+    pub(crate) emit: Option<Emit>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(crate) enum Emit {
+    /// Each effective value of the environment, and where it comes from.
+    Resolved,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]

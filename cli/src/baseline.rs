@@ -1,9 +1,9 @@
 //! Loads the project at a git revision and compares it with the working tree, for the `--against` options.
 
-use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 use topology::compatibility::{NOT_COMPARED, Promise, against};
+use topology::load::ProjectFiles as _;
 use topology::source::FileId;
 use topology::{Diagnostic, Loaded, Severity};
 
@@ -34,15 +34,14 @@ pub(crate) fn add_findings(project: &mut Project, revision: &str, promise: Promi
 /// The project as it was at a revision.
 pub(crate) fn load(project: &Project, revision: &str) -> Result<Loaded, Failure> {
     git::check_revision(&project.root, revision)?;
-    let reader = RefCell::new(Revision::open(&project.root, revision)?);
-    let read = |path: &str| reader.borrow_mut().file(path);
+    let files = Revision::open(&project.root, revision)?;
     let manifest = project.manifest.to_string_lossy().into_owned();
-    let text = read(&manifest).map_err(|error| {
+    let text = files.read(&manifest).map_err(|error| {
         Failure::usage(format!("`{manifest}` cannot be read at revision `{revision}`"))
             .because(&error)
             .help("compare with a revision that has the manifest")
     })?;
-    Ok(topology::load(&manifest, text, &read))
+    Ok(topology::load_project(&manifest, text, &files))
 }
 
 /// A warning that the revision has errors, so that some of its schemas are not compared.

@@ -1,9 +1,12 @@
 //! Files of another revision, from the `git` program.
 
-use std::collections::BTreeMap;
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, BufRead as _, BufReader, Read as _, Write as _};
 use std::path::Path;
 use std::process::{Child, ChildStdin, ChildStdout, Command, Output, Stdio};
+
+use topology::load::{DirectoryEntry, ProjectFiles};
 
 use crate::failure::Failure;
 
@@ -68,8 +71,8 @@ pub(crate) struct Revision {
     /// The object of each file of the folder: git looks a path up in time that grows with the folder, and an id at once.
     objects: BTreeMap<String, String>,
     child: Child,
-    requests: ChildStdin,
-    answers: BufReader<ChildStdout>,
+    /// The requests to the process, and its answers.
+    pipes: RefCell<(ChildStdin, BufReader<ChildStdout>)>,
 }
 
 impl Revision {
@@ -84,31 +87,44 @@ impl Revision {
         let (Some(requests), Some(answers)) = (child.stdin.take(), child.stdout.take()) else {
             return Err(Failure::world("the pipes to `git` could not be opened"));
         };
-        Ok(Self { name: revision.to_owned(), objects, child, requests, answers: BufReader::new(answers) })
+        Ok(Self { name: revision.to_owned(), objects, child, pipes: RefCell::new((requests, BufReader::new(answers))) })
+    }
+}
+
+impl ProjectFiles for Revision {
+    fn list(&self, directory: &str) -> io::Result<Vec<DirectoryEntry>> {
+        let prefix = if directory.is_empty() { String::new() } else { format!("{directory}/") };
+        let below = self.objects.range(prefix.clone()..).map_while(|(path, _)| path.strip_prefix(&prefix));
+        let entries = below.map(|path| path.split_once('/').map_or((path, false), |(name, _)| (name, true)));
+        let entries: BTreeSet<(&str, bool)> = entries.collect();
+        Ok(entries
+            .into_iter()
+            .map(|(name, is_directory)| DirectoryEntry { name: name.to_owned(), is_directory })
+            .collect())
     }
 
-    /// The bytes of a file.
-    pub(crate) fn file(&mut self, path: &str) -> io::Result<Vec<u8>> {
+    fn read(&self, path: &str) -> io::Result<Vec<u8>> {
+        let (requests, answers) = &mut *self.pipes.borrow_mut();
         // The protocol is one of lines, so such a path cannot be asked for; no schema has one.
         if path.contains('\n') {
             return Err(io::Error::from(io::ErrorKind::NotFound));
         }
         match self.objects.get(path) {
-            Some(id) => writeln!(self.requests, "{id}")?,
+            Some(id) => writeln!(requests, "{id}")?,
             // It is outside of the folder, or not there, of which git has the word.
-            None => writeln!(self.requests, "{}", object(&self.name, Path::new(path)))?,
+            None => writeln!(requests, "{}", object(&self.name, Path::new(path)))?,
         }
-        self.requests.flush()?;
+        requests.flush()?;
         let mut head = String::new();
-        self.answers.read_line(&mut head)?;
+        answers.read_line(&mut head)?;
         // `<object> <type> <size>`, or the name and `missing`.
         let mut words = head.trim_end().rsplitn(3, ' ');
         let (size, kind) = (words.next().unwrap_or_default(), words.next().unwrap_or_default());
         let no_file = || io::Error::new(io::ErrorKind::NotFound, format!("git has no such file at `{}`", self.name));
         let size: usize = size.parse().map_err(|_| no_file())?;
         let mut bytes = vec![0; size];
-        self.answers.read_exact(&mut bytes)?;
-        self.answers.read_exact(&mut [0])?;
+        answers.read_exact(&mut bytes)?;
+        answers.read_exact(&mut [0])?;
         // A folder has an answer too.
         if kind == "blob" { Ok(bytes) } else { Err(no_file()) }
     }

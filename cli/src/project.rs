@@ -1,22 +1,23 @@
 //! The project that a command works on: its folder, its manifest, and what `topology` says of it.
 
+mod files;
+
 use std::ffi::OsStr;
-use std::fs::File;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
+use std::time::UNIX_EPOCH;
 
-use topology::ir::Environment;
+use topology::ir::{Date, Environment};
+use topology::name::EnvironmentName;
 use topology::source::Sources;
-use topology::{Diagnostic, Severity, Topology};
+use topology::{Diagnostic, POLICY_VIOLATION, Severity, Topology};
 
+pub(crate) use self::files::{OnDisk, read_file};
 use crate::args::Global;
 use crate::failure::Failure;
 use crate::terminal::Terminal;
 
 const MANIFEST: &str = "topology.yaml";
-
-/// More is not read; what is this long is refused as too large.
-const LARGEST_FILE_BYTES: u64 = 64 * 1024 * 1024 + 1;
 
 /// A manifest that was read, with every finding about it.
 #[derive(Debug)]
@@ -28,7 +29,7 @@ pub(crate) struct Project {
     pub(crate) sources: Sources,
     /// Sorted by place.
     pub(crate) diagnostics: Vec<Diagnostic>,
-    /// What could be understood of the manifest.
+    /// What could be understood of the manifest, with the values of the selected environment.
     pub(crate) topology: Option<Topology>,
 }
 
@@ -40,9 +41,12 @@ impl Project {
             Failure::usage(format!("the manifest `{}` could not be read", manifest.display())).because(&error)
         })?;
         let root = folder_of(&manifest)?;
-        let read = |path: &str| read_file(&root.join(path));
-        let loaded = topology::load(&manifest.display().to_string(), text, &read);
-        let diagnostics = topology::check(&loaded);
+        let mut loaded = topology::load_project(&manifest.display().to_string(), text, &OnDisk(&root));
+        let diagnostics = topology::check_on(&loaded, today());
+        if let Some(topology) = &mut loaded.topology {
+            let selected = topology.environment(global.env.as_deref()).map(|environment| environment.name.clone());
+            topology.select(selected.as_ref().map(EnvironmentName::as_str));
+        }
         let manifest = PathBuf::from(manifest.file_name().unwrap_or(OsStr::new(MANIFEST)));
         Ok(Self { root, manifest, sources: loaded.sources, diagnostics, topology: loaded.topology })
     }
@@ -52,16 +56,28 @@ impl Project {
         self.topology.is_none() || self.diagnostics.iter().any(|found| found.severity == Severity::Error)
     }
 
-    /// The topology, where it has no errors; otherwise shows every finding. Commands that change something start here.
+    /// The topology if it can run; otherwise shows every finding. Commands that change something start here.
+    ///
+    /// Policy violations are tolerated, so that an exemption that expires overnight does not block operations.
     pub(crate) fn checked(&self, terminal: Terminal) -> Result<&Topology, Failure> {
-        match &self.topology {
-            Some(topology) if !self.has_errors() => Ok(topology),
-            _ => {
-                terminal.findings(&self.sources, &self.diagnostics);
-                Err(Failure::findings("the manifest has errors; nothing was changed"))
-            }
-        }
+        let is_fatal = |found: &Diagnostic| found.severity == Severity::Error && found.code != POLICY_VIOLATION;
+        self.topology.as_ref().filter(|_| !self.diagnostics.iter().any(is_fatal)).ok_or_else(|| self.refusal(terminal))
     }
+
+    /// The topology if it can run and follows its policies. Commands that provision or deploy it start here.
+    pub(crate) fn compliant(&self, terminal: Terminal) -> Result<&Topology, Failure> {
+        self.topology.as_ref().filter(|_| !self.has_errors()).ok_or_else(|| self.refusal(terminal))
+    }
+
+    fn refusal(&self, terminal: Terminal) -> Failure {
+        terminal.findings(&self.sources, &self.diagnostics);
+        Failure::findings("the manifest has errors; nothing was changed")
+    }
+}
+
+/// The current day in UTC, for the expiry of exemptions.
+pub(crate) fn today() -> Option<Date> {
+    Date::of_unix_time(UNIX_EPOCH.elapsed().ok()?.as_secs().try_into().ok()?)
 }
 
 /// The folder of the project, whose manifest is not read; none without a manifest.
@@ -92,17 +108,6 @@ pub(crate) fn environment<'a>(topology: &'a Topology, global: &Global) -> Result
         Failure::usage(format!("the manifest has no environment `{wanted}`"))
             .help(format!("choose one of: {}", names.join(", ")))
     })
-}
-
-/// Reads a regular file: a pipe would wait for ever and a device never end.
-pub(crate) fn read_file(path: &Path) -> io::Result<Vec<u8>> {
-    // Before it is opened: opening a pipe waits for its writer.
-    if !std::fs::metadata(path)?.is_file() {
-        return Err(io::Error::new(io::ErrorKind::InvalidInput, "it is not a regular file"));
-    }
-    let mut bytes = Vec::new();
-    File::open(path)?.take(LARGEST_FILE_BYTES).read_to_end(&mut bytes)?;
-    Ok(bytes)
 }
 
 /// Reads a file, or stdin without one. With what to call it in a sentence.

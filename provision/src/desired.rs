@@ -156,7 +156,7 @@ impl Desired {
     /// Each key or value with a schema has a subject, and so does each referenced schema.
     pub fn of(topology: &Topology) -> Self {
         let mut desired = Self { partitioning: Partitioning::of(topology), ..Self::default() };
-        for (_, topic) in topology.topics() {
+        for topic in topology.managed_topics() {
             desired.topics.insert(topic.name.clone(), DesiredTopic::of(topic));
             desired.renamed.extend(topic.was.as_ref().map(|was| (topic.name.clone(), was.value.clone())));
         }
@@ -182,6 +182,7 @@ impl Desired {
     /// The desired state of a topology in an environment. Enables schema validation (`validate: true`) if the brokers
     /// support it.
     pub fn for_environment(topology: &Topology, environment: &Environment) -> Self {
+        let topology = &*topology.with_environment(Some(environment.name.as_str()));
         let mut desired =
             Self { platform: environment.profile.as_ref().map(|profile| profile.value), ..Self::of(topology) };
         if !matches!(environment.cluster, Cluster::Embedded(_)) {

@@ -23,6 +23,11 @@ pub(crate) fn current_key<'k>(noun: &str, key: &'k str) -> &'k str {
     KEYS.iter().find(|(of, old, _)| (*of, *old) == (noun, key)).map_or(key, |(.., current)| current)
 }
 
+/// The old keys of a mapping that describes a `noun`.
+pub(crate) fn old_keys(noun: &str) -> impl Iterator<Item = &'static str> {
+    KEYS.iter().filter(move |(of, ..)| *of == noun).map(|(_, old, _)| *old)
+}
+
 /// The current name of a lint code.
 pub fn current_code(code: &str) -> &str {
     CODES.iter().find(|(old, _)| *old == code).map_or(code, |(_, current)| current)

@@ -1,13 +1,14 @@
 //! Suppresses the findings that the manifest allows.
 //!
-//! An `allow` entry covers the declaration that contains it, everything nested in it, and the file of a schema. An
-//! entry that matches no finding is reported itself, because the finding was fixed or has moved.
+//! An `allow` entry covers the declaration that contains it, everything nested in it, the files that it names or includes,
+//! and its overrides in environments. An entry that matches no finding is reported itself, because the finding was fixed or has moved.
 
 use std::collections::BTreeMap;
+use std::iter::successors;
 
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;
-use crate::ir::{Allowance, Topology};
+use crate::ir::{Allowance, Overrides, Topology};
 use crate::source::{FileId, Location};
 
 const UNUSED: Rule = Rule {
@@ -61,6 +62,9 @@ struct Scopes<'t> {
     by_code: BTreeMap<&'t str, Vec<(usize, &'t Allowance)>>,
     /// The files of schemas, each with the place of the entry that names it.
     schemas: BTreeMap<FileId, Vec<Location>>,
+    includes: &'t BTreeMap<FileId, Location>,
+    /// The entries of environments, each with the name of the topic or service that it overrides.
+    overrides: BTreeMap<Location, Location>,
 }
 
 impl<'t> Scopes<'t> {
@@ -73,7 +77,13 @@ impl<'t> Scopes<'t> {
         for schema in &topology.schemas {
             schemas.entry(schema.source).or_default().push(schema.declared);
         }
-        Self { by_code, schemas }
+        let mut overrides = BTreeMap::new();
+        for environment in &topology.environments {
+            let Overrides { topics, services, .. } = &*environment.overrides;
+            overrides.extend(topics.iter().map(|(id, entry)| (entry.location, topology[*id].declared)));
+            overrides.extend(services.iter().map(|(id, entry)| (entry.location, topology[*id].declared)));
+        }
+        Self { by_code, schemas, includes: &topology.includes, overrides }
     }
 
     /// The allowances in whose entry a finding stands. The first place of a finding is the one that it is about.
@@ -81,12 +91,16 @@ impl<'t> Scopes<'t> {
         let (Some(label), Some(allowances)) = (finding.labels.first(), self.by_code.get(finding.code)) else {
             return Vec::new();
         };
-        if finding.severity == Severity::Error {
+        if finding.severity == Severity::Error || finding.code == crate::POLICY_VIOLATION {
             return Vec::new();
         }
         let declared = self.schemas.get(&label.location.file).map_or(&[][..], Vec::as_slice);
-        let places = || declared.iter().chain([&label.location]);
-        let covers = |allowance: &Allowance| places().any(|place| allowance.scope.contains(*place));
+        let entry = self.overrides.range(..=label.location).next_back();
+        let overridden = entry.filter(|(entry, _)| entry.contains(label.location)).map(|(_, declared)| declared);
+        let including = |place: &'_ Location| successors(Some(*place), |place| self.includes.get(&place.file).copied());
+        let places: Vec<Location> =
+            declared.iter().chain([&label.location]).chain(overridden).flat_map(including).collect();
+        let covers = |allowance: &Allowance| places.iter().any(|place| allowance.scope.contains(*place));
         allowances.iter().filter(|(_, allowance)| covers(allowance)).map(|(position, _)| *position).collect()
     }
 }

@@ -3,17 +3,23 @@
 use crate::allowance;
 use crate::compatibility;
 use crate::diagnostic::{Diagnostic, Severity};
-use crate::lint::lint;
+use crate::ir::Date;
+use crate::lint::lint_on;
 use crate::load::Loaded;
 
-/// Returns all findings about a manifest, in source order.
+/// Returns all findings about a manifest, in source order. No exemption from a policy counts as expired.
 pub fn check(loaded: &Loaded) -> Vec<Diagnostic> {
+    check_on(loaded, None)
+}
+
+/// Like [`check`], and exemptions from policies whose last day is before `today` have expired.
+pub fn check_on(loaded: &Loaded, today: Option<Date>) -> Vec<Diagnostic> {
     let mut findings = loaded.diagnostics.clone();
     let Some(topology) = &loaded.topology else { return findings };
     let is_whole = loaded.is_whole();
     // What a broken manifest lacks may be what could not be read: only certain mistakes are added then.
     let is_worth_saying = |found: &Diagnostic| is_whole || found.severity == Severity::Error;
-    findings.extend(lint(topology).into_iter().filter(is_worth_saying));
+    findings.extend(lint_on(topology, today).into_iter().filter(is_worth_saying));
     // What a manifest allows may be for the part that could not be read, or for a comparison.
     let was_looked_for = |code: &str| is_whole && !compatibility::CODES.contains(&code);
     findings = allowance::settle(topology, findings, was_looked_for);

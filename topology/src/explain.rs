@@ -4,6 +4,7 @@
 //! `lint` are defined beside their checks. The rules of loading and of the compiler are in the submodules.
 
 mod compiler;
+mod composition;
 mod import;
 mod json_schema;
 mod manifest;
@@ -59,6 +60,7 @@ pub fn rules() -> impl Iterator<Item = &'static Rule> {
     yaml::RULES
         .iter()
         .chain(manifest::RULES)
+        .chain(composition::RULES)
         .chain(wiring::RULES)
         .chain(schema::RULES)
         .chain(references::RULES)

@@ -4,6 +4,7 @@
 //! * [`graph()`] has everything, and [`data_flow()`] only services and topics. Nodes are in manifest order, so that a
 //!   diagram changes only where the manifest did.
 //! * `environment`: brokers, controllers and the registry.
+//! * `grants`: the clients that grants name.
 //! * [`system()`]: the deployment of an environment.
 //! * `trace`: lineage and impact analysis.
 //! * [`flow()`]: the stages of one processor.
@@ -11,6 +12,7 @@
 //! * `layers`, `letters`: layout and text measurement for `svg`.
 
 mod environment;
+mod grants;
 mod system;
 mod trace;
 mod flow;
@@ -146,6 +148,7 @@ pub fn graph(topology: &Topology, environment: &Environment) -> Graph {
     groups.extend(registry(environment));
     groups.push(boxed("topics", "topics", topology.topics().map(topic).collect()));
     groups.push(boxed("services", "services", services(topology)));
+    groups.push(boxed("clients", "other clients", grants::nodes(topology)));
     groups.retain(|group| !group.nodes.is_empty());
     let mut edges = control(environment);
     edges.extend(records(topology));
@@ -154,7 +157,7 @@ pub fn graph(topology: &Topology, environment: &Environment) -> Graph {
 
 /// The diagram of services and topics only, without infrastructure.
 pub fn data_flow(topology: &Topology) -> Graph {
-    let nodes = topology.topics().map(topic).chain(services(topology)).collect();
+    let nodes = topology.topics().map(topic).chain(services(topology)).chain(grants::nodes(topology)).collect();
     let groups = vec![Group { id: "flow", title: None, nodes }];
     Graph { title: format!("{}: producers and consumers", topology.name), groups, edges: records(topology) }
 }
@@ -235,7 +238,12 @@ fn topic((id, topic): (TopicId, &Topic)) -> Node {
     let plural = |count: u32, noun: &str| format!("{count} {noun}{}", if count == 1 { "" } else { "s" });
     let partitions = plural(topic.partitions.value.get(), "partition");
     let replicas = plural(topic.replication_factor.value.get(), "replica");
-    node(topic_id(id), NodeKind::Topic, topic.name.as_str(), format!("{partitions}, {replicas}"))
+    let about = match (topic.external, topic.known_partitions()) {
+        (None, _) => format!("{partitions}, {replicas}"),
+        (Some(_), Some(_)) => format!("external, {partitions}"),
+        (Some(_), None) => "external".to_owned(),
+    };
+    node(topic_id(id), NodeKind::Topic, topic.name.as_str(), about)
 }
 
 fn topic_id(id: TopicId) -> String {
@@ -246,6 +254,7 @@ fn services(topology: &Topology) -> Vec<Node> {
     let ids = service_ids(topology);
     let node = |(service, id): (&Service, String)| {
         let about = match service.instances.get() {
+            _ if service.is_external() => format!("external {}", service.noun()),
             1 => service.noun().to_owned(),
             instances => format!("{}, {instances} instances", service.noun()),
         };
@@ -284,6 +293,7 @@ fn records(topology: &Topology) -> Vec<Edge> {
             ..flow(&id, &topic_id(topic), topic)
         }));
     }
+    edges.extend(grants::edges(topology));
     edges
 }
 

@@ -5,6 +5,9 @@
 //! that later rules see only valid nodes.
 
 mod access;
+mod environment;
+mod layers;
+mod policy;
 mod user;
 mod quota;
 mod contract;
@@ -26,13 +29,12 @@ mod test;
 
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
+use std::sync::Arc;
 
 use indexmap::IndexMap;
 
-use crate::name::{EnvironmentName, TopicName, TopologyName};
-use crate::platform::Platform;
+use crate::name::{TopicName, TopologyName};
 use crate::source::{FileId, Location, Spanned};
-use crate::template::Template;
 
 pub use access::{Access, Grant, Granted};
 pub use aggregate::{Aggregate, Emit, Function, Lateness, Outcome, Results, Window, WindowShape};
@@ -41,18 +43,26 @@ pub use contract::{
     Choice, DataRule, Metadata, Mode, Reference, RuleKind, RuleMode, RuleSet, Schema, SchemaFile, SchemaKind, Settings,
     Side, Subject, SubjectNameStrategy,
 };
+pub use environment::{
+    Cluster, Coordination, EmbeddedCluster, Environment, EnvironmentSetting, ExternalCluster, KafkaCluster, Registry,
+    Sasl, SaslMechanism, Security, SecurityProtocol,
+};
 pub use event_time::{Dependencies, EventTime, InputTopic, Shuffle, Watermark};
 pub use expressions::ExpressionRole;
+pub(crate) use failure::written_duration;
 pub use failure::{FailureRole, FailureTopic};
 pub use flow::{Enrich, FieldMapping, Join, JoinKind, Mapping, Operation, Sink, Stage, StageId, Upcast, Within};
+pub(crate) use layers::Layers;
+pub use layers::{Layer, Overrides, ServiceSettings, TopicSettings};
 pub use part::{FlowRole, FlowTopic, Input, Part};
+pub use policy::{Bounds, Constraint, Date, Declaration, Exemption, Policy, PolicyRules, Required};
 pub use quota::{Clients, Limit, Limits, Quota, Trait, Usage};
 pub use retractions::Retractions;
 pub use rows::Gives;
 pub use schedule::Schedule;
 pub use service::{
-    Consumer, Database, Functions, Guarantee, Medium, OnError, Processor, Producer, Reading, Service, ServiceKind,
-    Start, Then,
+    Command, Consumer, Database, Functions, Guarantee, Implementation, Medium, OnError, Processor, Producer, Reading,
+    Service, ServiceKind, Start, Then,
 };
 pub use setting::{Setting, SettingKind};
 pub use test::{
@@ -69,6 +79,8 @@ pub struct Topology {
     pub name: Spanned<TopologyName>,
     /// The source of the runtime for generated services.
     pub runtime: RuntimeSource,
+    /// The included files, each with the entry of `include` that names it.
+    pub includes: BTreeMap<FileId, Location>,
     /// The clusters that it can run on; never empty, the first is the default.
     pub environments: Vec<Environment>,
     /// The schemas of `schemas`.
@@ -87,10 +99,16 @@ pub struct Topology {
     pub access: Option<Access>,
     /// The cost budget, if there is one.
     pub budget: Option<Budget>,
+    /// The policies.
+    pub policies: Vec<Policy>,
     /// The findings that the manifest allows.
     pub allowances: Vec<Allowance>,
     /// The services: producers, then processors, then consumers, each in the order of the manifest.
     pub services: Vec<Service>,
+    /// The overridable values as written; see [`Topology::select`].
+    pub(crate) layers: Arc<Layers>,
+    /// The position of the environment whose overrides the topics and services have.
+    pub(crate) selected: Option<usize>,
 }
 
 macro_rules! id {
@@ -154,149 +172,6 @@ pub enum RuntimeSource {
     Path(String),
 }
 
-/// A cluster and a registry that the topology can run on.
-#[derive(Clone, Debug)]
-pub struct Environment {
-    /// Its name.
-    pub name: EnvironmentName,
-    /// The location of its name.
-    pub declared: Location,
-    /// The platform of the cluster, if declared.
-    pub profile: Option<Spanned<Platform>>,
-    /// The cluster.
-    pub cluster: Cluster,
-    /// The schema registry.
-    pub registry: Registry,
-    /// The values that it gives to the settings of services.
-    pub settings: Vec<EnvironmentSetting>,
-}
-
-/// The value of a service's setting in an environment.
-#[derive(Clone, Debug)]
-pub struct EnvironmentSetting {
-    /// The name of the service, as it is written.
-    pub service: String,
-    /// The name of the setting, as it is written.
-    pub setting: String,
-    /// Its value.
-    pub value: Template,
-    /// The location of its name.
-    pub declared: Location,
-}
-
-/// A Kafka cluster.
-#[derive(Clone, Debug)]
-pub enum Cluster {
-    /// The embedded development cluster, which `up` starts as one process.
-    Embedded(EmbeddedCluster),
-    /// Apache Kafka on this machine, started by `up`.
-    Kafka(KafkaCluster),
-    /// An externally managed cluster.
-    External(ExternalCluster),
-}
-
-/// The embedded cluster: one process that acts as all brokers, each in its own rack.
-#[derive(Clone, Debug)]
-pub struct EmbeddedCluster {
-    /// The number of brokers. Default: 3.
-    pub brokers: Spanned<NonZeroU32>,
-    /// Whether its data is only in memory, and is lost when it stops. Default: false.
-    pub ephemeral: bool,
-}
-
-/// Apache Kafka on this machine.
-#[derive(Clone, Debug)]
-pub struct KafkaCluster {
-    /// The version, such as `4.3.1`.
-    pub version: Spanned<String>,
-    /// The number of brokers. Default: 3.
-    pub brokers: Spanned<NonZeroU32>,
-    /// The coordination mode. Default: KRaft.
-    pub coordination: Spanned<Coordination>,
-}
-
-/// The coordination mode of a local cluster.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Coordination {
-    /// A Raft quorum of the brokers themselves (KIP-500).
-    Kraft,
-    /// A ZooKeeper ensemble of three; Kafka 3.x only.
-    Zookeeper,
-}
-
-/// An externally managed cluster.
-#[derive(Clone, Debug)]
-pub struct ExternalCluster {
-    /// `host:port` of at least one broker.
-    pub bootstrap_servers: Spanned<Vec<String>>,
-    /// The security settings.
-    pub security: Security,
-    /// The number of brokers, if declared (`brokers`), for checking replication factors.
-    pub brokers: Option<Spanned<NonZeroU32>>,
-}
-
-/// The security settings of clients.
-#[derive(Clone, Debug)]
-pub struct Security {
-    /// `security.protocol`. Default: plaintext.
-    pub protocol: SecurityProtocol,
-    /// The SASL mechanism and credentials; present exactly if the protocol is a SASL one.
-    pub sasl: Option<Sasl>,
-    /// A PEM file of certificate authorities; the system's if absent.
-    pub ca_file: Option<String>,
-}
-
-/// Kafka's `security.protocol`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum SecurityProtocol {
-    /// No encryption, no authentication.
-    Plaintext,
-    /// TLS.
-    Ssl,
-    /// SASL without encryption.
-    SaslPlaintext,
-    /// SASL over TLS.
-    SaslSsl,
-}
-
-/// Kafka's `sasl.mechanism` and its credentials.
-#[derive(Clone, Debug)]
-pub struct Sasl {
-    /// The mechanism.
-    pub mechanism: SaslMechanism,
-    /// The user name.
-    pub username: Template,
-    /// The password.
-    pub password: Template,
-}
-
-/// Kafka's `sasl.mechanism`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum SaslMechanism {
-    /// `PLAIN`
-    Plain,
-    /// `SCRAM-SHA-256`
-    ScramSha256,
-    /// `SCRAM-SHA-512`
-    ScramSha512,
-}
-
-/// A schema registry.
-#[derive(Clone, Debug)]
-pub enum Registry {
-    /// The built-in registry, which `up` starts on the environment's cluster.
-    Local,
-    /// An externally managed registry.
-    External {
-        /// Its base URL.
-        url: Spanned<String>,
-        /// Basic authentication.
-        credentials: Option<(Template, Template)>,
-    },
-    /// No registry. Valid only if no topic has a schema.
-    Absent,
-}
-
 /// A topic.
 #[derive(Clone, Debug)]
 pub struct Topic {
@@ -308,6 +183,8 @@ pub struct Topic {
     pub doc: Option<String>,
     /// The owning producer or team.
     pub owner: Option<Spanned<String>>,
+    /// The location of `external: true`, if another team manages the topic and its schemas.
+    pub external: Option<Location>,
     /// Its previous name. The records of that topic are copied to this one.
     pub was: Option<Spanned<TopicName>>,
     /// The key type.
@@ -324,7 +201,7 @@ pub struct Topic {
     pub protected: bool,
     /// Whether values may be null (tombstones): true exactly if `cleanup.policy` holds `compact`.
     pub tombstones: bool,
-    /// The number of partitions. Default: 1.
+    /// The number of partitions. Default: 1; see [`Topic::known_partitions`].
     pub partitions: Spanned<NonZeroU32>,
     /// The number of replicas. Default: 3.
     pub replication_factor: Spanned<NonZeroU32>,
@@ -362,6 +239,21 @@ impl Topology {
     /// Every topic with its id.
     pub fn topics(&self) -> impl Iterator<Item = (TopicId, &Topic)> {
         self.topics.iter().enumerate().map(|(index, node)| (TopicId(index), node))
+    }
+
+    /// The topics that this manifest manages: all except the external ones.
+    pub fn managed_topics(&self) -> impl Iterator<Item = &Topic> + Clone {
+        self.topics.iter().filter(|topic| topic.external.is_none())
+    }
+
+    /// The services for which crates are generated.
+    pub fn generated_services(&self) -> impl Iterator<Item = &Service> + Clone {
+        self.services.iter().filter(|service| matches!(service.implementation, Implementation::Generated))
+    }
+
+    /// The services that are launched and exported: all except the external ones.
+    pub fn deployed_services(&self) -> impl Iterator<Item = &Service> + Clone {
+        self.services.iter().filter(|service| !service.is_external())
     }
 
     /// Every service with its id.

@@ -10,6 +10,7 @@
 //! * [`expression`]: a Rust expression written in the manifest.
 //! * [`platform`]: the restrictions of managed Kafka platforms.
 //! * [`ir`]: the resolved topology, which everything downstream reads.
+//! * [`grammar`]: the keys of the manifest, with their types and descriptions.
 //! * `encoding`: UTF-8 decoding.
 //! * `findings`: collects the findings of a run.
 //! * `syntax`: parses YAML to a tree with source locations.
@@ -19,6 +20,7 @@
 //! * [`fn@lint`]: finds declarations that cannot work, lose data or are likely mistakes.
 //! * `allowance`: suppresses allowed findings.
 //! * [`fn@check`]: collects all findings of a project.
+//! * [`effective`]: the effective values of an environment, and where each comes from.
 //! * [`mod@explain`]: the explanation of each finding.
 //! * [`compatibility`]: compares two versions of a schema or a topology.
 //! * [`mod@graph`]: diagrams of the system.
@@ -41,6 +43,7 @@ pub mod verbatim;
 pub mod expression;
 pub mod platform;
 pub mod ir;
+pub mod grammar;
 mod encoding;
 mod findings;
 mod syntax;
@@ -50,6 +53,7 @@ pub mod rust;
 mod lint;
 mod allowance;
 mod check;
+pub mod effective;
 pub mod explain;
 pub mod compatibility;
 pub mod graph;
@@ -59,8 +63,8 @@ pub mod import;
 pub mod convert;
 pub mod access;
 
-pub use check::check;
+pub use check::{check, check_on};
 pub use diagnostic::{Diagnostic, Severity};
 pub use ir::Topology;
-pub use lint::lint;
-pub use load::{Loaded, load};
+pub use lint::{POLICY_VIOLATION, lint};
+pub use load::{Loaded, load, load_project};

@@ -6,7 +6,9 @@
 
 mod flows;
 mod usage;
+mod environments;
 mod topics;
+mod external;
 mod replication;
 mod config;
 mod services;
@@ -31,48 +33,67 @@ mod json;
 mod expression;
 mod access;
 mod budget;
+mod policy;
 #[cfg(test)]
 mod tests;
 
 use crate::diagnostic::Diagnostic;
 use crate::explain::Rule;
-use crate::ir::{Topic, Topology};
+use crate::ir::{Date, Topic, Topology};
 
-pub(crate) use config::{needs_external_cluster, refusal};
+pub(crate) use config::{keys as config_keys, needs_external_cluster, refusal};
+pub(crate) use environments::merged;
+pub use policy::POLICY_VIOLATION;
 pub(crate) use topics::is_internal;
 
-/// Returns all lint findings about a topology, in source order.
+/// Returns all lint findings about a topology in all of its environments, in source order. No exemption from a policy counts as
+/// expired; see [`check_on`](crate::check_on).
 ///
 /// If the manifest had errors, findings about missing declarations may be caused by those errors.
 pub fn lint(topology: &Topology) -> Vec<Diagnostic> {
+    lint_on(topology, None)
+}
+
+pub(crate) fn lint_on(topology: &Topology, today: Option<Date>) -> Vec<Diagnostic> {
+    let topology = &*topology.with_environment(None);
     let mut findings = Vec::new();
     let flows = flows::Flows::of(topology);
     usage::check(topology, &flows, &mut findings);
-    topics::check(topology, &mut findings);
-    replication::check(topology, &mut findings);
-    config::check(topology, &mut findings);
-    services::check(topology, &mut findings);
+    let mut policies = policy::Policies::new(today);
+    // These rules read values that an environment can override.
+    findings.extend(environments::in_each(topology, |view| {
+        let mut findings = Vec::new();
+        environments::check(view, topology, &mut findings);
+        topics::check(view, &mut findings);
+        external::check(view, &mut findings);
+        replication::check(view, &mut findings);
+        config::check(view, &mut findings);
+        services::check(view, &mut findings);
+        time::check(view, &mut findings);
+        sources::check(view, &mut findings);
+        aggregates::check(view, &flows, &mut findings);
+        joins::check(view, &mut findings);
+        platform::check(view, &mut findings);
+        access::check(view, &mut findings);
+        budget::check(view, &mut findings);
+        policies.check(view, &mut findings);
+        findings
+    }));
+    policies.finish(topology, &mut findings);
     settings::check(topology, &mut findings);
     renames::check(topology, &mut findings);
     cycle::check(topology, &flows, &mut findings);
     stages::check(topology, &mut findings);
     state::check(topology, &mut findings);
-    time::check(topology, &mut findings);
-    sources::check(topology, &mut findings);
     sinks::check(topology, &mut findings);
-    aggregates::check(topology, &flows, &mut findings);
-    joins::check(topology, &mut findings);
     lookups::check(topology, &mut findings);
     rows::check(topology, &mut findings);
     updates::check(topology, &mut findings);
     cogroups::check(topology, &mut findings);
     cluster::check(topology, &mut findings);
-    platform::check(topology, &mut findings);
     contracts::check(topology, &mut findings);
     json::check(topology, &mut findings);
     expression::check(topology, &mut findings);
-    access::check(topology, &mut findings);
-    budget::check(topology, &mut findings);
     findings.sort_by_key(|finding| finding.labels.first().map(|label| label.location));
     findings
 }
@@ -81,7 +102,9 @@ pub fn lint(topology: &Topology) -> Vec<Diagnostic> {
 pub(crate) fn rules() -> impl Iterator<Item = &'static Rule> {
     [
         usage::RULES,
+        environments::RULES,
         topics::RULES,
+        external::RULES,
         replication::RULES,
         config::RULES,
         services::RULES,
@@ -106,6 +129,7 @@ pub(crate) fn rules() -> impl Iterator<Item = &'static Rule> {
         expression::RULES,
         access::RULES,
         budget::RULES,
+        policy::RULES,
     ]
     .into_iter()
     .flatten()

@@ -1,11 +1,12 @@
 //! Reads a manifest and the files that it names.
 //!
 //! This is the entry point of the crate: one call turns bytes into findings and a topology. Other files are read
-//! through a callback, so that a project can be on disk, in a git revision or in a test.
+//! through [`ProjectFiles`], so that a project can be on disk, in a git revision or in a test.
 
 use std::io;
 
 use schema::Span;
+use typed_arena::Arena;
 
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::encoding;
@@ -18,7 +19,7 @@ use crate::syntax::{self, limit};
 /// A manifest that has been read.
 #[derive(Debug)]
 pub struct Loaded {
-    /// The manifest and every schema file that was read.
+    /// The manifest, the files that it includes, and every schema file that was read.
     pub sources: Sources,
     /// The parts of the topology that could be resolved; `None` if the manifest is not a mapping.
     ///
@@ -37,25 +38,66 @@ impl Loaded {
     }
 }
 
-/// Reads a manifest.
+/// The files of a project. Paths are relative to the directory of the manifest, with `/` as the separator.
+pub trait ProjectFiles {
+    /// The contents of a file.
+    fn read(&self, path: &str) -> io::Result<Vec<u8>>;
+
+    /// The entries of a directory, in any order. The empty path is the directory of the manifest.
+    fn list(&self, directory: &str) -> io::Result<Vec<DirectoryEntry>>;
+}
+
+/// A file or a subdirectory.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct DirectoryEntry {
+    /// Its name, without the directory.
+    pub name: String,
+    /// Whether it is a directory.
+    pub is_directory: bool,
+}
+
+/// Files that can be read but not listed.
+struct ReadOnly<'r>(&'r dyn Fn(&str) -> io::Result<Vec<u8>>);
+
+impl ProjectFiles for ReadOnly<'_> {
+    fn read(&self, path: &str) -> io::Result<Vec<u8>> {
+        self.0(path)
+    }
+
+    fn list(&self, _directory: &str) -> io::Result<Vec<DirectoryEntry>> {
+        Err(io::Error::new(io::ErrorKind::Unsupported, "this project cannot list directories"))
+    }
+}
+
+/// Reads a manifest like [`load_project`], except that a glob pattern in `include` is an error.
 ///
-/// `name` identifies the manifest in findings. `read` returns the bytes of another project file, given its path
-/// relative to the manifest with `/` as the separator.
+/// `read` returns the bytes of another project file, given its path relative to the manifest.
 pub fn load(name: &str, text: impl Into<Vec<u8>>, read: &dyn Fn(&str) -> io::Result<Vec<u8>>) -> Loaded {
+    load_project(name, text, &ReadOnly(read))
+}
+
+/// Reads a manifest, the files that it includes, and their schemas.
+///
+/// `name` is the path of the manifest as findings show it. No environment is selected in the result; see
+/// [`Topology::select`].
+pub fn load_project(name: &str, text: impl Into<Vec<u8>>, files: &dyn ProjectFiles) -> Loaded {
     let mut sources = Sources::default();
     let bytes = text.into();
     if bytes.len() > limit::FILE_BYTES {
         return too_large(name, sources);
     }
     let (text, fault) = encoding::decode(bytes);
-    let manifest = sources.add(name, text.clone());
+    let file_name = name.rsplit_once('/').map_or(name, |(_, file_name)| file_name);
+    let manifest = sources.add_at(name.to_owned(), file_name.to_owned(), text.clone());
     if let Some(fault) = fault {
         return Loaded { sources, topology: None, diagnostics: vec![fault.finding(manifest)] };
     }
     let mut findings = Findings::new();
-    let tree = syntax::parse(manifest, &text, &mut findings);
-    let mut project = Project { sources: &mut sources, read };
-    let topology = resolve::resolve(&tree, &mut project, &mut findings);
+    let texts = Arena::new();
+    let root = syntax::parse(manifest, &text, &mut findings);
+    let mut project = Project { sources: &mut sources, files };
+    let included = resolve::included(&root, &texts, &mut project, &mut findings);
+    let topology = resolve::resolve(&root, &included, &mut project, &mut findings);
     findings.concealed().iter().for_each(|place| sources.conceal(*place));
     Loaded { sources, topology, diagnostics: findings.finish() }
 }
@@ -65,7 +107,7 @@ fn too_large(name: &str, mut sources: Sources) -> Loaded {
     let message = format!("the manifest is larger than {} MiB", limit::FILE_BYTES >> 20);
     let finding = Diagnostic::error("file::too-large", message)
         .label(Location { file: manifest, span: Span::new(0, 0) }, "the file was not read")
-        .help("split the system into several topologies");
+        .help("split it into several files with `include`");
     Loaded { sources, topology: None, diagnostics: vec![finding] }
 }
 

@@ -8,19 +8,24 @@
 //! In reading order:
 //! * [`fields`]: reads keys by name and values by type.
 //! * [`word`], [`mod@unit`], [`mod@time`]: enumerated values; durations and sizes.
+//! * [`include`]: finds and parses included files; [`section`]: merges the sections of all files.
 //! * [`declared`]: names and references to them.
 //! * [`allowance`]: `allow` entries.
 //! * [`setting`]: settings of services.
 //! * [`environment`], [`contract`] (schemas), [`topic`], [`service`] (producers, consumers), [`flow`] (processors,
 //!   aggregates): the sections.
+//! * [`implementation`]: services that are not generated; [`overrides`]: values that differ by environment.
+//! * [`policy`]: policies and their exemptions.
 //! * [`access`]: grants, ACLs, users and quotas.
 //! * [`budget`]: the cost budget.
 //! * [`price`]: price files, which are not part of a manifest but are read in the same way.
 
 mod fields;
-mod word;
+pub(crate) mod word;
 mod unit;
 mod time;
+mod include;
+mod section;
 mod declared;
 mod allowance;
 mod environment;
@@ -29,73 +34,73 @@ mod topic;
 mod setting;
 mod service;
 mod flow;
+mod implementation;
+mod overrides;
+mod policy;
 mod access;
 mod budget;
 mod price;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use contract::Project;
+use std::sync::Arc;
+
+pub(crate) use contract::{PAYLOAD_WORDS, Project};
+pub(crate) use include::included;
 pub(crate) use price::prices;
 
-use fields::{Field, Fields, Shape};
-use service::ServiceNames;
+use fields::{Field, Fields};
+use include::Included;
+use section::Roots;
+use service::Services;
 use word::Grammar;
 
 use crate::findings::Findings;
-use crate::ir::{RuntimeSource, Topology};
+use crate::grammar::{MANIFEST, RUNTIME};
+use crate::ir::{Layers, RuntimeSource, Topology};
 use crate::name::TopologyName;
 use crate::source::Spanned;
 use crate::syntax::{Kind, Tree};
 
-const MANIFEST: Shape = Shape {
-    noun: "the manifest",
-    keys: &[
-        "topology",
-        "version",
-        "runtime",
-        "allow",
-        "environments",
-        "defaults",
-        "schemas",
-        "topics",
-        "producers",
-        "consumers",
-        "processors",
-        "aggregates",
-        "access",
-        "cost",
-    ],
-    later: &["include", "registry", "console"],
-};
-const RUNTIME: Shape = Shape { noun: "`runtime`", keys: &["path"], later: &["version", "git", "rev"] };
-
 /// The topology that a manifest describes, as far as it can be understood; nothing if the manifest is no mapping.
-pub(crate) fn resolve(tree: &Tree<'_>, project: &mut Project<'_>, findings: &mut Findings) -> Option<Topology> {
+pub(crate) fn resolve(
+    tree: &Tree<'_>,
+    included: &[Included<'_>],
+    project: &mut Project<'_>,
+    findings: &mut Findings,
+) -> Option<Topology> {
     let root = Fields::of_root(&MANIFEST, tree.root()?, findings)?;
+    let roots = Roots::new((root, tree.root()?.location()), included, findings);
     let name = topology_name(&root, findings);
     if let Some(field) = root.require("version", "1", findings) {
         field.word::<Grammar>(findings);
     }
     let runtime = root.get("runtime").map_or(RuntimeSource::Vendored, |field| runtime(&field, findings));
-    let allowances = allowance::resolve(&root, tree.root()?.location(), findings);
-    let environments = environment::resolve(root.get("environments"), name.location, findings);
+    let allowances = roots.iter().flat_map(|(root, whole)| allowance::resolve(root, whole, findings)).collect();
     let defaults = topic::defaults(root.get("defaults"), findings);
-    let contracts = contract::resolve(root.get("schemas"), project, findings);
+    let contracts = contract::resolve(&roots.section("schemas", "schema", findings), project, findings);
     let mut choices = Vec::new();
-    let (topics, declared) = topic::resolve(root.get("topics"), &defaults, &contracts, &mut choices, findings);
-    let mut names = ServiceNames::default();
-    let producers = service::producers(root.get("producers"), &declared, &mut names, findings);
-    let consumers = service::consumers(root.get("consumers"), &name.value, &declared, &mut names, findings);
+    let section = roots.section("topics", "topic", findings);
+    let topic::Topics { list: topics, settings, declared } =
+        topic::resolve(&section, &defaults, &contracts, &mut choices, findings);
     let scope = flow::Scope { topology: &name.value, contracts: &contracts, topics: &topics, declared: &declared };
-    let processors = flow::processors(root.get("processors"), &scope, project, &mut names, findings);
-    let aggregates = flow::aggregates(root.get("aggregates"), &scope, project, &mut names, findings);
-    let access = root.get("access").and_then(|field| access::resolve(&field, &declared, findings));
+    let services = Services::resolve(&roots, &scope, project, findings);
+    let targets = overrides::Targets { topics: &topics, topic_names: &declared, services: &services };
+    let (environments, environment_names) = environment::resolve(&roots, &targets, name.location, findings);
+    let names = policy::Names {
+        environments: &environment_names,
+        schemas: &contracts.declared,
+        topics: &declared,
+        services: &services.declared,
+    };
+    let policies = policy::resolve(&roots.section("policies", "policy", findings), &names, findings);
+    let access = access::resolve(&roots.fields("access"), &declared, project.sources, findings);
     let budget = root.get("cost").and_then(|field| budget::resolve(&field, findings));
     let contract::Contracts { schemas, files, avro, avro_files, .. } = contracts;
     Some(Topology {
         name,
         runtime,
+        includes: included.iter().map(|file| (file.source, file.named)).collect(),
         environments,
         schemas,
         files,
@@ -105,8 +110,11 @@ pub(crate) fn resolve(tree: &Tree<'_>, project: &mut Project<'_>, findings: &mut
         topics,
         access,
         budget,
+        policies,
         allowances,
-        services: producers.into_iter().chain(aggregates).chain(processors).chain(consumers).collect(),
+        services: services.list,
+        layers: Arc::new(Layers { defaults, topics: settings, services: services.settings }),
+        selected: None,
     })
 }
 

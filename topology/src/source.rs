@@ -13,6 +13,8 @@ const STRIDE: usize = 1024;
 pub struct Source {
     /// The path as given or as written in the manifest, for messages.
     pub name: String,
+    /// The path relative to the manifest, if it is not `name`.
+    path: Option<String>,
     /// The file contents.
     pub text: String,
     /// The offset of each line's first byte, found when first asked for.
@@ -67,10 +69,18 @@ impl Sources {
         let id = FileId(u32::try_from(self.0.len()).expect("a project has fewer than 2^32 files"));
         self.0.push(Source {
             name: name.into(),
+            path: None,
             text: text.into(),
             line_starts: OnceLock::new(),
             characters: OnceLock::new(),
         });
+        id
+    }
+
+    /// Adds a file whose name in messages differs from its path relative to the manifest.
+    pub(crate) fn add_at(&mut self, name: String, path: String, text: impl Into<String>) -> FileId {
+        let id = self.add(name, text);
+        self.0[id.0 as usize].path = Some(path);
         id
     }
 
@@ -115,6 +125,16 @@ fn hidden(text: &str) -> String {
 }
 
 impl Source {
+    /// The path relative to the directory of the manifest, with `/` as the separator.
+    pub fn path(&self) -> &str {
+        self.path.as_deref().unwrap_or(&self.name)
+    }
+
+    /// The directory of [`Source::path`]; empty for that of the manifest.
+    pub fn directory(&self) -> &str {
+        self.path().rsplit_once('/').map_or("", |(directory, _)| directory)
+    }
+
     /// The line and column of a byte offset, clamped to the end of the file.
     pub fn line_column(&self, byte: usize) -> LineColumn {
         let mut byte = byte.min(self.text.len());

@@ -21,13 +21,13 @@ use crate::project::{self, Project};
 
 pub(crate) fn run(args: &ApplyArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let terminal = scope.terminal;
-    let project = Project::load(&scope.global)?;
-    let topology = project.checked(terminal)?;
     let saved = args.plan.as_deref().map(load).transpose()?;
     // Omitting `--env` does not confirm a target that was ambiguous when the plan was saved.
     let ambiguous = saved.as_ref().and_then(|saved| saved.target.as_ref()).filter(|target| target.ambiguous);
     let env = scope.global.env.clone().or_else(|| ambiguous?.environment.clone());
     let scope = &Scope { global: Global { env, ..scope.global.clone() }, ..*scope };
+    let project = Project::load(&scope.global)?;
+    let topology = project.compliant(terminal)?;
     let environment = project::environment(topology, &scope.global)?;
     let (connection, target) = connect::target(&project, environment, &args.execution.endpoints, scope)?;
     // Deletions in a saved plan are recomputed with the options that it was saved with.

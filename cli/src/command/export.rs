@@ -15,7 +15,7 @@ use crate::project::{self, Project};
 
 pub(crate) fn run(command: &ExportCommand, scope: &Scope) -> Result<ExitStatus, Failure> {
     let project = Project::load(&scope.global)?;
-    let topology = project.checked(scope.terminal)?;
+    let topology = project.compliant(scope.terminal)?;
     let environment = || project::environment(topology, &scope.global);
     let unsupported = |error: export::Error| Failure::findings(error.to_string()).help(error.help());
     match command {

@@ -1,8 +1,9 @@
 //! `lint`: checks the manifest, its schemas and its tests; with `--against`, also compatibility with a git revision.
 
 use topology::compatibility::Promise;
+use topology::effective::Effective;
 
-use crate::args::{LintArgs, LintFormat};
+use crate::args::{Emit, LintArgs, LintFormat};
 use crate::baseline;
 use crate::command::Scope;
 use crate::exit::ExitStatus;
@@ -16,7 +17,7 @@ pub(crate) fn run(args: &LintArgs, scope: &Scope) -> Result<ExitStatus, Failure>
         baseline::add_findings(&mut project, revision, Promise::default())?;
     }
     if let Some(topology) = &project.topology {
-        project.diagnostics.extend(operate::testing::validate(topology)?);
+        project.diagnostics.extend(operate::testing::validate(&topology.with_environment(None))?);
         project.diagnostics.sort_by_key(|finding| finding.labels.first().map(|label| label.location));
     }
     let (sources, diagnostics) = (&project.sources, project.diagnostics.as_slice());
@@ -24,6 +25,9 @@ pub(crate) fn run(args: &LintArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     if let Some(topology) = &project.topology {
         // All environments are checked, but an unknown `--env` is still a usage error.
         project::environment(topology, &scope.global)?;
+    }
+    if args.emit == Some(Emit::Resolved) {
+        return emit_resolved(&project, args.format, scope);
     }
     match args.format {
         LintFormat::Human => {
@@ -37,5 +41,24 @@ pub(crate) fn run(args: &LintArgs, scope: &Scope) -> Result<ExitStatus, Failure>
         }
         LintFormat::Github => terminal.result(&github::render(sources, diagnostics)),
     }
+    Ok(if project.has_errors() { ExitStatus::Findings } else { ExitStatus::Clean })
+}
+
+/// Prints the effective values to stdout, and the findings to stderr. They are printed despite policy violations, which they help
+/// to understand.
+fn emit_resolved(project: &Project, format: LintFormat, scope: &Scope) -> Result<ExitStatus, Failure> {
+    let topology = project.checked(scope.terminal)?;
+    let effective = Effective::of(topology, project::environment(topology, &scope.global)?, &project.sources);
+    let text = match format {
+        LintFormat::Human => effective.to_yaml(),
+        LintFormat::Json => format!("{:#}\n", serde_json::json!(effective)),
+        LintFormat::Sarif | LintFormat::Github => {
+            return Err(
+                Failure::usage("`--emit` prints only YAML or JSON").help("use `--format json`, or omit `--format`")
+            );
+        }
+    };
+    scope.terminal.findings(&project.sources, &project.diagnostics);
+    scope.terminal.result(&text);
     Ok(if project.has_errors() { ExitStatus::Findings } else { ExitStatus::Clean })
 }

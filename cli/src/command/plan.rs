@@ -16,7 +16,7 @@ use crate::project::{self, Project};
 
 pub(crate) fn run(args: &PlanArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let project = Project::load(&scope.global)?;
-    let topology = project.checked(scope.terminal)?;
+    let topology = project.compliant(scope.terminal)?;
     let environment = project::environment(topology, &scope.global)?;
     let (connection, target) = connect::target(&project, environment, &args.endpoints, scope)?;
     let deletion = (args.destroy || args.deletion.delete)

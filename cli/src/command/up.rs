@@ -58,7 +58,7 @@ struct Planned {
 
 pub(crate) fn run(args: &UpArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let project = Project::load(&scope.global)?;
-    let topology = project.checked(scope.terminal)?;
+    let topology = project.compliant(scope.terminal)?;
     scope.terminal.findings(&project.sources, &project.diagnostics);
     scope.terminal.step("Checked", &format!("topology {}", topology.name));
     let instances = services::instances(topology);

@@ -58,10 +58,27 @@ pub fn against(
     }
     found.extend(removed(new, &now, &before));
     found.extend(left_behind(new, old));
-    found.extend(super::state::changes(new, old));
+    found.extend(state_changes(new, old));
     found.extend(super::abandoned::topics(new, old));
     found.extend(super::partitioning::changes(new, old));
     allowance::settle(new, found, |code| CODES.contains(&code))
+}
+
+/// The changes that invalidate state. They include partition counts, so each environment is compared with its earlier self.
+fn state_changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
+    let mut found = Vec::new();
+    let has_overrides = |topology: &Topology| topology.environments.iter().any(|known| !known.overrides.is_empty());
+    if !has_overrides(new) && !has_overrides(old) {
+        return super::state::changes(new, old);
+    }
+    for environment in &new.environments {
+        // A new environment has no state yet.
+        let name = Some(environment.name.as_str());
+        if old.environment(name).is_some() {
+            found.push((environment, super::state::changes(&new.with_environment(name), &old.with_environment(name))));
+        }
+    }
+    crate::lint::merged(new, found.into_iter().map(|(environment, found)| (vec![&environment.name], found)))
 }
 
 /// Versions of different groups are not compared, wherever they meet.

@@ -110,9 +110,12 @@ impl Load {
             topics.extend(own);
         }
         let answers = |service: &Service| service.processor().is_some_and(Processor::has_state);
+        // Their owners pay for external topics. Their traffic was needed to derive that of internal topics.
+        let mut is_external = topology.topics.iter().map(|topic| topic.external.is_some());
+        topics.retain(|_| !is_external.next().unwrap_or(false));
         Self {
             topics,
-            instances: topology.services.iter().map(|service| service.instances.get()).sum(),
+            instances: topology.deployed_services().map(|service| service.instances.get()).sum(),
             answers: topology.services.iter().any(answers),
             reads_across_zones: false,
             internet: 0.0,

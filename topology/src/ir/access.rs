@@ -54,6 +54,21 @@ impl Topology {
         named.unwrap_or_else(|| by_default().expect("letters, digits and `-` are allowed"))
     }
 
+    /// The topics of the manifest that the entries of a grant cover.
+    pub fn granted<'t>(&'t self, entries: &'t [Spanned<Granted<TopicId>>]) -> impl Iterator<Item = TopicId> {
+        entries.iter().flat_map(|entry| match &entry.value {
+            Granted::One(id) => vec![*id],
+            Granted::Beginning(prefix) => {
+                self.topics().filter(|(_, topic)| topic.name.as_str().starts_with(prefix)).map(|(id, _)| id).collect()
+            }
+        })
+    }
+
+    /// The grants of all files.
+    pub fn grants(&self) -> impl Iterator<Item = &Grant> {
+        self.access.iter().flat_map(|access| &access.grants)
+    }
+
     /// The name of a producer's outbox on the cluster: its transactional id, and the group that stores its progress. A
     /// renamed producer keeps the old name, so that it relays pending records.
     pub fn outbox_name(&self, service: &Service) -> String {

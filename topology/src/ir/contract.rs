@@ -1,6 +1,6 @@
 //! Schemas, their references, and their registry settings.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use schema::Format;
@@ -195,17 +195,9 @@ impl Topology {
         }
     }
 
-    /// Every subject, in dependency order. The first declaration of a name takes precedence.
+    /// Every subject that this manifest registers, in dependency order. The first declaration of a name takes precedence.
     pub fn subjects(&self) -> Vec<Subject> {
-        let mut found = Subjects { topology: self, list: Vec::new(), names: BTreeSet::new() };
-        for topic in &self.topics {
-            for side in [Side::Key, Side::Value] {
-                for (schema, location) in self.named(topic, side) {
-                    let Some(name) = self.subject_name(topic, side, schema) else { continue };
-                    found.add_with_references(name, self[schema].source, Some(schema), location);
-                }
-            }
-        }
+        let mut found = Subjects::of(self, self.managed_topics());
         for service in &self.services {
             for topic in self.flow_topics(service) {
                 for (schema, name) in [Side::Key, Side::Value].into_iter().flat_map(|side| topic.subjects(self, side)) {
@@ -214,6 +206,11 @@ impl Topology {
             }
         }
         found.list
+    }
+
+    /// The subjects of the external topics and those that they reference, in dependency order. Their owners register them.
+    pub fn external_subjects(&self) -> Vec<Subject> {
+        Subjects::of(self, self.topics.iter().filter(|topic| topic.external.is_some())).list
     }
 
     /// For each key schema of an internal topic, the subject that pins the schema id with which its keys are
@@ -288,6 +285,8 @@ struct Subjects<'t> {
     topology: &'t Topology,
     list: Vec<Subject>,
     names: BTreeSet<String>,
+    /// The text of each schema, which thousands of subjects may share.
+    texts: BTreeMap<SchemaId, Arc<str>>,
 }
 
 /// A subject to add; those that it refers to come first.
@@ -299,7 +298,20 @@ struct Pending {
     is_expanded: bool,
 }
 
-impl Subjects<'_> {
+impl<'t> Subjects<'t> {
+    fn of(topology: &'t Topology, topics: impl Iterator<Item = &'t Topic>) -> Self {
+        let mut found = Self { topology, list: Vec::new(), names: BTreeSet::new(), texts: BTreeMap::new() };
+        for topic in topics {
+            for side in [Side::Key, Side::Value] {
+                for (schema, location) in topology.named(topic, side) {
+                    let Some(name) = topology.subject_name(topic, side, schema) else { continue };
+                    found.add_with_references(name, topology[schema].source, Some(schema), location);
+                }
+            }
+        }
+        found
+    }
+
     fn add_with_references(&mut self, name: String, file: FileId, schema: Option<SchemaId>, location: Location) {
         let mut work = vec![Pending { name, file, schema, location, is_expanded: false }];
         while let Some(pending) = work.pop() {
@@ -328,10 +340,14 @@ impl Subjects<'_> {
         let Pending { name, file, schema, location, .. } = pending;
         let Some(read) = self.topology.files.get(&file) else { return };
         self.names.insert(name.clone());
+        let text = match schema {
+            Some(schema) => self.texts.entry(schema).or_insert_with(|| self.topology.registered_text(schema)).clone(),
+            None => read.text.clone(),
+        };
         self.list.push(Subject {
             name,
             format: read.format,
-            text: schema.map_or_else(|| read.text.clone(), |schema| self.topology.registered_text(schema)),
+            text,
             references: read.references.iter().map(|to| (to.name.clone(), to.name.clone())).collect(),
             file,
             schema,

@@ -83,13 +83,13 @@ impl FailureRole {
         match self {
             Self::DeadLetters => "-dead-letters".to_owned(),
             Self::Retry(Duration::ZERO) => "-retry".to_owned(),
-            Self::Retry(delay) => format!("-retry-{}", written(delay)),
+            Self::Retry(delay) => format!("-retry-{}", written_duration(delay)),
         }
     }
 }
 
 /// A duration in its largest whole unit: `90s`, `5m`, `1h`.
-fn written(delay: Duration) -> String {
+pub(crate) fn written_duration(delay: Duration) -> String {
     let milliseconds = delay.as_millis();
     let units = [("d", 86_400_000), ("h", 3_600_000), ("m", 60_000), ("s", 1_000)];
     let unit = units.into_iter().find(|(_, size)| milliseconds.is_multiple_of(*size));

@@ -336,7 +336,8 @@ impl Topology {
             return self.widths(&processor.parts()).into_iter().map(NonZeroU32::get).sum();
         }
         let topics: BTreeSet<TopicId> = service.reads_as_group().map(|topic| topic.value).collect();
-        topics.into_iter().map(|topic| self[topic].partitions.value.get()).sum()
+        let counts = topics.into_iter().map(|topic| self[topic].known_partitions().map_or(u32::MAX, NonZeroU32::get));
+        counts.fold(0, u32::saturating_add)
     }
 
     /// How many partitions each part has: as many as the topics that it reads, or where it reads only what others hand on, as

@@ -20,6 +20,8 @@ pub struct Service {
     pub declared: Location,
     /// Its description.
     pub doc: Option<String>,
+    /// The responsible team.
+    pub owner: Option<Spanned<String>>,
     /// Its previous name, whose consumer group and code it continues to use.
     pub was: Option<Spanned<ServiceName>>,
     /// Its principal, if declared; see [`Topology::principal`](super::Topology::principal).
@@ -28,8 +30,34 @@ pub struct Service {
     pub instances: NonZeroU32,
     /// Its application settings.
     pub settings: Vec<Setting>,
+    /// How it is implemented.
+    pub implementation: Implementation,
+    /// The container image of a service with a command, if declared.
+    pub image: Option<Spanned<String>>,
     /// Its kind.
     pub kind: ServiceKind,
+}
+
+/// How a service is implemented.
+#[derive(Clone, Debug)]
+pub enum Implementation {
+    /// In Rust, on a generated crate.
+    Generated,
+    /// As a program in any language.
+    Command(Command),
+    /// It runs elsewhere, and is neither launched nor exported.
+    External,
+}
+
+/// The program of a service that is not generated.
+#[derive(Clone, Debug)]
+pub struct Command {
+    /// The program and its arguments; not empty. The location is that of the program.
+    pub words: Spanned<Vec<String>>,
+    /// The working directory, relative to the manifest: that of the file that declares the service.
+    pub directory: String,
+    /// The HTTP path at which it reports readiness, if it does.
+    pub ready: Option<String>,
 }
 
 /// The kind of a service.
@@ -192,6 +220,19 @@ impl Service {
             ServiceKind::Processor(_) => "processor",
             ServiceKind::Consumer(_) => "consumer",
         }
+    }
+
+    /// Its program, if it has `command`.
+    pub fn command(&self) -> Option<&Command> {
+        match &self.implementation {
+            Implementation::Command(command) => Some(command),
+            Implementation::Generated | Implementation::External => None,
+        }
+    }
+
+    /// Whether it runs elsewhere.
+    pub fn is_external(&self) -> bool {
+        matches!(self.implementation, Implementation::External)
     }
 
     /// Whether it is an event-sourced aggregate.

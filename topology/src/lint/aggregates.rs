@@ -216,6 +216,10 @@ fn no_id(service: &Service, stage: &Stage, commands: &Topic) -> Option<Diagnosti
 
 fn expires(service: &Service, stage: &Stage, events: &Topic) -> Option<Diagnostic> {
     let setting = |name: &str| events.config.get(name);
+    // `plan` checks the retention of an external topic.
+    if events.external.is_some() && !events.tombstones {
+        return None;
+    }
     let compacted = setting("cleanup.policy").filter(|policy| policy.value.contains("compact"));
     let limited = || setting("retention.bytes").filter(|bytes| bytes.value != "-1");
     let finding = EXPIRES.finding(format!("events of aggregate `{}` are not retained forever", service.name));

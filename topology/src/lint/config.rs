@@ -88,6 +88,11 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     }
 }
 
+/// The names of all topic settings.
+pub(crate) fn keys() -> impl Iterator<Item = &'static str> {
+    settings::SETTINGS.iter().map(|setting| setting.key)
+}
+
 /// Why no version of Kafka accepts this value for a setting that topics have.
 pub(crate) fn refusal(key: &str, value: &str) -> Option<String> {
     let setting = settings::find(key).filter(|setting| !setting.kind.allows(value) && !is_of_kafka_3(key, value))?;
@@ -122,9 +127,7 @@ fn setting(topology: &Topology, location: Location, key: &str, topics: &[&Topic]
         .label(location, format!("`{key}` is set here"))
         .note("Kafka refuses to create a topic with an unknown setting.");
     // Brokers have many of the settings under a longer name.
-    let candidates = || settings::SETTINGS.iter().map(|setting| setting.key);
-    let near =
-        key.strip_prefix("log.").filter(|key| settings::find(key).is_some()).or_else(|| nearest(key, candidates()));
+    let near = key.strip_prefix("log.").filter(|key| settings::find(key).is_some()).or_else(|| nearest(key, keys()));
     Some(match near {
         Some(near) => finding.help(format!("did you mean `{near}`?")),
         None => finding.help("remove it; Kafka's documentation lists the settings under \"Topic Configs\""),
@@ -147,7 +150,7 @@ fn wrong_value(setting: &settings::Setting, value: &str, location: Location, top
 
 /// The first environment that is known to run Kafka 4, with a label for it.
 fn kafka_4(topology: &Topology) -> Option<(Location, &'static str)> {
-    topology.environments.iter().find_map(|environment| match &environment.cluster {
+    topology.current_environments().find_map(|(_, environment)| match &environment.cluster {
         Cluster::Embedded(_) => Some((environment.declared, "the embedded cluster behaves like Kafka 4.3")),
         Cluster::Kafka(cluster) if !cluster.version.value.starts_with("3.") => {
             Some((cluster.version.location, "this version does not support the setting"))

@@ -261,7 +261,8 @@ fn partitions(topology: &Topology, processor: &Processor, part: &Part) -> Option
     for input in &part.inputs {
         if let Input::Topic(topic, _) = input {
             let topic = &topology[*topic];
-            by_count.entry(topic.partitions.value.get()).or_insert(topic);
+            // An unknown count is a finding of its own.
+            by_count.entry(topic.known_partitions()?.get()).or_insert(topic);
         }
     }
     let (few, many) = (by_count.pop_first()?, by_count.pop_last()?);

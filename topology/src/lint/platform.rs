@@ -136,7 +136,7 @@ access: {}
 pub(super) const RULES: &[Rule] = &[SETTING, REPLICAS, LOGIN, RIGHTS, USER, PRINCIPAL];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
-    for environment in &topology.environments {
+    for (_, environment) in topology.current_environments() {
         let Some(profile) = &environment.profile else { continue };
         for fact in FACTS.iter().filter(|fact| fact.platform == profile.value) {
             let found = asked(topology, environment, fact);
@@ -192,7 +192,7 @@ fn asked(topology: &Topology, environment: &Environment, fact: &Fact) -> Vec<Dia
 /// A finding for each place that sets what `refuses` has a reason against.
 fn settings(topology: &Topology, refuses: impl Fn(&str, &str) -> Option<String>) -> Vec<Diagnostic> {
     let mut places: BTreeMap<(Location, &str), (String, Vec<&Topic>)> = BTreeMap::new();
-    for topic in &topology.topics {
+    for topic in topology.managed_topics() {
         for (key, value) in &topic.config {
             if let Some(why) = refuses(key, &value.value) {
                 places.entry((value.location, key)).or_insert((why, Vec::new())).1.push(topic);
@@ -211,7 +211,7 @@ fn settings(topology: &Topology, refuses: impl Fn(&str, &str) -> Option<String>)
 /// The same for the topics that services have for themselves. A setting that they inherit is reported where it is declared.
 fn internal_settings(topology: &Topology, refuses: &impl Fn(&str, &str) -> Option<String>) -> Vec<Diagnostic> {
     let is_inherited = |key: &str, value: &str| {
-        topology.topics.iter().any(|topic| topic.config.get(key).is_some_and(|declared| declared.value == value))
+        topology.managed_topics().any(|topic| topic.config.get(key).is_some_and(|declared| declared.value == value))
     };
     let mut findings = Vec::new();
     for service in &topology.services {
@@ -253,7 +253,7 @@ fn principals(topology: &Topology, platform: Platform, prefixes: &[&str]) -> Vec
 
 fn replicas(topology: &Topology, platform: Platform, is_taken: impl Fn(u32) -> bool, wanted: &str) -> Vec<Diagnostic> {
     let mut places: BTreeMap<Location, (u32, Vec<&Topic>)> = BTreeMap::new();
-    for topic in &topology.topics {
+    for topic in topology.managed_topics() {
         let Spanned { value, location } = &topic.replication_factor;
         if !is_taken(value.get()) {
             places.entry(*location).or_insert((value.get(), Vec::new())).1.push(topic);

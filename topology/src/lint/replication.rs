@@ -95,8 +95,8 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
 
 /// All topics, each with the place that gives it its replicas. Those that have as many as nobody asked for share the first one.
 fn places(topology: &Topology) -> impl Iterator<Item = (Location, &Topic)> {
-    let first = topology.topics.iter().find(|topic| is_default(topic)).map(|topic| topic.declared);
-    topology.topics.iter().map(move |topic| {
+    let first = topology.managed_topics().find(|topic| is_default(topic)).map(|topic| topic.declared);
+    topology.managed_topics().map(move |topic| {
         let shared = first.filter(|_| is_default(topic));
         (shared.unwrap_or(topic.replication_factor.location), topic)
     })
@@ -118,7 +118,7 @@ fn brokers(environment: &Environment) -> Option<(u32, Location)> {
 }
 
 fn too_many(topology: &Topology, location: Location, replicas: u32, topics: &[&Topic]) -> Option<Diagnostic> {
-    let mut short = topology.environments.iter().filter_map(|environment| {
+    let mut short = topology.current_environments().filter_map(|(_, environment)| {
         let (count, place) = brokers(environment)?;
         (count < replicas).then_some((environment, count, place))
     });
@@ -157,11 +157,12 @@ fn origin(topic: &Topic) -> String {
 }
 
 fn single(topology: &Topology, location: Location, topics: &[&Topic]) -> Option<Diagnostic> {
-    let environment =
-        topology.environments.iter().find(|environment| match (brokers(environment), &environment.cluster) {
+    let (_, environment) = topology.current_environments().find(|(_, environment)| {
+        match (brokers(environment), &environment.cluster) {
             (Some((count, _)), _) => count > 1,
             (None, cluster) => matches!(cluster, Cluster::External(_)),
-        })?;
+        }
+    })?;
     Some(
         SINGLE_REPLICA
             .finding(format!("{} {} one replica", subject(topics), verb(topics, "has", "have")))

@@ -137,13 +137,14 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
         let topics = service.reads().map(|topic| &topology[topic.value]).collect();
         Some(Reader { service, reading: service.reading()?, topics })
     });
+    let topics: BTreeMap<&str, &Topic> = topology.topics.iter().map(|topic| (topic.name.as_str(), topic)).collect();
     let mut groups: BTreeMap<&GroupId, &Service> = BTreeMap::new();
     for reader in readers {
         findings.extend(idle_instances(topology, &reader));
         findings.extend(brief_retention(&reader));
         let read: BTreeSet<TopicId> = reader.service.reads_as_group().map(|topic| topic.value).collect();
         findings.extend(read.into_iter().filter_map(|topic| missed_while_down(&reader, &topology[topic])));
-        findings.extend(taken_names(topology, &reader));
+        findings.extend(taken_names(&topics, &reader));
         findings.extend(long_group(&reader));
         findings.extend(exactly_once(reader.service));
         match groups.get(&reader.reading.group) {
@@ -199,9 +200,9 @@ fn shared_group(first: &Service, reader: &Reader<'_>) -> Diagnostic {
 }
 
 /// The topics of others that have the name of one for failed records.
-fn taken_names(topology: &Topology, reader: &Reader<'_>) -> Vec<Diagnostic> {
+fn taken_names(topics: &BTreeMap<&str, &Topic>, reader: &Reader<'_>) -> Vec<Diagnostic> {
     let names = reader.reading.failure_names();
-    let taken = names.iter().flat_map(|(name, _)| topology.topics.iter().filter(move |topic| topic.name == *name));
+    let taken = names.iter().filter_map(|(name, _)| topics.get(name.as_str()).copied());
     let finding = |topic: &Topic| {
         FAILURE_TOPIC
             .finding(format!(
@@ -267,7 +268,8 @@ fn longest_retry_ms(on_error: &OnError) -> u128 {
 
 fn missed_while_down(reader: &Reader<'_>, topic: &Topic) -> Option<Diagnostic> {
     const DAY_MS: u128 = 86_400_000;
-    let downtime = reader.reading.downtime.as_ref()?;
+    // The retention of an external topic is not known.
+    let downtime = reader.reading.downtime.as_ref().filter(|_| topic.external.is_none())?;
     let deletes = topic.config.get("cleanup.policy").is_none_or(|policy| policy.value.contains("delete"));
     let limits = [
         deletes.then_some(("records", "retention.ms", "a `retention`", 7 * DAY_MS, "a week")),

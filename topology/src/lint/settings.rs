@@ -1,5 +1,7 @@
 //! Checks the settings of services and their values in environments.
 
+use std::collections::BTreeMap;
+
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;
 use crate::ir::{EnvironmentSetting, Service, Topology};
@@ -47,7 +49,8 @@ pub(super) const RULES: &[Rule] = &[UNKNOWN_SETTING, SHARED_VARIABLE];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
     let given = topology.environments.iter().flat_map(|environment| &environment.settings);
-    findings.extend(given.filter_map(|given| fault(topology, given)));
+    let services: BTreeMap<&str, &Service> = topology.services.iter().map(|node| (node.name.as_str(), node)).collect();
+    findings.extend(given.filter_map(|given| fault(&services, given)));
     findings.extend(topology.services.iter().flat_map(shared_variables));
 }
 
@@ -68,9 +71,9 @@ fn shared_variables(service: &Service) -> impl Iterator<Item = Diagnostic> {
     })
 }
 
-fn fault(topology: &Topology, given: &EnvironmentSetting) -> Option<Diagnostic> {
+fn fault(services: &BTreeMap<&str, &Service>, given: &EnvironmentSetting) -> Option<Diagnostic> {
     let EnvironmentSetting { service, setting, value, declared } = given;
-    let Some(node) = topology.services.iter().find(|node| node.name.as_str() == service) else {
+    let Some(node) = services.get(service.as_str()) else {
         let finding = UNKNOWN_SETTING.finding(format!("settings are given for `{service}`, which is not a service"));
         return Some(finding.label(*declared, "for this setting").help("write the name of a service"));
     };

@@ -195,10 +195,14 @@ fn heavy(topology: &Topology, processor: &Processor, stage: &Stage) -> Option<Di
 
 fn weak(topology: &Topology, service: &Service, processor: &Processor) -> Option<Diagnostic> {
     let is_once = processor.has_state() || processor.reading.guarantee == Guarantee::ExactlyOnce;
-    topology.environments.iter().find(|environment| is_once && matches!(environment.cluster, Cluster::External(_)))?;
+    topology
+        .current_environments()
+        .find(|(_, environment)| is_once && matches!(environment.cluster, Cluster::External(_)))?;
     // One replica is a finding by itself, and without a setting that of the brokers holds.
-    let mut written =
-        service.writes().map(|topic| &topology[topic.value]).filter(|topic| topic.replication_factor.value.get() > 1);
+    let mut written = service
+        .writes()
+        .map(|topic| &topology[topic.value])
+        .filter(|topic| topic.external.is_none() && topic.replication_factor.value.get() > 1);
     let (topic, place, label) = written.find_map(|topic| match topic.config.get("min.insync.replicas") {
         Some(least) if least.value == "1" => Some((topic, least.location, "one replica can acknowledge a write")),
         None if topic.replication_factor.value.get() == 2 => Some((

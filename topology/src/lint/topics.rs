@@ -201,7 +201,7 @@ fn unused_retention(topic: &Topic) -> Option<Diagnostic> {
 }
 
 fn too_many_partitions(topology: &Topology, findings: &mut Vec<Diagnostic>) {
-    let many = topology.topics.iter().filter(|topic| topic.partitions.value.get() > MANY_PARTITIONS);
+    let many = topology.managed_topics().filter(|topic| topic.partitions.value.get() > MANY_PARTITIONS);
     for topics in grouped(many.map(|topic| (topic.partitions.location, topic))) {
         let partitions = &topics[0].partitions;
         findings.push(

@@ -7,7 +7,7 @@ use schema::avro::{NamedKind, Type, TypeId};
 use super::flows::Flows;
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;
-use crate::ir::{Operation, SchemaId, Topology};
+use crate::ir::{Operation, SchemaId, TopicId, Topology};
 use crate::source::FileId;
 
 const UNUSED_SCHEMA: Rule = Rule {
@@ -148,19 +148,23 @@ fn named_types(schema: &Type, found: &mut Vec<TypeId>) {
 }
 
 fn unused_topics(topology: &Topology, flows: &Flows, findings: &mut Vec<Diagnostic>) {
+    let written: BTreeSet<TopicId> = topology.grants().flat_map(|grant| topology.granted(&grant.write)).collect();
+    let read: BTreeSet<TopicId> = topology.grants().flat_map(|grant| topology.granted(&grant.read)).collect();
     for (id, topic) in topology.topics() {
         let name = &topic.name;
-        let finding = match (flows.is_written(id), flows.is_read(id)) {
+        let finding = match (flows.is_written(id) || written.contains(&id), flows.is_read(id) || read.contains(&id)) {
             (true, true) => continue,
+            // The other side of an external topic belongs to its owner.
+            (true, false) | (false, true) if topic.external.is_some() => continue,
             (true, false) => NO_CONSUMER
                 .finding(format!("topic `{name}` has no consumer"))
                 .label(topic.declared, "written, but never read")
-                .help("add a consumer or a processor that reads it, unless another system does"),
+                .help("add a consumer that reads it, with `external: true` if it runs elsewhere"),
             (false, true) => NO_PRODUCER
                 .finding(format!("topic `{name}` has no producer"))
                 .label(topic.declared, "read, but never written")
                 .note("Its consumers never receive a record.")
-                .help("add a producer or a processor that writes it, unless another system does"),
+                .help("add a producer that writes it, or write `external: true` if the topic is another team's"),
             (false, false) => UNUSED_TOPIC
                 .finding(format!("topic `{name}` is not used"))
                 .label(topic.declared, "no service writes or reads it")

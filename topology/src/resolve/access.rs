@@ -7,39 +7,38 @@ mod quotas;
 mod users;
 
 use super::declared::Declared;
-use super::fields::{Field, Fields, Shape, Shortened};
+use super::fields::{Field, Fields, Shortened};
+use super::section::Section;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
+use crate::grammar::access::{ACCESS, GRANT};
 use crate::ir::{Access, Grant, Granted, TopicId};
 use crate::name::{GroupId, TopicName};
-use crate::source::Spanned;
-use crate::syntax::Kind;
+use crate::source::{Sources, Spanned};
+use crate::syntax::{Items, Kind};
 
-const ACCESS: Shape = Shape { noun: "`access`", keys: &["grants", "acls", "users", "quotas"], later: &[] };
-const GRANT: Shape = Shape { noun: "the grant to", keys: &["principal", "read", "write", "group"], later: &["host"] };
-
-/// Reads `access`. Even an empty section means that the manifest manages ACLs.
+/// Reads the `access` of all files. Even an empty section means that the manifest manages ACLs.
 pub(super) fn resolve<'t>(
-    field: &Field<'t>,
+    sections: &[Field<'t>],
     topics: &Declared<'t, TopicId>,
+    sources: &Sources,
     findings: &mut Findings,
 ) -> Option<Access> {
-    let fields = Fields::read(&ACCESS, None, field.key, field.value, findings)?;
-    let list = fields.get("grants");
-    let items = list.and_then(|list| list.items("a list of grants", findings));
-    let grants = list.zip(items).map(|(list, items)| {
-        let grants = items.iter().filter_map(|value| grant(&Field { value, ..list }, topics, findings));
-        grants.collect()
-    });
-    let acls = fields.get("acls").map(|field| acls::resolve(&field, findings));
-    let users = fields.get("users").map(|field| users::resolve(&field, findings));
-    let quotas = fields.get("quotas").map(|field| quotas::resolve(&field, findings));
+    let sections: Vec<Fields<'t>> =
+        sections.iter().filter_map(|field| Fields::read(&ACCESS, None, field.key, field.value, findings)).collect();
+    let all = |key: &str| sections.iter().filter_map(|fields| fields.get(key)).collect::<Vec<_>>();
+    let mut grants = Vec::new();
+    for list in all("grants") {
+        let items = list.items("a list of grants", findings).into_iter().flat_map(Items::iter);
+        grants.extend(items.filter_map(|value| grant(&Field { value, ..list }, topics, findings)));
+    }
+    let users = Section::merge(&all("users"), ("users", "user"), findings);
     Some(Access {
-        declared: field.key.location(),
-        grants: grants.unwrap_or_default(),
-        acls: acls.unwrap_or_default(),
-        users: users.unwrap_or_default(),
-        quotas: quotas.unwrap_or_default(),
+        declared: sections.first()?.place,
+        grants,
+        acls: all("acls").iter().flat_map(|field| acls::resolve(field, findings)).collect(),
+        users: users.entries.iter().filter_map(|entry| users::user(entry, sources, findings)).collect(),
+        quotas: quotas::resolve(&all("quotas"), findings),
     })
 }
 

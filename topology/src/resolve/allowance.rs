@@ -23,6 +23,10 @@ pub(super) fn resolve(root: &Fields<'_>, whole: Location, findings: &mut Finding
     for section in SECTIONS.iter().filter_map(|name| root.get(name)) {
         for (key, value) in children(section.value) {
             entry((key, value), &mut found, findings);
+            let defaults = child(value, "defaults").filter(|_| section.key_name() == "environments");
+            if let Some(topics) = defaults.and_then(|(_, defaults)| child(defaults, "topics")) {
+                entry(topics, &mut found, findings);
+            }
             let flow = child(value, "flow").filter(|_| section.key_name() == "processors");
             for stage in flow.into_iter().flat_map(|(_, stages)| children(stages)) {
                 entry(stage, &mut found, findings);

@@ -1,10 +1,9 @@
 //! Resolves `cost`, the monthly budget.
 
-use super::fields::{Field, Fields, Shape};
+use super::fields::{Field, Fields};
 use crate::findings::Findings;
+use crate::grammar::COST;
 use crate::ir::Budget;
-
-const COST: Shape = Shape { noun: "`cost`", keys: &["provider", "budget"], later: &["region", "prices"] };
 
 /// In US dollars a month.
 const LARGEST: f64 = 1e9;

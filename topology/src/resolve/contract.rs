@@ -24,25 +24,25 @@ mod document;
 mod tests;
 
 use std::collections::BTreeMap;
-use std::io;
 
 use super::declared::Declared;
-use super::fields::Field;
+use super::section::Section;
 use crate::findings::Findings;
 use crate::ir::{Schema, SchemaFile, SchemaId};
+use crate::load::ProjectFiles;
 use crate::source::{FileId, Location, Sources};
 
 use draft::Draft;
 
 /// Words that `key` and `value` of a topic give another meaning.
-pub(super) const PAYLOAD_WORDS: [&str; 5] = ["string", "bytes", "int", "long", "none"];
+pub(crate) const PAYLOAD_WORDS: [&str; 5] = ["string", "bytes", "int", "long", "none"];
 
 /// The files of a project.
 pub(crate) struct Project<'p> {
     /// The source files. Files that are read here are added.
     pub(crate) sources: &'p mut Sources,
-    /// Reads a file, its path relative to the manifest.
-    pub(crate) read: &'p dyn Fn(&str) -> io::Result<Vec<u8>>,
+    /// Reads and lists files.
+    pub(crate) files: &'p dyn ProjectFiles,
 }
 
 /// The schemas and the types in their files.
@@ -64,23 +64,12 @@ impl Contracts<'_> {
 }
 
 /// Reads `schemas` and the files that it names.
-pub(super) fn resolve<'t>(
-    field: Option<Field<'t>>,
-    project: &mut Project<'_>,
-    findings: &mut Findings,
-) -> Contracts<'t> {
-    let mut declared = Declared::new("schema", "schemas");
-    let entries = match field {
-        None => Vec::new(),
-        Some(field) => field.named_entries(findings).unwrap_or_else(|| {
-            declared = Declared::unknown("schema", "schemas");
-            Vec::new()
-        }),
-    };
+pub(super) fn resolve<'t>(section: &Section<'t>, project: &mut Project<'_>, findings: &mut Findings) -> Contracts<'t> {
+    let mut declared = section.declarations();
     let mut files = file::Files::new(project);
     let mut drafts: Vec<Draft<'t>> = Vec::new();
     let mut positions = Declared::new("schema", "schemas");
-    for entry in &entries {
+    for entry in &section.entries {
         declared.declare(entry.key, None);
         let draft = draft::read(entry, &mut files, findings);
         positions.declare(entry.key, draft.is_some().then_some(drafts.len()));

@@ -30,9 +30,19 @@ impl<'t, Id: Copy> Declared<'t, Id> {
         Self { is_known: false, ..Self::new(noun, section) }
     }
 
+    /// What a field's key names.
+    pub(super) fn find_key(&self, field: &Field<'t>, findings: &mut Findings) -> Option<Spanned<Id>> {
+        self.find(&Field { value: field.key, ..*field }, findings)
+    }
+
     /// Declares a name; `None` if its declaration is broken.
     pub(super) fn declare(&mut self, key: Value<'t>, id: Option<Id>) {
-        self.names.insert(key.text(), (key.location(), id));
+        self.declare_at(key.text(), key.location(), id);
+    }
+
+    /// Declares a name that is not a key of the manifest.
+    pub(super) fn declare_at(&mut self, name: &'t str, location: Location, id: Option<Id>) {
+        self.names.insert(name, (location, id));
     }
 
     /// Where a name is declared, if it is.

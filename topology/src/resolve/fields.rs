@@ -13,23 +13,17 @@ use super::word::Word;
 use crate::alias;
 use crate::diagnostic::{Diagnostic, Label};
 use crate::findings::Findings;
+use crate::grammar::{INCLUDED, MANIFEST, Shape};
 use crate::name::NameError;
 use crate::source::{Location, Spanned};
 use crate::syntax::{Entries, Items, Kind, Value, look_alike};
 
-/// The keys that a kind of mapping may have.
-#[derive(Debug)]
-pub(super) struct Shape {
-    /// What the mapping describes, such as `topic`, as messages write it before its name.
-    pub(super) noun: &'static str,
-    /// Its keys.
-    pub(super) keys: &'static [&'static str],
-    /// Keys that the manifest will have in a later version.
-    pub(super) later: &'static [&'static str],
-}
-
 /// What people know from elsewhere: a key, the noun of the shape that they look for it in, and what is written there instead.
-const ELSEWHERE: [(&str, &str, &str); 2] = [
+const ELSEWHERE: [(&str, &str, &str); 6] = [
+    ("producer", "language", OTHER_LANGUAGE),
+    ("consumer", "language", OTHER_LANGUAGE),
+    ("processor", "command", OTHER_PROCESSOR),
+    ("processor", "external", OTHER_PROCESSOR),
     (
         "the cluster of environment",
         "profile",
@@ -42,6 +36,10 @@ const ELSEWHERE: [(&str, &str, &str); 2] = [
          `rest: { else: large }`",
     ),
 ];
+
+const OTHER_LANGUAGE: &str =
+    "write `command: [PROGRAM, ARGUMENT]` for a service in any language, or `external: true` if it runs elsewhere";
+const OTHER_PROCESSOR: &str = "declare a stream processor that is not generated under `consumers`, with `produces`";
 
 /// What people set elsewhere and what is always so here: a key, the noun of its shape, and why nothing is to be set.
 const NEEDLESS: [(&str, &str, &str); 1] = [(
@@ -151,7 +149,7 @@ impl<'t> Fields<'t> {
     fn check_keys(&self, shape: &Shape, findings: &mut Findings) {
         for (key, _) in self.entries() {
             let text = key.text();
-            if shape.keys.contains(&text) {
+            if shape.names().any(|name| name == text) {
                 continue;
             }
             let current = alias::current_key(shape.noun, text);
@@ -176,13 +174,18 @@ impl<'t> Fields<'t> {
                 format!("{} has the unknown key `{}`", self.subject, Shortened(text)),
             )
             .label(key.location(), "no such key")
-            .note(format!("The valid keys are {}.", list(shape.keys)));
+            .note(format!("The valid keys are {}.", list(&shape.names().collect::<Vec<_>>())));
             let elsewhere = ELSEWHERE.iter().find(|(noun, key, _)| (*noun, *key) == (shape.noun, text));
             if let Some((.., instead)) = elsewhere {
                 findings.push(finding.help(*instead));
                 continue;
             }
-            let nearest = findings.nearest(text, shape.keys.iter().copied());
+            if shape.noun == INCLUDED.noun && MANIFEST.key(text).is_some() {
+                findings
+                    .push(finding.help(format!("`{text}` applies to the whole system; move it to the root manifest")));
+                continue;
+            }
+            let nearest = findings.nearest(text, shape.names());
             findings.push(match nearest {
                 Some(nearest) => {
                     finding.help(format!("did you mean `{nearest}`?")).fix(key.location(), nearest.to_owned())
@@ -210,7 +213,7 @@ impl<'t> Fields<'t> {
     /// Its keys that the shape does not have, which have been reported.
     pub(super) fn unknown_keys(&self, shape: &Shape) -> impl Iterator<Item = &'t str> {
         let keys = self.entries().map(|(key, _)| key.text());
-        keys.filter(|key| !shape.keys.contains(&alias::current_key(shape.noun, key)))
+        keys.filter(|key| shape.key(key).is_none())
     }
 
     /// The field of a key that must be there; `example` is what could stand there.
@@ -267,10 +270,10 @@ impl<'t> Field<'t> {
         findings.push(
             self.point(finding, "this would be used literally")
                 .note(
-                    "Variables are substituted only in `username` and `password` of `security` and `registry`, in the \
-                     `settings` of an environment, and in the `password` of a user.",
+                    "Variables are substituted only in the addresses, credentials and `settings` of an environment, and \
+                     in the `password` of a user.",
                 )
-                .help("write a literal value; if it varies, declare several `environments`"),
+                .help("write a literal value; if it differs by environment, override it under `environments`"),
         );
         false
     }
@@ -405,6 +408,14 @@ impl<'t> Field<'t> {
             Kind::Mapping(entries) => Some(entries.iter().map(|(key, value)| Field { subject, key, value }).collect()),
             Kind::Null => Some(Vec::new()),
             _ => self.mismatch("a mapping", findings),
+        }
+    }
+
+    /// The items of a sequence, or the value itself if it is not a sequence.
+    pub(super) fn one_or_many(&self) -> Vec<Self> {
+        match self.value.kind() {
+            Kind::Sequence(items) => items.iter().map(|value| Self { value, ..*self }).collect(),
+            _ => vec![*self],
         }
     }
 

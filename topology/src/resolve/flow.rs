@@ -25,46 +25,21 @@ mod sink;
 mod stage;
 mod test;
 
-pub(super) use decided::aggregates;
+pub(super) use decided::aggregate;
 use indexmap::IndexMap;
 use order::Order;
 
 use super::contract::{Contracts, Project};
 use super::declared::Declared;
-use super::fields::{Field, Fields, Shape};
-use super::service::{ServiceNames, instances, principal, reading, was};
-use super::setting::settings;
+use super::fields::{Field, Fields};
+use super::service::reading;
 use super::time;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
-use crate::ir::{Processor, Service, ServiceKind, Stage, Topic, TopicId};
-use crate::name::TopologyName;
+use crate::ir::{Processor, ServiceKind, Stage, Topic, TopicId};
+use crate::name::{ServiceName, TopologyName};
 use crate::source::{Location, Spanned};
 use crate::syntax::Value;
-
-const PROCESSOR: Shape = Shape {
-    noun: "processor",
-    keys: &[
-        "doc",
-        "was",
-        "principal",
-        "group",
-        "start",
-        "downtime",
-        "instances",
-        "guarantee",
-        "settings",
-        "on_error",
-        "functions",
-        "store",
-        "standby",
-        "idle",
-        "flow",
-        "tests",
-        "allow",
-    ],
-    later: &["config", "port"],
-};
 
 /// What flows refer to.
 #[derive(Debug)]
@@ -75,47 +50,28 @@ pub(super) struct Scope<'s, 't> {
     pub(super) declared: &'s Declared<'t, TopicId>,
 }
 
-/// Reads `processors`.
-pub(super) fn processors<'t>(
-    field: Option<Field<'t>>,
-    scope: &Scope<'_, 't>,
-    project: &mut Project<'_>,
-    names: &mut ServiceNames<'t>,
+/// Reads the keys of a processor.
+pub(super) fn processor<'t>(
+    fields: &Fields<'t>,
+    name: Option<&ServiceName>,
+    (scope, project): (&Scope<'_, 't>, &mut Project<'_>),
     findings: &mut Findings,
-) -> Vec<Service> {
-    let entries = field.and_then(|field| field.named_entries(findings)).unwrap_or_default();
-    entries.iter().filter_map(|entry| processor(entry, scope, project, names, findings)).collect()
-}
-
-fn processor<'t>(
-    entry: &Field<'t>,
-    scope: &Scope<'_, 't>,
-    project: &mut Project<'_>,
-    names: &mut ServiceNames<'t>,
-    findings: &mut Findings,
-) -> Option<Service> {
-    let name = names.claim("processor", entry, findings);
-    let fields = Fields::of_named(&PROCESSOR, entry.key, entry.value, findings)?;
-    let doc = fields.get("doc").and_then(|field| field.prose(findings));
+) -> Option<ServiceKind> {
     let flow = fields.require("flow", "{ STAGE: { source: TOPIC } }", findings);
     let flow = flow.and_then(|field| flow_of(&field, scope, findings));
-    let was = was(&fields, findings);
-    let called = was.as_ref().map(|was| &was.value).or(name.as_ref());
-    let reading = reading(&fields, scope.topology, called, findings);
-    let principal = principal(&fields, findings);
-    let instances = instances(&fields, findings);
-    let settings = settings(&fields, findings);
+    let reading = reading(fields, scope.topology, name, findings);
     let state = fields.get("store").and_then(|field| field.word(findings));
-    let standby = standby(&fields, findings);
+    let standby = standby(fields, findings);
     let idle = fields.get("idle");
     let idle = idle.and_then(|field| Some(Spanned::new(time::duration(&field, findings)?, field.key.location())));
     let functions = fields.get("functions").map(|field| functions::resolve(&field, project, findings));
     let (reading, flow) = (reading?, flow?);
     let tests = fields.get("tests").map(|field| {
-        let subject = test::Subject { processor: entry.key.text(), flow: &flow, reading: &reading, scope };
+        let subject =
+            test::Subject { processor: fields.subject.name.unwrap_or_default(), flow: &flow, reading: &reading, scope };
         test::tests(&field, &subject, findings)
     });
-    let kind = ServiceKind::Processor(Processor {
+    Some(ServiceKind::Processor(Processor {
         reading,
         flow,
         functions: functions.map_or(Some(None), |functions| functions.map(Some))?,
@@ -123,8 +79,7 @@ fn processor<'t>(
         standby,
         idle,
         tests: tests.unwrap_or_default(),
-    });
-    Some(Service { name: name?, declared: entry.key.location(), doc, was, principal, instances, settings, kind })
+    }))
 }
 
 fn standby(fields: &Fields<'_>, findings: &mut Findings) -> Option<Location> {

@@ -2,16 +2,29 @@
 
 use std::collections::BTreeMap;
 
-use super::fields::{Field, Fields, Shape, Shortened};
+use super::fields::{Field, Fields, Shortened};
 use super::unit;
 use super::word::Grammar;
 use crate::cost::price::{ITEMS, Price, Prices};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
+use crate::grammar::{Shape, Type, key};
 use crate::syntax::Tree;
 
-const FILE: Shape = Shape { noun: "the price file", keys: &["version", "prices"], later: &[] };
-const PRICE: Shape = Shape { noun: "item", keys: &["price", "date", "source"], later: &[] };
+const FILE: Shape = Shape {
+    noun: "the price file",
+    keys: &[key("version", Type::Integer, "The format version."), key("prices", Type::Any, "The items, by region.")],
+    later: &[],
+};
+const PRICE: Shape = Shape {
+    noun: "item",
+    keys: &[
+        key("price", Type::Number, "The price in US dollars."),
+        key("date", Type::Text, "When it was published."),
+        key("source", Type::Text, "Where it was published."),
+    ],
+    later: &[],
+};
 
 /// In US dollars. Nothing that is sold by the hour or by the month costs more.
 const HIGHEST: f64 = 1e9;

@@ -5,49 +5,24 @@ use std::time::Duration;
 
 use indexmap::IndexMap;
 
+use super::contract::Project;
 use super::declared::Declared;
-use super::fields::{Field, Fields, Shape, name};
+use super::fields::{Field, Fields, name};
+use super::flow::{self, Scope};
+use super::section::Roots;
 use super::setting::settings;
-use super::topic::no_duration;
-use super::{time, unit};
+use super::topic::{no_duration, owner};
+use super::{implementation, time, unit};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
-use crate::ir::{Consumer, Guarantee, OnError, Producer, Reading, Service, ServiceKind, Start, Then, TopicId};
-use crate::name::{PrincipalName, ServiceName, TopologyName};
+use crate::grammar::Shape;
+use crate::grammar::service::{AGGREGATE, CONSUMER, ON_ERROR, PROCESSOR, PRODUCER};
+use crate::ir::{
+    Consumer, Guarantee, Implementation, OnError, Producer, Reading, Service, ServiceId, ServiceKind, ServiceSettings,
+    Start, Then, TopicId,
+};
+use crate::name::{ServiceName, TopologyName};
 use crate::source::{Location, Spanned};
-
-const PRODUCER: Shape = Shape {
-    noun: "producer",
-    keys: &["doc", "was", "principal", "topics", "outbox", "instances", "settings", "allow"],
-    later: &["guarantee", "config", "port"],
-};
-const CONSUMER: Shape = Shape {
-    noun: "consumer",
-    keys: &[
-        "doc",
-        "was",
-        "principal",
-        "topics",
-        "produces",
-        "group",
-        "start",
-        "downtime",
-        "instances",
-        "concurrency",
-        "batch",
-        "deadline",
-        "guarantee",
-        "settings",
-        "on_error",
-        "allow",
-    ],
-    later: &["config", "port"],
-};
-const ON_ERROR: Shape = Shape {
-    noun: "the error handling of",
-    keys: &["retries", "backoff", "retry_topics", "then"],
-    later: &["dead_letter", "topic"],
-};
 
 /// Far more than one machine runs.
 const MOST_INSTANCES: u32 = 1000;
@@ -62,16 +37,11 @@ const RESERVED: [&str; 3] = ["events", "runtime", "codec"];
 
 /// The names of services, which must differ over all kinds because each is a crate and a process.
 #[derive(Debug, Default)]
-pub(super) struct ServiceNames<'t>(IndexMap<&'t str, (&'static str, Location)>);
+struct ServiceNames<'t>(IndexMap<&'t str, (&'static str, Location)>);
 
 impl<'t> ServiceNames<'t> {
     /// The name of a service, unless another one has it.
-    pub(super) fn claim(
-        &mut self,
-        noun: &'static str,
-        entry: &Field<'t>,
-        findings: &mut Findings,
-    ) -> Option<ServiceName> {
+    fn claim(&mut self, noun: &'static str, entry: &Field<'t>, findings: &mut Findings) -> Option<ServiceName> {
         let (text, location) = (entry.key.text(), entry.key.location());
         if let Some((other, place)) = self.0.get(text) {
             findings.push(
@@ -114,73 +84,124 @@ fn is_infrastructure(text: &str) -> bool {
     text == "registry" || text == "cluster" || is_node("broker-") || is_node("zookeeper-")
 }
 
-/// Reads `producers`.
-pub(super) fn producers<'t>(
-    field: Option<Field<'t>>,
-    topics: &Declared<'t, TopicId>,
-    names: &mut ServiceNames<'t>,
-    findings: &mut Findings,
-) -> Vec<Service> {
-    let entries = field.and_then(|field| field.named_entries(findings)).unwrap_or_default();
-    entries.iter().filter_map(|entry| producer(entry, topics, names, findings)).collect()
+/// The services of all files.
+pub(super) struct Services<'t> {
+    /// Producers, aggregates, processors and consumers, in this order.
+    pub(super) list: Vec<Service>,
+    /// The overridable values that each service declares itself.
+    pub(super) settings: Vec<ServiceSettings>,
+    pub(super) declared: Declared<'t, ServiceId>,
 }
 
-/// Reads `consumers`.
-pub(super) fn consumers<'t>(
-    field: Option<Field<'t>>,
-    topology: &TopologyName,
-    topics: &Declared<'t, TopicId>,
-    names: &mut ServiceNames<'t>,
+/// Reads the keys that are specific to one kind of service. The name is the one that its default group is derived from.
+type ReadKind<'t> =
+    fn(&Fields<'t>, Option<&ServiceName>, (&Scope<'_, 't>, &mut Project<'_>), &mut Findings) -> Option<ServiceKind>;
+
+impl<'t> Services<'t> {
+    /// Reads `producers`, `consumers`, `processors` and `aggregates`.
+    pub(super) fn resolve(
+        roots: &Roots<'t>,
+        scope: &Scope<'_, 't>,
+        project: &mut Project<'_>,
+        findings: &mut Findings,
+    ) -> Self {
+        // Of two services with one name, the later in this order is reported.
+        let kinds: [(&str, &Shape, ReadKind<'t>); 4] = [
+            ("producers", &PRODUCER, producer),
+            ("consumers", &CONSUMER, consumer),
+            ("processors", &PROCESSOR, flow::processor),
+            ("aggregates", &AGGREGATE, flow::aggregate),
+        ];
+        let mut names = ServiceNames::default();
+        let [producers, consumers, processors, aggregates] = kinds.map(|(key, shape, read)| {
+            let entries = roots.section(key, shape.noun, findings).entries.into_iter();
+            let read = entries.map(|entry| {
+                let name = names.claim(shape.noun, &entry, findings);
+                (entry.key, service((name, &entry), (shape, read), (scope, project), findings))
+            });
+            read.collect::<Vec<_>>()
+        });
+        let declared = Declared::new("service", "producers`, `consumers` or `processors");
+        let mut found = Self { list: Vec::new(), settings: Vec::new(), declared };
+        for (key, service) in [producers, aggregates, processors, consumers].into_iter().flatten() {
+            found.declared.declare(key, service.is_some().then_some(ServiceId(found.list.len())));
+            if let Some((service, own)) = service {
+                found.list.push(service);
+                found.settings.push(own);
+            }
+        }
+        found
+    }
+}
+
+fn service<'t>(
+    (name, entry): (Option<ServiceName>, &Field<'t>),
+    (shape, read): (&Shape, ReadKind<'t>),
+    (scope, project): (&Scope<'_, 't>, &mut Project<'_>),
     findings: &mut Findings,
-) -> Vec<Service> {
-    let entries = field.and_then(|field| field.named_entries(findings)).unwrap_or_default();
-    entries.iter().filter_map(|entry| consumer(entry, topology, topics, names, findings)).collect()
+) -> Option<(Service, ServiceSettings)> {
+    let fields = Fields::of_named(shape, entry.key, entry.value, findings)?;
+    let was = fields.get("was").and_then(|field| field.name("service", findings));
+    let kind = read(&fields, was.as_ref().map(|was| &was.value).or(name.as_ref()), (scope, project), findings);
+    let implementation = match shape.key("command") {
+        Some(_) => implementation::resolve(&fields, project.sources, findings),
+        None => Some(Implementation::Generated),
+    };
+    let own = own_settings(&fields, findings);
+    let doc = fields.get("doc").and_then(|field| field.prose(findings));
+    let owner = fields.get("owner").and_then(|field| owner(&field, findings));
+    let settings = settings(&fields, findings);
+    let mut service = Service {
+        name: name?,
+        declared: entry.key.location(),
+        doc,
+        owner,
+        was,
+        principal: None,
+        instances: NonZeroU32::MIN,
+        settings,
+        implementation: implementation?,
+        image: None,
+        kind: kind?,
+    };
+    service.configure(&[&own]);
+    Some((service, own))
+}
+
+/// The values of a service or of its override that can differ by environment.
+pub(super) fn own_settings(fields: &Fields<'_>, findings: &mut Findings) -> ServiceSettings {
+    ServiceSettings {
+        instances: fields.get("instances").and_then(|field| field.count(MOST_INSTANCES, findings)),
+        principal: fields.get("principal").and_then(|field| field.name("principal", findings)),
+        image: fields.get("image").and_then(|field| implementation::image(&field, findings)),
+    }
 }
 
 fn producer<'t>(
-    entry: &Field<'t>,
-    topics: &Declared<'t, TopicId>,
-    names: &mut ServiceNames<'t>,
+    fields: &Fields<'t>,
+    _: Option<&ServiceName>,
+    (scope, _): (&Scope<'_, 't>, &mut Project<'_>),
     findings: &mut Findings,
-) -> Option<Service> {
-    let name = names.claim("producer", entry, findings);
-    let fields = Fields::of_named(&PRODUCER, entry.key, entry.value, findings)?;
-    let topics = topics_of(&fields, topics, findings);
-    let principal = principal(&fields, findings);
-    let instances = instances(&fields, findings);
-    let settings = settings(&fields, findings);
-    let doc = fields.get("doc").and_then(|field| field.prose(findings));
-    let was = was(&fields, findings);
+) -> Option<ServiceKind> {
+    let topics = topics_of(fields, scope.declared, findings);
     let outbox = fields.get("outbox").and_then(|field| field.word(findings)).map(|database| database.value);
-    let kind = ServiceKind::Producer(Producer { topics: topics?, outbox });
-    Some(Service { name: name?, declared: entry.key.location(), doc, was, principal, instances, settings, kind })
+    Some(ServiceKind::Producer(Producer { topics: topics?, outbox }))
 }
 
 fn consumer<'t>(
-    entry: &Field<'t>,
-    topology: &TopologyName,
-    topics: &Declared<'t, TopicId>,
-    names: &mut ServiceNames<'t>,
+    fields: &Fields<'t>,
+    name: Option<&ServiceName>,
+    (scope, _): (&Scope<'_, 't>, &mut Project<'_>),
     findings: &mut Findings,
-) -> Option<Service> {
-    let name = names.claim("consumer", entry, findings);
-    let fields = Fields::of_named(&CONSUMER, entry.key, entry.value, findings)?;
-    let produces = fields.get("produces").and_then(|field| list(&field, topics, findings)).unwrap_or_default();
-    let topics = topics_of(&fields, topics, findings);
+) -> Option<ServiceKind> {
+    let produces = fields.get("produces").and_then(|field| list(&field, scope.declared, findings)).unwrap_or_default();
+    let topics = topics_of(fields, scope.declared, findings);
     let concurrency = fields.get("concurrency").and_then(|field| field.count(MOST_AT_A_TIME, findings));
     let concurrency = concurrency.map(|count| count.value);
     let batch = fields.get("batch").and_then(|field| field.count(LARGEST_BATCH, findings)).map(|count| count.value);
     let deadline = fields.get("deadline").and_then(|field| deadline(&field, findings));
-    let doc = fields.get("doc").and_then(|field| field.prose(findings));
-    let was = was(&fields, findings);
-    let called = was.as_ref().map(|was| &was.value).or(name.as_ref());
-    let reading = reading(&fields, topology, called, findings);
-    let principal = principal(&fields, findings);
-    let instances = instances(&fields, findings);
-    let settings = settings(&fields, findings);
-    let kind =
-        ServiceKind::Consumer(Consumer { reading: reading?, topics: topics?, produces, deadline, concurrency, batch });
-    Some(Service { name: name?, declared: entry.key.location(), doc, was, principal, instances, settings, kind })
+    let reading = reading(fields, scope.topology, name, findings);
+    Some(ServiceKind::Consumer(Consumer { reading: reading?, topics: topics?, produces, deadline, concurrency, batch }))
 }
 
 /// What `fields` of a consumer or processor say about reading; nothing if its group is broken. `name` is the one that
@@ -205,22 +226,6 @@ pub(super) fn reading(
     let downtime = downtime.and_then(|field| Some(Spanned::new(time::duration(&field, findings)?, field.location())));
     let group_named = named.map(|field| field.location());
     Some(Reading { group: group?, group_named, start, downtime, guarantee, on_error })
-}
-
-/// What a service was called before.
-pub(super) fn was(fields: &Fields<'_>, findings: &mut Findings) -> Option<Spanned<ServiceName>> {
-    fields.get("was").and_then(|field| field.name("service", findings))
-}
-
-/// Who a service is to brokers.
-pub(super) fn principal(fields: &Fields<'_>, findings: &mut Findings) -> Option<Spanned<PrincipalName>> {
-    fields.get("principal").and_then(|field| field.name("principal", findings))
-}
-
-/// How many processes run a service.
-pub(super) fn instances(fields: &Fields<'_>, findings: &mut Findings) -> NonZeroU32 {
-    let count = fields.get("instances").and_then(|field| field.count(MOST_INSTANCES, findings));
-    count.map_or(NonZeroU32::MIN, |count| count.value)
 }
 
 /// `topics`, of which there is at least one and each comes once; broken ones are left out.

@@ -1,12 +1,11 @@
 //! Resolves the settings of services and their values in environments.
 
-use super::fields::{Field, Fields, Shape, name};
+use super::fields::{Field, Fields, name};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
+use crate::grammar::service::SETTING;
 use crate::ir::{Setting, SettingKind};
 use crate::syntax::Kind;
-
-const SETTING: Shape = Shape { noun: "setting", keys: &["type", "default", "doc"], later: &[] };
 
 /// Reads `settings` of a service.
 pub(super) fn settings(fields: &Fields<'_>, findings: &mut Findings) -> Vec<Setting> {

@@ -3,19 +3,19 @@
 mod payload;
 mod traffic;
 
-use std::num::NonZeroU32;
-
 use indexmap::IndexMap;
 
 use super::contract::Contracts;
 use super::declared::Declared;
-use super::fields::{Field, Fields, Shape, Shortened, name};
+use super::fields::{Field, Fields, Shortened, name};
+use super::section::Section;
 use super::unit::{self, UnitError};
 use super::word::{Cleanup, Word};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
-use crate::ir::{Choice, Payload, Topic, TopicId};
-use crate::source::Spanned;
+use crate::grammar::topic::{DEFAULTS, TOPIC, TOPIC_DEFAULTS};
+use crate::ir::{Choice, Layer, Payload, Topic, TopicId, TopicSettings};
+use crate::source::{Location, Spanned};
 use crate::syntax::{Kind, Value};
 
 use payload::{Payloads, strategies, validate};
@@ -23,95 +23,61 @@ use payload::{Payloads, strategies, validate};
 /// Kafka keeps the number of partitions in 32 bits and that of replicas in 16, both with a sign.
 const MOST_PARTITIONS: u32 = i32::MAX.unsigned_abs();
 const MOST_REPLICAS: u32 = i16::MAX.unsigned_abs() as u32;
-const DEFAULT_REPLICAS: u32 = 3;
-
-const DEFAULTS: Shape = Shape {
-    noun: "`defaults`",
-    keys: &["topics"],
-    later: &["producers", "consumers", "processors", "schemas", "access"],
-};
-const TOPIC_DEFAULTS: Shape = Shape {
-    noun: "`defaults: topics`",
-    keys: &["partitions", "replication_factor", "config", "retention", "cleanup", "allow"],
-    later: &[],
-};
-const TOPIC: Shape = Shape {
-    noun: "topic",
-    keys: &[
-        "doc",
-        "owner",
-        "was",
-        "key",
-        "value",
-        "subject_name_strategy",
-        "validate",
-        "protected",
-        "partitions",
-        "replication_factor",
-        "retention",
-        "cleanup",
-        "config",
-        "traffic",
-        "allow",
-    ],
-    later: &["tiered", "dead_letter"],
-};
 
 /// Kafka's topic configuration.
 type Config = IndexMap<String, Spanned<String>>;
 
-/// What topics have unless they say otherwise.
-#[derive(Debug, Default)]
-pub(super) struct Defaults {
-    partitions: Option<Spanned<NonZeroU32>>,
-    replication_factor: Option<Spanned<NonZeroU32>>,
-    config: Config,
+/// The keys that only the owner of a topic can set.
+const OF_OWNER: [&str; 5] = ["was", "validate", "protected", "replication_factor", "retention"];
+
+/// The topics of all files.
+pub(super) struct Topics<'t> {
+    pub(super) list: Vec<Topic>,
+    /// The settings that each topic declares itself.
+    pub(super) settings: Vec<TopicSettings>,
+    pub(super) declared: Declared<'t, TopicId>,
 }
 
 /// Reads `defaults`.
-pub(super) fn defaults(field: Option<Field<'_>>, findings: &mut Findings) -> Defaults {
-    let Some(field) = field else { return Defaults::default() };
-    let Some(fields) = Fields::read(&DEFAULTS, None, field.key, field.value, findings) else {
-        return Defaults::default();
-    };
-    let Some(field) = fields.get("topics") else { return Defaults::default() };
-    let fields = Fields::read(&TOPIC_DEFAULTS, None, field.key, field.value, findings);
-    fields.map_or_else(Defaults::default, |fields| Defaults {
-        partitions: partitions(&fields, findings),
-        replication_factor: replication_factor(&fields, findings),
-        config: config(&fields, &Config::new(), findings),
-    })
+pub(super) fn defaults(field: Option<Field<'_>>, findings: &mut Findings) -> TopicSettings {
+    let fields = field.and_then(|field| Fields::read(&DEFAULTS, None, field.key, field.value, findings));
+    let field = fields.and_then(|fields| fields.get("topics"));
+    let fields = field.and_then(|field| Fields::read(&TOPIC_DEFAULTS, None, field.key, field.value, findings));
+    fields.map(|fields| settings(&fields, findings)).unwrap_or_default()
 }
 
 /// Reads `topics`.
 pub(super) fn resolve<'t>(
-    field: Option<Field<'t>>,
-    defaults: &Defaults,
+    section: &Section<'t>,
+    defaults: &TopicSettings,
     contracts: &Contracts<'t>,
     choices: &mut Vec<Choice>,
     findings: &mut Findings,
-) -> (Vec<Topic>, Declared<'t, TopicId>) {
-    let mut declared = Declared::new("topic", "topics");
-    let mut topics = Vec::new();
-    let Some(field) = field else { return (topics, declared) };
-    let Some(entries) = field.named_entries(findings) else {
-        return (topics, Declared::unknown("topic", "topics"));
+) -> Topics<'t> {
+    let count = section.entries.len();
+    let mut found = Topics {
+        list: Vec::with_capacity(count),
+        settings: Vec::with_capacity(count),
+        declared: section.declarations(),
     };
-    topics.reserve(entries.len());
-    for entry in &entries {
-        let topic = topic(entry, defaults, &mut Payloads { contracts, choices }, findings);
-        declared.declare(entry.key, topic.is_some().then_some(TopicId(topics.len())));
-        topics.extend(topic);
+    for entry in &section.entries {
+        let topic = topic(entry, &mut Payloads { contracts, choices }, findings);
+        found.declared.declare(entry.key, topic.is_some().then_some(TopicId(found.list.len())));
+        if let Some((mut topic, own)) = topic {
+            topic.configure(&[(Layer::Defaults, defaults), (Layer::Declaration, &own)]);
+            found.list.push(topic);
+            found.settings.push(own);
+        }
     }
-    (topics, declared)
+    found
 }
 
+/// A topic with the built-in defaults, and the settings that it declares.
 fn topic<'t>(
     entry: &Field<'t>,
-    defaults: &Defaults,
     payloads: &mut Payloads<'_, 't>,
     findings: &mut Findings,
-) -> Option<Topic> {
+) -> Option<(Topic, TopicSettings)> {
     let declared = entry.key.location();
     let name = name("topic", entry.key.text(), declared, findings);
     let fields = Fields::of_named(&TOPIC, entry.key, entry.value, findings)?;
@@ -122,55 +88,79 @@ fn topic<'t>(
     let value = fields.require("value", "SCHEMA", findings);
     let value = value.and_then(|field| payloads.read(&field, findings));
     let [key_strategy, value_strategy] = strategies(&fields, declared, findings);
-    let replicas = NonZeroU32::MIN.saturating_add(DEFAULT_REPLICAS - 1);
-    let config = config(&fields, &defaults.config, findings);
-    let partitions = partitions(&fields, findings).or_else(|| defaults.partitions.clone());
-    let replication_factor = replication_factor(&fields, findings).or_else(|| defaults.replication_factor.clone());
+    let external = fields.get("external").and_then(|field| field.flag(findings)?.then(|| field.key.location()));
+    let own = own_settings(&fields, external, findings);
     let doc = fields.get("doc").and_then(|field| field.prose(findings));
     let owner = fields.get("owner").and_then(|field| owner(&field, findings));
     let was = fields.get("was").and_then(|field| field.name("topic", findings));
-    let traffic = fields.get("traffic").and_then(|field| traffic::resolve(entry.key.text(), &field, findings));
-    Some(Topic {
+    let topic = Topic {
         name: name?,
         declared,
         doc,
         owner,
+        external,
         was,
         key: key?,
         value: value?,
         key_strategy,
         value_strategy,
         validate: fields.get("validate").and_then(|field| validate(&field, findings)),
-        protected: fields.get("protected").and_then(|field| field.flag(findings)).unwrap_or(false),
-        tombstones: is_compacted(&config),
-        partitions: partitions.unwrap_or_else(|| Spanned::new(NonZeroU32::MIN, declared)),
-        replication_factor: replication_factor.unwrap_or_else(|| Spanned::new(replicas, declared)),
-        config,
-        traffic,
-    })
+        protected: false,
+        tombstones: false,
+        partitions: Spanned::new(Topic::PARTITIONS, declared),
+        replication_factor: Spanned::new(Topic::REPLICATION_FACTOR, declared),
+        config: Config::new(),
+        traffic: None,
+    };
+    Some((topic, own))
 }
 
-fn owner(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<String>> {
+/// The settings of a topic or of its override. `external` is where the topic is declared external.
+pub(super) fn own_settings(fields: &Fields<'_>, external: Option<Location>, findings: &mut Findings) -> TopicSettings {
+    let protected =
+        fields.get("protected").and_then(|field| Some(Spanned::new(field.flag(findings)?, field.location())));
+    let name = fields.subject.name.unwrap_or_default();
+    let traffic = fields.get("traffic").and_then(|field| traffic::resolve(name, &field, findings));
+    let own = TopicSettings { protected, traffic, ..settings(fields, findings) };
+    if let Some(external) = external {
+        let keys = OF_OWNER.iter().filter_map(|key| fields.get(key));
+        let config = fields.get("config").and_then(|field| field.named_entries(findings)).unwrap_or_default();
+        let config = config.into_iter().filter(|entry| !Topic::CLIENT_CONFIG.contains(&entry.key_name()));
+        keys.chain(config).for_each(|field| findings.push(of_owner(name, &field, external)));
+    }
+    own
+}
+
+fn of_owner(topic: &str, field: &Field<'_>, external: Location) -> Diagnostic {
+    let message = format!("`{}` does not apply to the external topic `{}`", field.key_name(), Shortened(topic));
+    Diagnostic::error("topic::external-setting", message)
+        .label(field.key.location(), "only the topic's owner sets this")
+        .label(external, "the topic is external")
+        .note(
+            "An external topic is never changed. It declares only what its clients rely on: `partitions`, `cleanup` and \
+             `max.message.bytes`.",
+        )
+        .help("remove the key")
+}
+
+/// The settings that `defaults` can have too.
+fn settings(fields: &Fields<'_>, findings: &mut Findings) -> TopicSettings {
+    TopicSettings {
+        partitions: fields.get("partitions").and_then(|field| field.count(MOST_PARTITIONS, findings)),
+        replication_factor: fields.get("replication_factor").and_then(|field| field.count(MOST_REPLICAS, findings)),
+        config: config(fields, findings),
+        ..TopicSettings::default()
+    }
+}
+
+pub(super) fn owner(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<String>> {
     let text = field.text("the name of a producer or team", findings)?;
     Some(Spanned::new(text.value.to_owned(), text.location))
 }
 
-fn partitions(fields: &Fields<'_>, findings: &mut Findings) -> Option<Spanned<NonZeroU32>> {
-    fields.get("partitions")?.count(MOST_PARTITIONS, findings)
-}
-
-fn replication_factor(fields: &Fields<'_>, findings: &mut Findings) -> Option<Spanned<NonZeroU32>> {
-    fields.get("replication_factor")?.count(MOST_REPLICAS, findings)
-}
-
-fn is_compacted(config: &Config) -> bool {
-    let policy = config.get("cleanup.policy").map_or("", |policy| policy.value.as_str());
-    policy.split(',').any(|policy| policy.trim() == "compact")
-}
-
-/// `config`, with `retention` and `cleanup` in Kafka's words, over `defaults`.
-fn config(fields: &Fields<'_>, defaults: &Config, findings: &mut Findings) -> Config {
-    let mut config = defaults.clone();
+/// `config`, with `retention` and `cleanup` under their Kafka names.
+fn config(fields: &Fields<'_>, findings: &mut Findings) -> Config {
+    let mut config = Config::new();
     let mut written: Vec<Field<'_>> = Vec::new();
     if let Some(field) = fields.get("config") {
         for entry in field.named_entries(findings).unwrap_or_default() {
@@ -240,7 +230,7 @@ fn scalar_text(value: Value<'_>) -> Option<String> {
     }
 }
 
-fn retention_ms(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<String>> {
+pub(super) fn retention_ms(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<String>> {
     let text = field.text("a duration such as `7d`", findings)?;
     if text.value == "forever" {
         return Some(Spanned::new("-1".to_owned(), text.location));
@@ -264,10 +254,7 @@ pub(super) fn no_duration(field: &Field<'_>, text: &str, error: &UnitError) -> D
 }
 
 fn policy(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<String>> {
-    let words: Vec<Field<'_>> = match field.value.kind() {
-        Kind::Sequence(items) => items.iter().map(|value| Field { value, ..*field }).collect(),
-        _ => vec![*field],
-    };
+    let words = field.one_or_many();
     if words.is_empty() {
         return field.mismatch(Cleanup::NOUN, findings);
     }

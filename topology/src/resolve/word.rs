@@ -3,14 +3,15 @@
 use schema::Format;
 use schema::compatibility::{Level, Policy};
 
+use crate::diagnostic::Severity;
 use crate::ir::{
-    Coordination, Database, Emit, Guarantee, JoinKind, Lateness, Medium, Mode, RuleKind, RuleMode, SaslMechanism,
-    ScramMechanism, SecurityProtocol, SettingKind, Start, SubjectNameStrategy, Then,
+    Coordination, Database, Emit, Guarantee, JoinKind, Lateness, Medium, Mode, Required, RuleKind, RuleMode,
+    SaslMechanism, ScramMechanism, SecurityProtocol, SettingKind, Start, SubjectNameStrategy, Then,
 };
 use crate::platform::Platform;
 
 /// A set of words of which one is chosen.
-pub(super) trait Word: Clone + 'static {
+pub(crate) trait Word: Clone + 'static {
     /// What one of them is, with its article.
     const NOUN: &'static str;
     /// The words.
@@ -21,7 +22,7 @@ pub(super) trait Word: Clone + 'static {
 
 /// Who runs a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Provider {
+pub(crate) enum Provider {
     Embedded,
     Kafka,
     External,
@@ -29,14 +30,14 @@ pub(super) enum Provider {
 
 /// Kafka's `cleanup.policy`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Cleanup {
+pub(crate) enum Cleanup {
     Delete,
     Compact,
 }
 
 /// The version of the manifest's grammar.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Grammar;
+pub(crate) struct Grammar;
 
 impl Word for Provider {
     const NOUN: &'static str = "a cluster provider";
@@ -215,4 +216,14 @@ impl Word for Then {
     const NOUN: &'static str = "an action for failed records";
     const WORDS: &'static [(&'static str, Self)] =
         &[("stop", Self::Stop), ("skip", Self::Skip), ("dead_letter", Self::DeadLetter)];
+}
+
+impl Word for Severity {
+    const NOUN: &'static str = "a severity";
+    const WORDS: &'static [(&'static str, Self)] = &[("error", Self::Error), ("warning", Self::Warning)];
+}
+
+impl Word for Required {
+    const NOUN: &'static str = "a key that a policy can require";
+    const WORDS: &'static [(&'static str, Self)] = &[("owner", Self::Owner), ("doc", Self::Doc)];
 }

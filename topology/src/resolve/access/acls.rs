@@ -3,31 +3,14 @@
 //! An entry expands to one binding for each of its operations, resource names and hosts. Names are not looked up among the
 //! manifest's topics, because an ACL may be about topics that another team declares.
 
-use super::super::fields::{Field, Fields, Shape, Shortened, either};
+use super::super::fields::{Field, Fields, Shortened, either};
 use super::super::word::Word;
 use crate::access::{Acl, Operation, Pattern, Resource, Right};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
+use crate::grammar::access::ACL;
 use crate::source::Spanned;
 use crate::syntax::Kind;
-
-const ACL: Shape = Shape {
-    noun: "the ACL of",
-    keys: &[
-        "principal",
-        "allow",
-        "deny",
-        "topic",
-        "group",
-        "transactional_id",
-        "cluster",
-        "delegation_token",
-        "user",
-        "pattern",
-        "host",
-    ],
-    later: &[],
-};
 
 impl Word for Operation {
     const NOUN: &'static str = "an ACL operation";

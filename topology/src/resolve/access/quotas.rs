@@ -2,27 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use super::super::fields::{Field, Fields, Shape, Shortened};
+use super::super::fields::{Field, Fields, Shortened};
 use super::super::unit;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
+use crate::grammar::access::QUOTA;
 use crate::ir::{Clients, Limit, Limits, Quota, Trait, Usage};
 use crate::name::UserName;
 use crate::source::{Location, Spanned};
 use crate::syntax::Kind;
-
-const QUOTA: Shape = Shape {
-    noun: "the quota",
-    keys: &[
-        "user",
-        "client_id",
-        "producer_byte_rate",
-        "consumer_byte_rate",
-        "request_percentage",
-        "controller_mutation_rate",
-    ],
-    later: &["ip"],
-};
 
 /// Stands for each one that has no quota of its own.
 const EACH: &str = "*";
@@ -30,12 +18,13 @@ const EACH: &str = "*";
 /// Far above what a cluster can do; a typing error of several zeros is caught.
 const MOST: f64 = 1e6;
 
-pub(super) fn resolve(field: &Field<'_>, findings: &mut Findings) -> Vec<Spanned<Quota>> {
-    let Some(items) = field.items("a list of quotas", findings) else { return Vec::new() };
+pub(super) fn resolve(lists: &[Field<'_>], findings: &mut Findings) -> Vec<Spanned<Quota>> {
+    let lists = lists.iter().filter(|list| list.items("a list of quotas", findings).is_some());
+    let items: Vec<Field<'_>> = lists.flat_map(Field::one_or_many).collect();
     let mut known: BTreeMap<Clients, Location> = BTreeMap::new();
     let mut quotas = Vec::new();
-    for value in items.iter() {
-        let Some(quota) = quota(&Field { value, ..*field }, findings) else { continue };
+    for item in &items {
+        let Some(quota) = quota(item, findings) else { continue };
         if let Some(first) = known.get(&quota.value.clients) {
             findings.push(twice(&quota, *first));
             continue;

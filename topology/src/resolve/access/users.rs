@@ -1,28 +1,18 @@
 //! Resolves the SCRAM users under `access`, and the sources of their passwords.
 
-use super::super::fields::{Field, Fields, Shape, name};
+use super::super::fields::{Field, Fields, name};
 use super::super::word::Word as _;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
+use crate::grammar::access::USER;
 use crate::ir::{PasswordSource, ScramMechanism, User};
-use crate::source::Spanned;
+use crate::source::{Sources, Spanned};
 use crate::syntax::Kind;
-
-const USER: Shape = Shape {
-    noun: "user",
-    keys: &["password", "password_file", "mechanism", "iterations", "revision"],
-    later: &["certificate"],
-};
 
 /// What Kafka takes.
 const ITERATIONS: std::ops::RangeInclusive<u32> = 4096..=16384;
 
-pub(super) fn resolve(field: &Field<'_>, findings: &mut Findings) -> Vec<User> {
-    let entries = field.named_entries(findings).unwrap_or_default();
-    entries.iter().filter_map(|entry| user(entry, findings)).collect()
-}
-
-fn user(entry: &Field<'_>, findings: &mut Findings) -> Option<User> {
+pub(super) fn user(entry: &Field<'_>, sources: &Sources, findings: &mut Findings) -> Option<User> {
     let declared = entry.key.location();
     let name = name("user", entry.key.text(), declared, findings);
     if let Kind::Scalar(_) = entry.value.kind() {
@@ -30,7 +20,7 @@ fn user(entry: &Field<'_>, findings: &mut Findings) -> Option<User> {
         findings.conceal(entry.value.location());
     }
     let fields = Fields::of_named(&USER, entry.key, entry.value, findings)?;
-    let password = password(&fields, findings);
+    let password = password(&fields, sources.get(declared.file).directory(), findings);
     let mechanisms = match fields.get("mechanism") {
         Some(field) => mechanisms(&field, findings),
         None => Some(vec![ScramMechanism::Sha512]),
@@ -48,10 +38,7 @@ fn user(entry: &Field<'_>, findings: &mut Findings) -> Option<User> {
 
 /// One word or several.
 fn mechanisms(field: &Field<'_>, findings: &mut Findings) -> Option<Vec<ScramMechanism>> {
-    let words: Vec<Field<'_>> = match field.value.kind() {
-        Kind::Sequence(items) => items.iter().map(|value| Field { value, ..*field }).collect(),
-        _ => vec![*field],
-    };
+    let words = field.one_or_many();
     if words.is_empty() {
         return field.mismatch(ScramMechanism::NOUN, findings);
     }
@@ -59,7 +46,7 @@ fn mechanisms(field: &Field<'_>, findings: &mut Findings) -> Option<Vec<ScramMec
     found.into_iter().map(|word| Some(word?.value)).collect()
 }
 
-fn password(fields: &Fields<'_>, findings: &mut Findings) -> Option<PasswordSource> {
+fn password(fields: &Fields<'_>, directory: &str, findings: &mut Findings) -> Option<PasswordSource> {
     let Some(file) = fields.get("password_file") else {
         let field = fields.require("password", "\"${PASSWORD}\"", findings)?;
         return variable(&field, findings);
@@ -76,7 +63,9 @@ fn password(fields: &Fields<'_>, findings: &mut Findings) -> Option<PasswordSour
             .help("keep one of the two"),
         );
     }
-    file.text("the path of a file", findings).map(|path| PasswordSource::File(path.value.to_owned()))
+    let path = file.text("the path of a file", findings)?.value;
+    let is_resolved = directory.is_empty() || path.starts_with('/');
+    Some(PasswordSource::File(if is_resolved { path.to_owned() } else { format!("{directory}/{path}") }))
 }
 
 /// Reads a value that consists of one variable. A literal password is concealed in all findings.

@@ -2,36 +2,16 @@
 
 use schema::Format;
 
-use super::super::fields::{Field, Fields, Shape, Shortened, either, name};
+use super::super::fields::{Field, Fields, Shortened, either, name};
 use super::file::{self, Files};
 use super::{PAYLOAD_WORDS, settings};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
+use crate::grammar::schema::SCHEMA;
 use crate::ir::Settings;
 use crate::name::SchemaName;
 use crate::source::{FileId, Spanned};
 use crate::syntax::{Kind, Value};
-
-const SCHEMA: Shape = Shape {
-    noun: "schema",
-    keys: &[
-        "file",
-        "format",
-        "type",
-        "message",
-        "references",
-        "compatibility",
-        "policy",
-        "compatibility_group",
-        "mode",
-        "normalize",
-        "metadata",
-        "rules",
-        "doc",
-        "allow",
-    ],
-    later: &[],
-};
 
 /// A schema whose file has been read but not parsed.
 pub(super) struct Draft<'t> {
@@ -61,7 +41,7 @@ pub(super) fn read<'t>(entry: &Field<'t>, files: &mut Files<'_, '_>, findings: &
         Some(fields) => fields.require("file", "schemas/NAME.avsc", findings)?,
     };
     let written = field.text("the path of a schema file", findings)?;
-    let path = file::path(&written, &field, findings)?;
+    let path = file::path(&written, &field, files.project, findings)?;
     let source = files.named(&path, &field, findings)?;
     let declared = fields.and_then(|fields| fields.get("format")?.word::<Format>(findings));
     let format = declared.map(|format| format.value).or_else(|| file::format_of(&path)).unwrap_or(Format::Avro);

@@ -15,7 +15,7 @@ use crate::syntax::limit;
 
 /// The files that have been read, by path.
 pub(super) struct Files<'f, 'p> {
-    project: &'f mut Project<'p>,
+    pub(super) project: &'f mut Project<'p>,
     /// What was read; nothing where a finding says why not.
     known: IndexMap<String, Option<FileId>>,
 }
@@ -52,7 +52,7 @@ impl<'f, 'p> Files<'f, 'p> {
         if let Some(known) = self.known.get(path) {
             return Ok(*known);
         }
-        let bytes = match (self.project.read)(path) {
+        let bytes = match self.project.files.read(path) {
             Ok(bytes) if bytes.len() > limit::FILE_BYTES => {
                 return Err(format!("it is larger than {} MiB", limit::FILE_BYTES >> 20));
             }
@@ -79,7 +79,7 @@ pub(in crate::resolve) fn read_named(
     findings: &mut Findings,
 ) -> Option<FileId> {
     let shown = Shortened(path);
-    let bytes = match (project.read)(path) {
+    let bytes = match project.files.read(path) {
         Ok(bytes) if bytes.len() > limit::FILE_BYTES => {
             let message = format!("file `{shown}` is larger than {} MiB", limit::FILE_BYTES >> 20);
             findings.push(field.point(Diagnostic::error("schema::too-large", message), "this file"));
@@ -89,7 +89,7 @@ pub(in crate::resolve) fn read_named(
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
             let finding = Diagnostic::error("schema::file-not-found", format!("file `{shown}` does not exist"));
             let finding = field.point(finding, "no such file");
-            findings.push(finding.help("create it, or correct the path; it is relative to the manifest"));
+            findings.push(finding.help("create it, or correct the path; it is relative to the file that names it"));
             return None;
         }
         Err(error) => {
@@ -107,9 +107,14 @@ pub(in crate::resolve) fn read_named(
     Some(source)
 }
 
-/// The path without `.` and `..`, which must stay in the project.
-pub(in crate::resolve) fn path(file: &Spanned<&str>, field: &Field<'_>, findings: &mut Findings) -> Option<String> {
-    let path = inside(file.value);
+/// A path relative to the file that names it, as a path relative to the manifest. It must stay in the project.
+pub(in crate::resolve) fn path(
+    file: &Spanned<&str>,
+    field: &Field<'_>,
+    project: &Project<'_>,
+    findings: &mut Findings,
+) -> Option<String> {
+    let path = joined(project.sources.get(file.location.file).directory(), file.value);
     if path.is_none() {
         let message = format!("file `{}` is not a path inside the project", Shortened(file.value));
         findings.push(
@@ -119,10 +124,15 @@ pub(in crate::resolve) fn path(file: &Spanned<&str>, field: &Field<'_>, findings
                     "A manifest must describe the same system on every machine, so its files must be in or below its \
                      directory.",
                 )
-                .help("copy the file into the project and write its path relative to the manifest, with `/`"),
+                .help("copy the file into the project and write its relative path, with `/`"),
         );
     }
     path
+}
+
+/// A path in a directory of the project; `None` if it is absolute, leaves the project or names no file.
+pub(in crate::resolve) fn joined(directory: &str, path: &str) -> Option<String> {
+    if directory.is_empty() || path.starts_with('/') { inside(path) } else { inside(&format!("{directory}/{path}")) }
 }
 
 /// A path without `.` and `..`; `None` if it leaves the project or names no file.

@@ -2,20 +2,14 @@
 //!
 //! They are stored with the schema, and the registry returns them unchanged. This crate does not execute them.
 
-use super::super::fields::{Field, Fields, Shape, Shortened};
+use super::super::fields::{Field, Fields, Shortened};
 use super::settings::{entries, words};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
+use crate::grammar::schema::{RULE, RULES};
 use crate::ir::{DataRule, RuleSet};
 use crate::source::Spanned;
 use crate::syntax::Kind;
-
-const RULES: Shape = Shape { noun: "`rules`", keys: &["migration", "domain", "encoding"], later: &[] };
-const RULE: Shape = Shape {
-    noun: "rule",
-    keys: &["name", "doc", "kind", "mode", "type", "tags", "params", "expr", "on_success", "on_failure", "disabled"],
-    later: &[],
-};
 
 /// Reads `rules`.
 pub(super) fn read(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<RuleSet>> {

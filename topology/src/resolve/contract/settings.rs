@@ -3,15 +3,13 @@
 use schema::Format;
 use schema::compatibility::{Level, Policy};
 
-use super::super::fields::{Field, Fields, Shape};
+use super::super::fields::{Field, Fields};
 use super::rules;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
+use crate::grammar::schema::METADATA;
 use crate::ir::{Metadata, Settings};
 use crate::source::Spanned;
-use crate::syntax::Kind;
-
-const METADATA: Shape = Shape { noun: "`metadata`", keys: &["tags", "properties", "sensitive"], later: &[] };
 
 /// Reads the settings among the keys of an entry.
 pub(super) fn read(fields: &Fields<'_>, format: Format, findings: &mut Findings) -> Settings {
@@ -72,9 +70,6 @@ pub(super) fn entries<'t>(field: Option<Field<'t>>, findings: &mut Findings) -> 
 
 /// Reads a string or a list of strings.
 pub(super) fn words(field: &Field<'_>, expected: &str, findings: &mut Findings) -> Vec<String> {
-    let items: Vec<Field<'_>> = match field.value.kind() {
-        Kind::Sequence(items) => items.iter().map(|value| Field { value, ..*field }).collect(),
-        _ => vec![*field],
-    };
+    let items = field.one_or_many();
     items.iter().filter_map(|item| Some(item.text(expected, findings)?.value.to_owned())).collect()
 }

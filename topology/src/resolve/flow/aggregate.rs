@@ -8,21 +8,17 @@ use syn::spanned::Spanned as _;
 use syn::{Expr, Ident, Token};
 
 use super::super::contract::Contracts;
-use super::super::fields::{Field, Fields, Shape, either};
+use super::super::fields::{Field, Fields, either};
 use super::super::time::{self, duration};
 use super::mapping;
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
 use crate::findings::Findings;
+use crate::grammar::stage::WINDOW;
 use crate::ir::{Aggregate, Emit, Function, Lateness, Outcome, Results, Window, WindowShape};
 use crate::source::{Location, Spanned};
 use crate::syntax::Kind;
 
-const WINDOW: Shape = Shape {
-    noun: "the window of stage",
-    keys: &["tumbling", "hopping", "every", "sliding", "session", "grace", "emit", "late"],
-    later: &["on_late"],
-};
 /// The code of findings about what functions take.
 const ARGUMENTS: &str = "flow::function-arguments";
 /// The arguments of a `fold` that have names.

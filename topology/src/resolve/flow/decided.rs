@@ -5,75 +5,34 @@
 
 use super::super::contract::Contracts;
 use super::super::declared::Declared;
-use super::super::fields::{Field, Fields, Shape};
-use super::super::service::{ServiceNames, instances, principal, reading, was};
-use super::super::setting::settings;
+use super::super::fields::Fields;
+use super::super::service::reading;
 use super::{Project, Scope, functions, mapping, standby, test};
 use crate::findings::Findings;
-use crate::ir::{Operation, Processor, Service, ServiceKind, Sink, Stage, StageId, Topic, TopicId, Upcast};
+use crate::ir::{Operation, Processor, ServiceKind, Sink, Stage, StageId, Topic, TopicId, Upcast};
+use crate::name::ServiceName;
 use crate::source::{Location, Spanned};
 
-const AGGREGATE: Shape = Shape {
-    noun: "aggregate",
-    keys: &[
-        "doc",
-        "was",
-        "principal",
-        "commands",
-        "events",
-        "state",
-        "upcast",
-        "functions",
-        "standby",
-        "group",
-        "instances",
-        "settings",
-        "on_error",
-        "tests",
-        "allow",
-    ],
-    later: &["port"],
-};
-
-/// Reads `aggregates`.
-pub(in crate::resolve) fn aggregates<'t>(
-    field: Option<Field<'t>>,
-    scope: &Scope<'_, 't>,
-    project: &mut Project<'_>,
-    names: &mut ServiceNames<'t>,
+/// Reads the keys of an aggregate.
+pub(in crate::resolve) fn aggregate<'t>(
+    fields: &Fields<'t>,
+    name: Option<&ServiceName>,
+    (scope, project): (&Scope<'_, 't>, &mut Project<'_>),
     findings: &mut Findings,
-) -> Vec<Service> {
-    let entries = field.and_then(|field| field.named_entries(findings)).unwrap_or_default();
-    entries.iter().filter_map(|entry| aggregate(entry, scope, project, names, findings)).collect()
-}
-
-fn aggregate<'t>(
-    entry: &Field<'t>,
-    scope: &Scope<'_, 't>,
-    project: &mut Project<'_>,
-    names: &mut ServiceNames<'t>,
-    findings: &mut Findings,
-) -> Option<Service> {
-    let name = names.claim("aggregate", entry, findings);
-    let fields = Fields::of_named(&AGGREGATE, entry.key, entry.value, findings)?;
-    let doc = fields.get("doc").and_then(|field| field.prose(findings));
-    let flow = flow(&fields, scope, findings);
-    let was = was(&fields, findings);
-    let called = was.as_ref().map(|was| &was.value).or(name.as_ref());
-    let reading = reading(&fields, scope.topology, called, findings);
-    let principal = principal(&fields, findings);
-    let instances = instances(&fields, findings);
-    let settings = settings(&fields, findings);
-    let standby = standby(&fields, findings);
+) -> Option<ServiceKind> {
+    let flow = flow(fields, scope, findings);
+    let reading = reading(fields, scope.topology, name, findings);
+    let standby = standby(fields, findings);
     let functions = fields.require("functions", "FILE.rs", findings);
     let functions = functions.and_then(|field| functions::resolve(&field, project, findings));
     let (reading, flow) = (reading?, flow?);
     let tests = fields.get("tests").map(|field| {
-        let subject = test::Subject { processor: entry.key.text(), flow: &flow, reading: &reading, scope };
+        let subject =
+            test::Subject { processor: fields.subject.name.unwrap_or_default(), flow: &flow, reading: &reading, scope };
         test::tests(&field, &subject, findings)
     });
     let tests = tests.unwrap_or_default();
-    let kind = ServiceKind::Processor(Processor {
+    Some(ServiceKind::Processor(Processor {
         reading,
         flow,
         functions: Some(functions?),
@@ -81,8 +40,7 @@ fn aggregate<'t>(
         standby,
         idle: None,
         tests,
-    });
-    Some(Service { name: name?, declared: entry.key.location(), doc, was, principal, instances, settings, kind })
+    }))
 }
 
 /// The three stages that every aggregate has.
@@ -120,7 +78,7 @@ fn upcasts<'t>(fields: &Fields<'t>, contracts: &Contracts<'t>, findings: &mut Fi
     let upcasts: Vec<Option<Upcast>> = entries
         .iter()
         .map(|entry| {
-            let old = contracts.declared.find(&Field { value: entry.key, ..*entry }, findings);
+            let old = contracts.declared.find_key(entry, findings);
             let new = contracts.declared.find(entry, findings);
             Some(Upcast { old: old?, new: new? })
         })

@@ -3,13 +3,12 @@
 use std::num::NonZeroU32;
 
 use super::super::contract::Contracts;
-use super::super::fields::{Field, Fields, Shape};
+use super::super::fields::{Field, Fields};
 use super::super::service::{MOST_AT_A_TIME, deadline};
 use super::mapping;
 use crate::findings::Findings;
+use crate::grammar::stage::ENRICH;
 use crate::ir::Enrich;
-
-const ENRICH: Shape = Shape { noun: "the `enrich` of stage", keys: &["concurrency", "deadline"], later: &[] };
 
 /// Enough to hide the way there and back, and no burden for the other side.
 const CONCURRENCY: NonZeroU32 = NonZeroU32::new(16).expect("it is not 0");

@@ -17,7 +17,7 @@ use crate::source::Location;
 
 pub(super) fn resolve(field: &Field<'_>, project: &mut Project<'_>, findings: &mut Findings) -> Option<Functions> {
     let named = field.text("the path of a file such as `functions.rs`", findings)?;
-    let path = file::path(&named, field, findings)?;
+    let path = file::path(&named, field, project, findings)?;
     let source = file::read_named(project, &path, field, findings)?;
     let tokens = project.sources.get(source).text.parse::<TokenStream>();
     match tokens {

@@ -3,15 +3,14 @@
 use std::time::Duration;
 
 use super::super::contract::Contracts;
-use super::super::fields::{Field, Fields, Shape};
+use super::super::fields::{Field, Fields};
 use super::super::time;
 use super::mapping;
 use crate::findings::Findings;
+use crate::grammar::stage::WITHIN;
 use crate::ir::{Join, JoinKind, Within};
 use crate::source::Spanned;
 use crate::syntax::Kind;
-
-const WITHIN: Shape = Shape { noun: "`within` of stage", keys: &["before", "after", "grace"], later: &[] };
 
 /// Reads what a join makes of two records, and which belong together.
 pub(super) fn resolve<'t>(fields: &Fields<'t>, contracts: &Contracts<'t>, findings: &mut Findings) -> Option<Join> {

@@ -1,57 +1,17 @@
 //! Reads one stage: its keys, its operation and the names of its inputs.
 
-use super::super::fields::{Field, Fields, Shape, either, list, name};
+use super::super::fields::{Field, Fields, either, list, name};
 use super::super::time;
 use super::{Scope, aggregate, enrich, join, mapping, sink};
 use crate::alias;
 use crate::diagnostic::Diagnostic;
 use crate::expression::Expression;
 use crate::findings::Findings;
+use crate::grammar::stage::STAGE;
 use crate::ir::{FieldMapping, Operation};
 use crate::name::StageName;
 use crate::source::{Location, Spanned};
 
-const STAGE: Shape = Shape {
-    noun: "stage",
-    keys: &[
-        "source",
-        "table",
-        "global",
-        "to_table",
-        "to_stream",
-        "history",
-        "time",
-        "from",
-        "filter",
-        "else",
-        "peek",
-        "map",
-        "flat_map",
-        "enrich",
-        "key_by",
-        "merge",
-        "dedupe",
-        "suppress",
-        "aggregate",
-        "cogroup",
-        "window",
-        "late",
-        "join",
-        "kind",
-        "on",
-        "within",
-        "process",
-        "state",
-        "into",
-        "sink",
-        "choose",
-        "partition",
-        "headers",
-        "was",
-        "allow",
-    ],
-    later: &["doc"],
-};
 const OPERATIONS: [&str; 20] = [
     "source",
     "table",
@@ -217,7 +177,7 @@ fn report_operations(fields: &Fields<'_>, operations: &[Field<'_>], findings: &m
     if operations.is_empty() {
         // A key that is reported as unknown may be the operation, misspelt.
         let mut may_be_one = |key: &str| {
-            let nearest = findings.nearest(key, STAGE.keys.iter().copied());
+            let nearest = findings.nearest(key, STAGE.names());
             nearest.is_none_or(|nearest| OPERATIONS.contains(&nearest))
         };
         if fields.has_later_key(&STAGE) || fields.unknown_keys(&STAGE).any(&mut may_be_one) {

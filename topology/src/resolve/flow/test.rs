@@ -5,30 +5,19 @@
 
 use std::time::Duration;
 
-use super::super::fields::{Field, Fields, Shape, list};
+use super::super::fields::{Field, Fields, list};
 use super::super::word::Word;
 use super::super::{time, unit};
 use super::Scope;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
+use crate::grammar::test::{EXPECTED, GIVEN, LETTER, REJECTED, TEST, WAIT};
 use crate::ir::{
     Datum, DatumKind, DeadLetter, Expected, ExpectedRecord, GivenRecord, Operation, Payload, Reading, Stage, Step,
     Test, TestPartitions, Then, TopicId,
 };
 use crate::source::Spanned;
 use crate::syntax::{Kind, Value};
-
-const TEST: Shape = Shape {
-    noun: "test",
-    keys: &["given", "expect", "dead_letters", "rejected", "partitions", "backlog"],
-    later: &["tables"],
-};
-const GIVEN: Shape =
-    Shape { noun: "a record of test", keys: &["in", "key", "value", "at", "partition", "headers"], later: &[] };
-const WAIT: Shape = Shape { noun: "a step of test", keys: &["wait"], later: &[] };
-const EXPECTED: Shape = Shape { noun: "a record of test", keys: &["key", "value", "at", "headers"], later: &[] };
-const REJECTED: Shape = Shape { noun: "a rejected command of test", keys: &["key", "value", "error"], later: &[] };
-const LETTER: Shape = Shape { noun: "a dead letter of test", keys: &["in", "key", "value", "error"], later: &[] };
 
 const A_STEP: &str = "a record such as `{ in: TOPIC, key: KEY, value: VALUE }`, `{ wait: 10m }` or `crash`";
 const A_TIME: &str = "a time such as `90s` or `2026-01-01T00:01:30Z`";

@@ -4,14 +4,13 @@ use indexmap::IndexSet;
 use schema::avro::NamedKind;
 
 use super::super::contract::{Contracts, PAYLOAD_WORDS};
-use super::super::fields::{Field, Fields, Shape};
+use super::super::fields::{Field, Fields};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
+use crate::grammar::topic::STRATEGIES;
 use crate::ir::{Choice, ChoiceId, Payload, SchemaId, SchemaKind, SubjectNameStrategy};
 use crate::source::{Location, Spanned};
 use crate::syntax::Kind;
-
-const STRATEGIES: Shape = Shape { noun: "`subject_name_strategy`", keys: &["key", "value"], later: &[] };
 
 /// Reads keys and values.
 pub(super) struct Payloads<'c, 't> {

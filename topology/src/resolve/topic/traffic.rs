@@ -1,13 +1,11 @@
 //! Resolves `traffic`, the expected load of a topic.
 
-use super::super::fields::{Field, Fields, Shape, Shortened};
+use super::super::fields::{Field, Fields, Shortened};
 use super::super::unit::{self, UnitError};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
+use crate::grammar::topic::TRAFFIC;
 use crate::ir::Traffic;
-
-const TRAFFIC: Shape =
-    Shape { noun: "`traffic` of topic", keys: &["rate", "peak", "size", "compression", "readers", "keys"], later: &[] };
 
 /// Kafka counts the bytes of a record in 32 bits with a sign.
 const LARGEST_RECORD: u32 = i32::MAX.unsigned_abs();

@@ -1,0 +1,240 @@
+//! The effective values of an environment, and where each comes from: the output of `lint --emit resolved`.
+//!
+//! Variables are shown by name and never substituted, and secrets are omitted.
+
+use serde::Serialize;
+use serde_json::Value as Json;
+
+use crate::ir::{
+    Cluster, Environment, Layer, Registry, Service, ServiceId, ServiceSettings, SettingKind, Topic, TopicId,
+    TopicSettings, Topology,
+};
+use crate::source::{Location, Sources, Spanned};
+
+/// The effective values of one environment.
+#[derive(Clone, Debug, Serialize)]
+pub struct Effective {
+    /// The version of this document's format.
+    pub format_version: u32,
+    /// The name of the environment.
+    pub environment: String,
+    /// The cluster and the registry.
+    pub cluster: Vec<Setting>,
+    /// The declared topics.
+    pub topics: Vec<Entry>,
+    /// The internal topics, whose settings are derived from those of each service's topics.
+    pub internal_topics: Vec<Entry>,
+    /// The services.
+    pub services: Vec<Entry>,
+}
+
+/// A topic or a service.
+#[derive(Clone, Debug, Serialize)]
+pub struct Entry {
+    /// Its name.
+    pub name: String,
+    /// Its values.
+    pub values: Vec<Setting>,
+}
+
+/// One effective value.
+#[derive(Clone, Debug, Serialize)]
+pub struct Setting {
+    /// The manifest key, or the Kafka name of a topic configuration.
+    pub key: String,
+    /// The value.
+    pub value: Json,
+    /// The layer that sets it; `None` if it is derived from other values.
+    pub layer: Option<Layer>,
+    /// The file and line that set it, as `FILE:LINE`; `None` for a built-in default.
+    pub location: Option<String>,
+}
+
+struct Builder<'t> {
+    topology: &'t Topology,
+    environment: &'t Environment,
+    sources: &'t Sources,
+}
+
+impl Effective {
+    /// The effective values of an environment.
+    pub fn of(topology: &Topology, environment: &Environment, sources: &Sources) -> Self {
+        let topology = &*topology.with_environment(Some(environment.name.as_str()));
+        let builder = Builder { topology, environment, sources };
+        Self {
+            format_version: 1,
+            environment: environment.name.to_string(),
+            cluster: builder.cluster(),
+            topics: topology.topics().map(|(id, topic)| builder.topic(id, topic)).collect(),
+            internal_topics: topology.services.iter().flat_map(|service| builder.internal_topics(service)).collect(),
+            services: topology.services().map(|(id, service)| builder.service(id, service)).collect(),
+        }
+    }
+
+    /// The values as YAML, each with its origin in a comment.
+    pub fn to_yaml(&self) -> String {
+        let mut text = format!("environment: {}\ncluster:\n", self.environment);
+        write_values(&mut text, "  ", &self.cluster);
+        let sections =
+            [("topics", &self.topics), ("internal_topics", &self.internal_topics), ("services", &self.services)];
+        for (key, entries) in sections.into_iter().filter(|(_, entries)| !entries.is_empty()) {
+            text += &format!("{key}:\n");
+            for entry in entries {
+                text += &format!("  {}:\n", entry.name);
+                write_values(&mut text, "    ", &entry.values);
+            }
+        }
+        text
+    }
+}
+
+fn write_values(text: &mut String, indent: &str, values: &[Setting]) {
+    let lines: Vec<String> = values.iter().map(|setting| format!("{}: {}", setting.key, setting.value)).collect();
+    let width = lines.iter().map(|line| line.chars().count()).max().unwrap_or_default();
+    for (line, setting) in lines.iter().zip(values) {
+        *text += &format!("{indent}{line:width$}  # {}\n", setting.origin());
+    }
+}
+
+impl Setting {
+    /// Where the value comes from, as a phrase.
+    pub fn origin(&self) -> String {
+        let layer = match self.layer {
+            None => "derived",
+            Some(Layer::BuiltIn) => "built-in default",
+            Some(Layer::Defaults) => "defaults",
+            Some(Layer::EnvironmentDefaults) => "environment defaults",
+            Some(Layer::Declaration) => "declaration",
+            Some(Layer::Environment) => "environment",
+        };
+        self.location.as_ref().map_or_else(|| layer.to_owned(), |location| format!("{layer}, {location}"))
+    }
+}
+
+impl Builder<'_> {
+    /// A value that is written at `origin`, or else is the built-in default.
+    fn setting(&self, key: &str, value: impl Into<Json>, origin: Option<(Layer, Location)>) -> Setting {
+        let line = |at: Location| format!("{}:{}", self.sources.get(at.file).name, self.sources.line_column(at).line);
+        Setting {
+            key: key.to_owned(),
+            value: value.into(),
+            layer: Some(origin.map_or(Layer::BuiltIn, |(layer, _)| layer)),
+            location: origin.map(|(_, location)| line(location)),
+        }
+    }
+
+    fn cluster(&self) -> Vec<Setting> {
+        let Environment { cluster, registry, declared, .. } = self.environment;
+        let at =
+            |location: Location| (*declared != self.topology.name.location).then_some((Layer::Environment, location));
+        let (provider, brokers) = match cluster {
+            Cluster::Embedded(cluster) => ("embedded", Some(&cluster.brokers)),
+            Cluster::Kafka(cluster) => ("kafka", Some(&cluster.brokers)),
+            Cluster::External(cluster) => ("external", cluster.brokers.as_ref()),
+        };
+        let mut values = vec![self.setting("provider", provider, at(*declared))];
+        values.extend(brokers.map(|count| self.setting("brokers", count.value.get(), at(count.location))));
+        if let Cluster::External(cluster) = cluster {
+            let servers = &cluster.bootstrap_servers;
+            values.push(self.setting("bootstrap_servers", servers.value.join(","), at(servers.location)));
+        }
+        values.push(match registry {
+            Registry::Local => self.setting("registry", "local", at(*declared)),
+            Registry::Absent => self.setting("registry", "none", at(*declared)),
+            Registry::External { url, .. } => self.setting("registry", url.value.as_str(), at(url.location)),
+        });
+        values
+    }
+
+    fn topic(&self, id: TopicId, topic: &Topic) -> Entry {
+        let mut layers = self.topology.layers.of_topic(id, &self.environment.overrides);
+        layers.retain(|(layer, _)| topic.external.is_none() || *layer >= Layer::Declaration);
+        let origin = |location: &dyn Fn(&TopicSettings) -> Option<Location>| {
+            layers.iter().rev().find_map(|(layer, settings)| Some((*layer, location(settings)?)))
+        };
+        let mut values = Vec::new();
+        values.extend(topic.external.map(|at| self.setting("external", true, Some((Layer::Declaration, at)))));
+        if let Some(count) = topic.known_partitions() {
+            values.push(self.setting("partitions", count.get(), origin(&|own| location(own.partitions.as_ref()))));
+        }
+        if topic.external.is_none() {
+            let replicas = origin(&|own| location(own.replication_factor.as_ref()));
+            values.push(self.setting("replication_factor", topic.replication_factor.value.get(), replicas));
+            values.push(self.setting("protected", topic.protected, origin(&|own| location(own.protected.as_ref()))));
+        }
+        for (key, value) in &topic.config {
+            let origin = origin(&|own| location(own.config.get(key)));
+            values.extend(origin.map(|origin| self.setting(key, scalar(&value.value), Some(origin))));
+        }
+        if let Some(traffic) = &topic.traffic {
+            let origin = origin(&|own| own.traffic.as_ref().map(|traffic| traffic.declared));
+            values.push(self.setting("traffic.rate", format!("{}/s", traffic.rate), origin));
+        }
+        Entry { name: topic.name.to_string(), values }
+    }
+
+    fn internal_topics(&self, service: &Service) -> Vec<Entry> {
+        let failures = self.topology.failure_topics(service).into_iter();
+        let failures = failures.map(|topic| (topic.name, [topic.partitions, topic.replication_factor], topic.config));
+        let flows = self.topology.flow_topics(service).into_iter();
+        let flows = flows.map(|topic| (topic.name, [topic.partitions, topic.replication_factor], topic.config));
+        let derived = |key: &str, value: Json| Setting {
+            layer: None,
+            ..self.setting(key, value, Some((Layer::Declaration, service.declared)))
+        };
+        let entries = failures.chain(flows).map(|(name, [partitions, replicas], config)| {
+            let mut values = vec![
+                derived("partitions", partitions.get().into()),
+                derived("replication_factor", replicas.get().into()),
+            ];
+            values.extend(config.iter().map(|(key, value)| derived(key, scalar(value))));
+            Entry { name: name.to_string(), values }
+        });
+        entries.collect()
+    }
+
+    fn service(&self, id: ServiceId, service: &Service) -> Entry {
+        let overridden = self.environment.overrides.services.get(&id).map(|own| (Layer::Environment, &own.value));
+        let own = self.topology.layers.services.get(id.index()).map(|own| (Layer::Declaration, own));
+        let origin = |location: &dyn Fn(&ServiceSettings) -> Option<Location>| {
+            overridden.iter().chain(&own).find_map(|(layer, settings)| Some((*layer, location(settings)?)))
+        };
+        let principal = self.topology.principal(service).to_string();
+        let mut values = vec![
+            self.setting("instances", service.instances.get(), origin(&|own| location(own.instances.as_ref()))),
+            self.setting("principal", principal, origin(&|own| location(own.principal.as_ref()))),
+        ];
+        if let Some(reading) = service.reading() {
+            let origin = reading.group_named.map(|at| (Layer::Declaration, at));
+            values.push(self.setting("group", reading.group.as_str(), origin));
+        }
+        if let Some(image) = &service.image {
+            values.push(self.setting("image", image.value.as_str(), origin(&|own| location(own.image.as_ref()))));
+        }
+        for setting in &service.settings {
+            let mut given = self.environment.settings.iter();
+            let given =
+                given.find(|given| given.service == service.name.as_str() && given.setting == setting.name.as_str());
+            let (value, origin) = match given {
+                Some(given) if setting.kind == SettingKind::Secret => {
+                    (Some("<secret>".to_owned()), (Layer::Environment, given.declared))
+                }
+                Some(given) => {
+                    (given.value.fill(|name| Some(format!("${{{name}}}"))).ok(), (Layer::Environment, given.declared))
+                }
+                None => (setting.default.clone(), (Layer::Declaration, setting.declared)),
+            };
+            values.push(self.setting(&format!("settings.{}", setting.name), value, Some(origin)));
+        }
+        Entry { name: service.name.to_string(), values }
+    }
+}
+
+fn location<T>(value: Option<&Spanned<T>>) -> Option<Location> {
+    value.map(|value| value.location)
+}
+
+/// A topic configuration value, as a number where JSON can hold it exactly.
+fn scalar(text: &str) -> Json {
+    text.parse::<i64>().ok().filter(|number| number.unsigned_abs() < 1 << 53).map_or_else(|| text.into(), Json::from)
+}

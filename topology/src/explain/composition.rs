@@ -1,0 +1,86 @@
+//! Rules of included files, overrides, external topics, services in other languages and policies.
+
+use super::Rule;
+use crate::diagnostic::Severity;
+
+pub(super) const RULES: &[Rule] = &[
+    Rule {
+        code: "include::no-match",
+        severity: Severity::Error,
+        summary: "An entry of `include` that names no existing file.",
+        why: "Everything that the missing files declare would look as if it had been removed from the manifest.",
+        example: "include: [teams/missing.yaml]\n",
+        fix: "include: [teams/payments.yaml]\n",
+    },
+    Rule {
+        code: "include::outside-project",
+        severity: Severity::Error,
+        summary: "An entry of `include` that is absolute, or leaves the directory of the manifest.",
+        why: "A manifest must describe the same system on every machine and at every git revision.",
+        example: "include: [../platform/policies.yaml]\n",
+        fix: "include: [platform/policies.yaml]\n",
+    },
+    Rule {
+        code: "include::cycle",
+        severity: Severity::Error,
+        summary: "A file that includes itself, directly or through other files.",
+        why: "All files share one namespace, so a file never needs to include the one that includes it.",
+        example: "include: [topology.yaml]\n",
+        fix: "include: [teams/payments.yaml]\n",
+    },
+    Rule {
+        code: "include::unreadable",
+        severity: Severity::Error,
+        summary: "An included file that cannot be read, or a pattern that cannot be expanded.",
+        why: "The manifest would be incomplete.",
+        example: "include: [\"teams/[a.yaml\"]\n",
+        fix: "include: [teams/payments.yaml]\n",
+    },
+    Rule {
+        code: "name::declared-twice",
+        severity: Severity::Error,
+        summary: "A name or an override that is declared in two places.",
+        why: "All files of a manifest share one namespace, and no file takes precedence over another.",
+        example: "",
+        fix: "",
+    },
+    Rule {
+        code: "environment::misplaced-key",
+        severity: Severity::Error,
+        summary: "`profile`, `registry` or `defaults` of an environment in another file than its `cluster`.",
+        why: "These keys affect the declarations of every file. Other files can add only overrides and settings.",
+        example: "",
+        fix: "",
+    },
+    Rule {
+        code: "topic::external-setting",
+        severity: Severity::Error,
+        summary: "A setting on an external topic that only its owner can choose.",
+        why: "An external topic is never changed, so the setting would have no effect.",
+        example: "topics: { customers: { external: true, value: string, retention: 7d } }\n",
+        fix: "topics: { customers: { external: true, value: string } }\n",
+    },
+    Rule {
+        code: "service::misplaced-key",
+        severity: Severity::Error,
+        summary: "A key that does not apply to the way in which a service is implemented.",
+        why: "Retries, batches and outboxes are features of generated services, and `image` and `ready` describe a service \
+              with `command`. Anywhere else they would have no effect.",
+        example: "\
+topics: { clicks: { value: string } }
+consumers: { log: { topics: [clicks], command: [python3, log.py], batch: 100 } }
+",
+        fix: "\
+topics: { clicks: { value: string } }
+consumers: { log: { topics: [clicks], command: [python3, log.py] } }
+",
+    },
+    Rule {
+        code: "policy::pattern",
+        severity: Severity::Error,
+        summary: "A `name` or `matching` of a policy that is not a regular expression.",
+        why: "The policy could not be checked. These keys take a regular expression for the whole name, not a glob pattern.",
+        example: "policies: { names: { reason: ACLs use prefixes., topics: { name: \"*.events\" } } }\n",
+        fix: "policies: { names: { reason: ACLs use prefixes., topics: { name: '.+\\.events' } } }\n",
+    },
+];

@@ -1,0 +1,112 @@
+//! The keys of `environments`.
+
+use super::service::{IMAGE, INSTANCES, PRINCIPAL};
+use super::topic::{self, CLEANUP, CONFIG, PARTITIONS, PROTECTED, REPLICATION_FACTOR, RETENTION, TRAFFIC_KEY};
+use super::{ALLOW, Key, MapKey, Shape, Symbol, TEXT_MAP, TEXTS, Type, key, word};
+use crate::ir::{Coordination, SaslMechanism, SecurityProtocol};
+use crate::platform::Platform;
+use crate::resolve::word::Provider;
+
+pub(crate) const ENVIRONMENT: Shape = Shape {
+    noun: "environment",
+    keys: &[
+        key("profile", word::<Platform>(), "The platform that hosts the cluster. `lint` checks its restrictions."),
+        key("cluster", Type::Mapping(&CLUSTER), "The Kafka cluster."),
+        key(
+            "registry",
+            Type::Either(&[Type::Word(|| vec!["local", "none"]), Type::Mapping(&REGISTRY)]),
+            "The schema registry. Default: `local`, which `up` starts; `none` for an external cluster.",
+        ),
+        key(
+            "defaults",
+            Type::Mapping(&topic::DEFAULTS),
+            "Replaces the manifest's `defaults` here. A value on a topic still takes precedence.",
+        ),
+        key(
+            "topics",
+            Type::Map(MapKey::Reference(Symbol::Topic), &Type::Mapping(&TOPIC_OVERRIDE)),
+            "Topic settings that differ in this environment.",
+        ),
+        key(
+            "services",
+            Type::Map(MapKey::Reference(Symbol::Service), &Type::Mapping(&SERVICE_OVERRIDE)),
+            "Instances, principals, images and settings that differ in this environment.",
+        ),
+        key(
+            "settings",
+            Type::Map(MapKey::Reference(Symbol::Service), &TEXT_MAP),
+            "Values for the settings of services, by service. They may contain `${VARIABLE}`.",
+        ),
+        ALLOW,
+    ],
+    later: &["set", "include"],
+};
+
+pub(crate) const TOPIC_OVERRIDE: Shape = Shape {
+    noun: "the override of topic",
+    keys: &[PARTITIONS, REPLICATION_FACTOR, RETENTION, CLEANUP, CONFIG, PROTECTED, TRAFFIC_KEY],
+    later: &[],
+};
+
+pub(crate) const SERVICE_OVERRIDE: Shape = Shape {
+    noun: "the override of service",
+    keys: &[
+        INSTANCES,
+        PRINCIPAL,
+        IMAGE,
+        key("settings", TEXT_MAP, "Values for the service's settings. They may contain `${VARIABLE}`."),
+    ],
+    later: &[],
+};
+
+const PROVIDER: Key = key(
+    "provider",
+    word::<Provider>(),
+    "`embedded`: the built-in development cluster (default). `kafka`: Apache Kafka on this machine. `external`: an \
+     existing cluster.",
+);
+const BROKERS: Key = key("brokers", Type::Integer, "The number of brokers. Default: 3, or unknown if external.");
+const EPHEMERAL: Key = key("ephemeral", Type::Flag, "Whether the embedded cluster holds its data only in memory.");
+const VERSION: Key = key("version", Type::Text, "The version of Apache Kafka, such as `\"4.3.1\"`.");
+const COORDINATION: Key = key("coordination", word::<Coordination>(), "KRaft (default), or ZooKeeper for Kafka 3.");
+const BOOTSTRAP_SERVERS: Key = key(
+    "bootstrap_servers",
+    TEXTS,
+    "The `host:port` of at least one broker of an external cluster, or a `${VARIABLE}` that lists them.",
+);
+const SECURITY_KEY: Key = key("security", Type::Mapping(&SECURITY), "TLS and SASL for an external cluster.");
+
+const CLUSTER_NOUN: &str = "the cluster of environment";
+
+/// The keys of all providers.
+pub(crate) const CLUSTER: Shape = Shape {
+    noun: CLUSTER_NOUN,
+    keys: &[PROVIDER, BROKERS, EPHEMERAL, VERSION, COORDINATION, BOOTSTRAP_SERVERS, SECURITY_KEY],
+    later: &[],
+};
+pub(crate) const EMBEDDED: Shape = Shape { noun: CLUSTER_NOUN, keys: &[PROVIDER, BROKERS, EPHEMERAL], later: &[] };
+pub(crate) const KAFKA: Shape =
+    Shape { noun: CLUSTER_NOUN, keys: &[PROVIDER, VERSION, BROKERS, COORDINATION], later: &[] };
+pub(crate) const EXTERNAL: Shape =
+    Shape { noun: CLUSTER_NOUN, keys: &[PROVIDER, BOOTSTRAP_SERVERS, BROKERS, SECURITY_KEY], later: &[] };
+
+const USERNAME: Key = key("username", Type::Text, "The user name. It may contain `${VARIABLE}`.");
+const PASSWORD: Key = key("password", Type::Text, "The password, as `${VARIABLE}`.");
+
+pub(crate) const SECURITY: Shape = Shape {
+    noun: "the security of environment",
+    keys: &[
+        key("protocol", word::<SecurityProtocol>(), "Kafka's `security.protocol`. Default: `plaintext`."),
+        key("mechanism", word::<SaslMechanism>(), "Kafka's `sasl.mechanism`."),
+        USERNAME,
+        PASSWORD,
+        key("ca_file", Type::Text, "The absolute path of a PEM file with CA certificates. Default: the system's."),
+    ],
+    later: &["certificate_file", "key_file"],
+};
+
+pub(crate) const REGISTRY: Shape = Shape {
+    noun: "the registry of environment",
+    keys: &[key("url", Type::Text, "The base URL. It may contain `${VARIABLE}`."), USERNAME, PASSWORD],
+    later: &["ca_file"],
+};

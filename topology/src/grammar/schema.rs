@@ -1,0 +1,72 @@
+//! The keys of `schemas`.
+
+use schema::Format;
+use schema::compatibility::{Level, Policy};
+
+use super::{ALLOW, DOC, MapKey, Shape, Symbol, TEXT_MAP, TEXTS, Type, key, word};
+use crate::ir::{Mode, RuleKind, RuleMode};
+
+pub(crate) const SCHEMA: Shape = Shape {
+    noun: "schema",
+    keys: &[
+        key("file", Type::Path, "The schema file, relative to this file. Required."),
+        key("format", word::<Format>(), "The schema format. Default: derived from the file extension."),
+        key("type", Type::Text, "The full name of one of several types in an Avro or Protobuf file."),
+        key("message", Type::Text, "For Protobuf, a synonym of `type`."),
+        key(
+            "references",
+            Type::Map(MapKey::Text, &Type::Reference(Symbol::Schema)),
+            "Schema references: each name with the schema that defines it. Default: resolved automatically.",
+        ),
+        key("compatibility", word::<Level>(), "The compatibility level of its subjects. Default: the registry's."),
+        key("policy", word::<Policy>(), "How JSON Schemas are checked for compatibility. Default: the registry's."),
+        key("compatibility_group", Type::Text, "A `metadata` property. Only versions that agree in it are compared."),
+        key("mode", word::<Mode>(), "The mode of its subjects. Default: unchanged."),
+        key("normalize", Type::Flag, "Whether schemas that differ only in notation count as one version."),
+        key("metadata", Type::Mapping(&METADATA), "Metadata that is stored with the schema."),
+        key("rules", Type::Mapping(&RULES), "Data contract rules that are stored with the schema."),
+        DOC,
+        ALLOW,
+    ],
+    later: &[],
+};
+
+pub(crate) const METADATA: Shape = Shape {
+    noun: "`metadata`",
+    keys: &[
+        key("tags", Type::Map(MapKey::Text, &TEXTS), "Tags, by field path."),
+        key("properties", TEXT_MAP, "Names with string values."),
+        key("sensitive", TEXTS, "The names of sensitive properties."),
+    ],
+    later: &[],
+};
+
+const RULE_LIST: Type = Type::List(&Type::Mapping(&RULE));
+
+pub(crate) const RULES: Shape = Shape {
+    noun: "`rules`",
+    keys: &[
+        key("migration", RULE_LIST, "Rules that convert records between schema versions."),
+        key("domain", RULE_LIST, "Rules that validate or transform records."),
+        key("encoding", RULE_LIST, "Rules that apply to serialized records."),
+    ],
+    later: &[],
+};
+
+pub(crate) const RULE: Shape = Shape {
+    noun: "rule",
+    keys: &[
+        key("name", Type::Text, "The rule's name, which is unique in the schema. Required."),
+        DOC,
+        key("kind", word::<RuleKind>(), "Whether the rule checks or transforms a record. Required."),
+        key("mode", word::<RuleMode>(), "When the rule runs. Required."),
+        key("type", Type::Text, "The rule executor, such as `CEL`. Required."),
+        key("tags", TEXTS, "The tags of the fields that the rule applies to."),
+        key("params", TEXT_MAP, "Parameters for the executor."),
+        key("expr", Type::Text, "The rule's expression."),
+        key("on_success", Type::Text, "The action if the rule succeeds."),
+        key("on_failure", Type::Text, "The action if the rule fails."),
+        key("disabled", Type::Flag, "Whether the rule is skipped."),
+    ],
+    later: &[],
+};

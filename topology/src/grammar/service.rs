@@ -1,0 +1,169 @@
+//! The keys of `producers`, `consumers`, `processors` and `aggregates`.
+
+use super::stage::STAGE;
+use super::test::TEST;
+use super::topic::PAYLOAD;
+use super::{ALLOW, DOC, Key, MapKey, Shape, Symbol, Type, key, word};
+use crate::ir::{Database, Guarantee, Medium, SettingKind, Start, Then};
+
+const TOPIC: Type = Type::Reference(Symbol::Topic);
+const TOPICS: Type = Type::List(&TOPIC);
+
+const OWNER: Key = key("owner", Type::Text, "The team that is responsible for the service.");
+const WAS: Key = key("was", Type::Text, "The service's previous name, whose consumer group and state it keeps.");
+pub(super) const PRINCIPAL: Key =
+    key("principal", Type::Text, "The principal in the service's ACLs. Default: `User:<topology>-<service>`.");
+pub(super) const INSTANCES: Key = key("instances", Type::Integer, "The number of processes. Default: 1.");
+const SETTINGS: Key = key(
+    "settings",
+    Type::Map(MapKey::Text, &Type::Either(&[Type::Text, Type::Mapping(&SETTING)])),
+    "The service's own configuration: each setting with its default, or with `type`, `default` and `doc`.",
+);
+const COMMAND: Key = key(
+    "command",
+    Type::List(&Type::Text),
+    "The program and arguments of a service in any language, run in the directory of this file. No crate is generated.",
+);
+pub(super) const IMAGE: Key = key("image", Type::Text, "The container image of a service with `command`, for exports.");
+const READY: Key = key(
+    "ready",
+    Type::Text,
+    "The HTTP path on `TOPOLOGY_HTTP_LISTEN` at which a service with `command` reports readiness, such as `/ready`.",
+);
+const EXTERNAL: Key =
+    key("external", Type::Flag, "Whether the service runs elsewhere. It is then not generated, launched or exported.");
+const GROUP: Key = key("group", Type::Text, "The consumer group (`group.id`). Default: `<topology>-<service>`.");
+const START: Key =
+    key("start", word::<Start>(), "Where a group without committed offsets starts. Default: `earliest`.");
+const DOWNTIME: Key = key("downtime", Type::Duration, "The longest outage that the service must survive without loss.");
+const GUARANTEE: Key = key("guarantee", word::<Guarantee>(), "The processing guarantee. Default: `at_least_once`.");
+const ON_ERROR_KEY: Key = key("on_error", Type::Mapping(&ON_ERROR), "Retries, and what happens after the last one.");
+const FUNCTIONS: Key = key("functions", Type::Path, "A Rust file with user-defined functions, relative to this file.");
+const STANDBY: Key = key("standby", Type::Flag, "Whether every instance maintains standby replicas of all state.");
+const TESTS: Key =
+    key("tests", Type::Map(MapKey::Text, &Type::Mapping(&TEST)), "Tests that run without a cluster, by name.");
+
+pub(crate) const PRODUCER: Shape = Shape {
+    noun: "producer",
+    keys: &[
+        DOC,
+        OWNER,
+        WAS,
+        PRINCIPAL,
+        key("topics", TOPICS, "The topics that it writes. Required."),
+        key("outbox", word::<Database>(), "The database of a transactional outbox."),
+        INSTANCES,
+        SETTINGS,
+        COMMAND,
+        IMAGE,
+        READY,
+        EXTERNAL,
+        ALLOW,
+    ],
+    later: &["guarantee", "config", "port"],
+};
+
+pub(crate) const CONSUMER: Shape = Shape {
+    noun: "consumer",
+    keys: &[
+        DOC,
+        OWNER,
+        WAS,
+        PRINCIPAL,
+        key("topics", TOPICS, "The topics that it reads. Required."),
+        key("produces", TOPICS, "The topics that its handlers write."),
+        GROUP,
+        START,
+        DOWNTIME,
+        INSTANCES,
+        key("concurrency", Type::Integer, "The number of records that an instance handles at once, in order per key."),
+        key("batch", Type::Integer, "The maximum number of records of one partition in a handler call."),
+        key("deadline", Type::Duration, "The handler timeout for one record."),
+        GUARANTEE,
+        SETTINGS,
+        ON_ERROR_KEY,
+        COMMAND,
+        IMAGE,
+        READY,
+        EXTERNAL,
+        ALLOW,
+    ],
+    later: &["config", "port"],
+};
+
+pub(crate) const PROCESSOR: Shape = Shape {
+    noun: "processor",
+    keys: &[
+        DOC,
+        OWNER,
+        WAS,
+        PRINCIPAL,
+        GROUP,
+        START,
+        DOWNTIME,
+        INSTANCES,
+        GUARANTEE,
+        SETTINGS,
+        ON_ERROR_KEY,
+        FUNCTIONS,
+        key("store", word::<Medium>(), "Where state is held. Default: `memory`."),
+        STANDBY,
+        key("idle", Type::Duration, "The idle timeout, after which windows close and timers fire without records."),
+        key(
+            "flow",
+            Type::Map(MapKey::Declaration(Symbol::Stage), &Type::Mapping(&STAGE)),
+            "The stages, by name and in any order. Required.",
+        ),
+        TESTS,
+        ALLOW,
+    ],
+    later: &["config", "port"],
+};
+
+pub(crate) const AGGREGATE: Shape = Shape {
+    noun: "aggregate",
+    keys: &[
+        DOC,
+        OWNER,
+        WAS,
+        PRINCIPAL,
+        key("commands", TOPIC, "The topic of its commands. Required."),
+        key("events", TOPIC, "The topic of its events. Required."),
+        key("state", PAYLOAD, "The type of an entity's state. Required."),
+        key(
+            "upcast",
+            Type::Map(MapKey::Reference(Symbol::Schema), &Type::Reference(Symbol::Schema)),
+            "Legacy event schemas, each with the schema that it is converted to.",
+        ),
+        FUNCTIONS,
+        STANDBY,
+        GROUP,
+        INSTANCES,
+        SETTINGS,
+        ON_ERROR_KEY,
+        TESTS,
+        ALLOW,
+    ],
+    later: &["port"],
+};
+
+pub(crate) const ON_ERROR: Shape = Shape {
+    noun: "the error handling of",
+    keys: &[
+        key("retries", Type::Integer, "The number of attempts after the first. Default: 5."),
+        key("backoff", Type::Text, "The delay between attempts, which doubles in a range. Default: `200ms..30s`."),
+        key("retry_topics", Type::List(&Type::Duration), "Increasing delays for non-blocking retries."),
+        key("then", word::<Then>(), "What happens after the last attempt. Default: `stop`."),
+    ],
+    later: &["dead_letter", "topic"],
+};
+
+pub(crate) const SETTING: Shape = Shape {
+    noun: "setting",
+    keys: &[
+        key("type", word::<SettingKind>(), "The setting's type. Default: inferred from `default`."),
+        key("default", Type::Text, "The default value. A setting without one is required."),
+        DOC,
+    ],
+    later: &[],
+};

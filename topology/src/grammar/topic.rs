@@ -1,0 +1,95 @@
+//! The keys of `topics` and `defaults`.
+
+use super::{ALLOW, DOC, Key, MapKey, Shape, Symbol, TEXTS, Type, key, word};
+use crate::ir::SubjectNameStrategy;
+use crate::resolve::PAYLOAD_WORDS;
+use crate::resolve::word::Cleanup;
+
+const PRIMITIVE: Type = Type::Word(|| PAYLOAD_WORDS.to_vec());
+const SCHEMA: Type = Type::Reference(Symbol::Schema);
+/// A schema or a primitive format.
+pub(super) const PAYLOAD: Type = Type::Either(&[SCHEMA, PRIMITIVE]);
+const PAYLOADS: Type = Type::Either(&[SCHEMA, PRIMITIVE, Type::List(&SCHEMA)]);
+const STRATEGY: Type = word::<SubjectNameStrategy>();
+
+pub(super) const PARTITIONS: Key = key("partitions", Type::Integer, "The number of partitions. Default: 1.");
+pub(super) const REPLICATION_FACTOR: Key =
+    key("replication_factor", Type::Integer, "The number of replicas of each partition. Default: 3.");
+pub(super) const RETENTION: Key = key(
+    "retention",
+    Type::Either(&[Type::Duration, Type::Word(|| vec!["forever"])]),
+    "How long records are retained (`retention.ms`), such as `7d`, or `forever`. Default: the broker's.",
+);
+pub(super) const CLEANUP: Key = key(
+    "cleanup",
+    Type::Either(&[word::<Cleanup>(), Type::List(&word::<Cleanup>())]),
+    "`cleanup.policy`. On a compacted topic, a value can be a tombstone. Default: `delete`.",
+);
+pub(super) const CONFIG: Key =
+    key("config", Type::Map(MapKey::TopicConfig, &TEXTS), "Any other topic configuration, by its Kafka name.");
+pub(super) const PROTECTED: Key = key("protected", Type::Flag, "Deletion protection: `--delete` keeps the topic.");
+pub(super) const TRAFFIC_KEY: Key =
+    key("traffic", Type::Mapping(&TRAFFIC), "The expected throughput, for cost estimates.");
+
+pub(crate) const DEFAULTS: Shape = Shape {
+    noun: "`defaults`",
+    keys: &[key("topics", Type::Mapping(&TOPIC_DEFAULTS), "Settings for topics that do not declare them.")],
+    later: &["producers", "consumers", "processors", "schemas", "access"],
+};
+
+pub(crate) const TOPIC_DEFAULTS: Shape = Shape {
+    noun: "`defaults: topics`",
+    keys: &[PARTITIONS, REPLICATION_FACTOR, CONFIG, RETENTION, CLEANUP, ALLOW],
+    later: &[],
+};
+
+pub(crate) const TOPIC: Shape = Shape {
+    noun: "topic",
+    keys: &[
+        DOC,
+        key("owner", Type::Text, "The producer or team that is responsible for the topic."),
+        key(
+            "external",
+            Type::Flag,
+            "Whether another team manages the topic. It is then never created, changed or deleted, and its schemas are \
+             never registered.",
+        ),
+        key("was", Type::Text, "The topic's previous name. `apply` copies the records of that topic to this one."),
+        key("key", PAYLOADS, "The key format: a schema, a list of schemas or a primitive format. Default: `none`."),
+        key("value", PAYLOADS, "The value format: a schema, a list of schemas or a primitive format. Required."),
+        key(
+            "subject_name_strategy",
+            Type::Either(&[STRATEGY, Type::Mapping(&STRATEGIES)]),
+            "How subjects are named. A single word applies to values. Default: `topic`.",
+        ),
+        key("validate", Type::Flag, "Whether the embedded cluster rejects records that have another schema."),
+        PROTECTED,
+        PARTITIONS,
+        REPLICATION_FACTOR,
+        RETENTION,
+        CLEANUP,
+        CONFIG,
+        TRAFFIC_KEY,
+        ALLOW,
+    ],
+    later: &["tiered", "dead_letter"],
+};
+
+pub(crate) const STRATEGIES: Shape = Shape {
+    noun: "`subject_name_strategy`",
+    keys: &[key("key", STRATEGY, "The strategy for keys."), key("value", STRATEGY, "The strategy for values.")],
+    later: &[],
+};
+
+pub(crate) const TRAFFIC: Shape = Shape {
+    noun: "`traffic` of topic",
+    keys: &[
+        key("rate", Type::Text, "The average number of records, such as `500/s`. Required."),
+        key("peak", Type::Number, "The ratio of the peak rate to the average. Default: 2."),
+        key("size", Type::Text, "The size of a record, such as `300B`."),
+        key("compression", Type::Number, "The compression ratio. Default: 1."),
+        key("readers", Type::Integer, "The number of consumer groups outside this manifest. Default: 0."),
+        key("keys", Type::Integer, "The number of distinct keys in a compacted topic."),
+    ],
+    later: &[],
+};

@@ -1,0 +1,176 @@
+//! Environments: the clusters and registries that a topology can run on.
+
+use std::num::NonZeroU32;
+use std::sync::Arc;
+
+use super::Overrides;
+use crate::name::EnvironmentName;
+use crate::platform::Platform;
+use crate::source::{Location, Spanned};
+use crate::template::Template;
+
+/// A cluster and a registry that the topology can run on.
+#[derive(Clone, Debug)]
+pub struct Environment {
+    /// Its name.
+    pub name: EnvironmentName,
+    /// The location of its name.
+    pub declared: Location,
+    /// The platform of the cluster, if declared.
+    pub profile: Option<Spanned<Platform>>,
+    /// The cluster.
+    pub cluster: Cluster,
+    /// The schema registry.
+    pub registry: Registry,
+    /// The values that it gives to the settings of services.
+    pub settings: Vec<EnvironmentSetting>,
+    /// The values of topics and services that differ in it.
+    pub overrides: Arc<Overrides>,
+}
+
+/// The value of a service's setting in an environment.
+#[derive(Clone, Debug)]
+pub struct EnvironmentSetting {
+    /// The name of the service, as it is written.
+    pub service: String,
+    /// The name of the setting, as it is written.
+    pub setting: String,
+    /// Its value.
+    pub value: Template,
+    /// The location of its name.
+    pub declared: Location,
+}
+
+/// A Kafka cluster.
+#[derive(Clone, Debug)]
+pub enum Cluster {
+    /// The embedded development cluster, which `up` starts as one process.
+    Embedded(EmbeddedCluster),
+    /// Apache Kafka on this machine, started by `up`.
+    Kafka(KafkaCluster),
+    /// An externally managed cluster.
+    External(ExternalCluster),
+}
+
+/// The embedded cluster: one process that acts as all brokers, each in its own rack.
+#[derive(Clone, Debug)]
+pub struct EmbeddedCluster {
+    /// The number of brokers. Default: 3.
+    pub brokers: Spanned<NonZeroU32>,
+    /// Whether its data is only in memory, and is lost when it stops. Default: false.
+    pub ephemeral: bool,
+}
+
+/// Apache Kafka on this machine.
+#[derive(Clone, Debug)]
+pub struct KafkaCluster {
+    /// The version, such as `4.3.1`.
+    pub version: Spanned<String>,
+    /// The number of brokers. Default: 3.
+    pub brokers: Spanned<NonZeroU32>,
+    /// The coordination mode. Default: KRaft.
+    pub coordination: Spanned<Coordination>,
+}
+
+/// The coordination mode of a local cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Coordination {
+    /// A Raft quorum of the brokers themselves (KIP-500).
+    Kraft,
+    /// A ZooKeeper ensemble of three; Kafka 3.x only.
+    Zookeeper,
+}
+
+/// An externally managed cluster.
+#[derive(Clone, Debug)]
+pub struct ExternalCluster {
+    /// `host:port` of at least one broker, as written: an entry may contain `${VARIABLE}`s.
+    pub bootstrap_servers: Spanned<Vec<String>>,
+    /// The security settings.
+    pub security: Security,
+    /// The number of brokers, if declared (`brokers`), for checking replication factors.
+    pub brokers: Option<Spanned<NonZeroU32>>,
+}
+
+/// The security settings of clients.
+#[derive(Clone, Debug)]
+pub struct Security {
+    /// `security.protocol`. Default: plaintext.
+    pub protocol: SecurityProtocol,
+    /// The SASL mechanism and credentials; present exactly if the protocol is a SASL one.
+    pub sasl: Option<Sasl>,
+    /// A PEM file of certificate authorities; the system's if absent.
+    pub ca_file: Option<String>,
+}
+
+/// Kafka's `security.protocol`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SecurityProtocol {
+    /// No encryption, no authentication.
+    Plaintext,
+    /// TLS.
+    Ssl,
+    /// SASL without encryption.
+    SaslPlaintext,
+    /// SASL over TLS.
+    SaslSsl,
+}
+
+/// Kafka's `sasl.mechanism` and its credentials.
+#[derive(Clone, Debug)]
+pub struct Sasl {
+    /// The mechanism.
+    pub mechanism: SaslMechanism,
+    /// The user name.
+    pub username: Template,
+    /// The password.
+    pub password: Template,
+}
+
+/// Kafka's `sasl.mechanism`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SaslMechanism {
+    /// `PLAIN`
+    Plain,
+    /// `SCRAM-SHA-256`
+    ScramSha256,
+    /// `SCRAM-SHA-512`
+    ScramSha512,
+}
+
+/// A schema registry.
+#[derive(Clone, Debug)]
+pub enum Registry {
+    /// The built-in registry, which `up` starts on the environment's cluster.
+    Local,
+    /// An externally managed registry.
+    External {
+        /// Its base URL, as written: it may contain `${VARIABLE}`s.
+        url: Spanned<String>,
+        /// Basic authentication.
+        credentials: Option<(Template, Template)>,
+    },
+    /// No registry. Valid only if no topic has a schema.
+    Absent,
+}
+
+impl ExternalCluster {
+    /// Whether a string is `host:port`.
+    pub fn is_address(text: &str) -> bool {
+        text.rsplit_once(':')
+            .is_some_and(|(host, port)| !host.is_empty() && port.parse::<u16>().is_ok_and(|port| port > 0))
+    }
+
+    /// The bootstrap servers as one comma-separated string, which may contain variables.
+    pub fn servers(&self) -> Template {
+        Template::new(self.bootstrap_servers.value.join(","), self.bootstrap_servers.location)
+    }
+}
+
+impl Registry {
+    /// Whether a string is an HTTP or HTTPS URL.
+    pub fn is_url(text: &str) -> bool {
+        let host = text.strip_prefix("https://").or_else(|| text.strip_prefix("http://"));
+        host.is_some_and(|host| !host.is_empty() && !host.starts_with('/'))
+    }
+}

@@ -1,0 +1,202 @@
+//! The values that differ by environment, and how they combine.
+//!
+//! The topics and services of a [`Topology`] have the effective values of one environment, or of none. The values as written are
+//! kept beside them, so that [`Topology::select`] can switch to another environment. Ids are the same in all environments.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::num::NonZeroU32;
+use std::sync::Arc;
+
+use indexmap::IndexMap;
+use serde::Serialize;
+
+use super::{Environment, Service, ServiceId, Topic, TopicId, Topology, Traffic};
+use crate::name::PrincipalName;
+use crate::source::Spanned;
+
+/// Where a value is written. A later variant takes precedence.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Layer {
+    /// Nowhere: it is the built-in default.
+    BuiltIn,
+    /// In the `defaults` of the manifest.
+    Defaults,
+    /// In the `defaults` of the environment.
+    EnvironmentDefaults,
+    /// On the topic or service itself.
+    Declaration,
+    /// In the environment.
+    Environment,
+}
+
+/// The settings of a topic that one layer sets.
+#[derive(Clone, Debug, Default)]
+pub struct TopicSettings {
+    /// The number of partitions.
+    pub partitions: Option<Spanned<NonZeroU32>>,
+    /// The replication factor.
+    pub replication_factor: Option<Spanned<NonZeroU32>>,
+    /// The topic configuration, including `retention` and `cleanup`.
+    pub config: IndexMap<String, Spanned<String>>,
+    /// Deletion protection.
+    pub protected: Option<Spanned<bool>>,
+    /// The expected traffic.
+    pub traffic: Option<Traffic>,
+}
+
+/// The values of a service that one layer sets.
+#[derive(Clone, Debug, Default)]
+pub struct ServiceSettings {
+    /// The number of instances.
+    pub instances: Option<Spanned<NonZeroU32>>,
+    /// The principal.
+    pub principal: Option<Spanned<PrincipalName>>,
+    /// The container image.
+    pub image: Option<Spanned<String>>,
+}
+
+/// The values that an environment overrides. Each override has the location of its whole entry.
+#[derive(Clone, Debug, Default)]
+pub struct Overrides {
+    /// The defaults for topics.
+    pub defaults: TopicSettings,
+    /// The overrides of topics.
+    pub topics: BTreeMap<TopicId, Spanned<TopicSettings>>,
+    /// The overrides of services.
+    pub services: BTreeMap<ServiceId, Spanned<ServiceSettings>>,
+}
+
+/// The values as written outside of environments.
+#[derive(Debug)]
+pub(crate) struct Layers {
+    pub(crate) defaults: TopicSettings,
+    /// One for each topic.
+    pub(crate) topics: Vec<TopicSettings>,
+    /// One for each service.
+    pub(crate) services: Vec<ServiceSettings>,
+}
+
+impl Overrides {
+    /// Whether nothing is overridden.
+    pub fn is_empty(&self) -> bool {
+        let TopicSettings { partitions, replication_factor, config, .. } = &self.defaults;
+        let has_defaults = partitions.is_some() || replication_factor.is_some() || !config.is_empty();
+        !has_defaults && self.topics.is_empty() && self.services.is_empty()
+    }
+}
+
+impl Layers {
+    /// The layers of a topic, in order of precedence.
+    pub(crate) fn of_topic<'l>(&'l self, id: TopicId, overrides: &'l Overrides) -> Vec<(Layer, &'l TopicSettings)> {
+        let mut layers = vec![(Layer::Defaults, &self.defaults), (Layer::EnvironmentDefaults, &overrides.defaults)];
+        layers.extend(self.topics.get(id.0).map(|own| (Layer::Declaration, own)));
+        layers.extend(overrides.topics.get(&id).map(|own| (Layer::Environment, &own.value)));
+        layers
+    }
+}
+
+impl Topology {
+    /// Gives topics and services the effective values of an environment; with `None`, those without any override.
+    pub fn select(&mut self, environment: Option<&str>) {
+        let selected = self.overriding(environment);
+        if selected == self.selected {
+            return;
+        }
+        self.selected = selected;
+        let overrides = selected.map_or_else(Arc::default, |index| Arc::clone(&self.environments[index].overrides));
+        for (index, topic) in self.topics.iter_mut().enumerate() {
+            topic.configure(&self.layers.of_topic(TopicId(index), &overrides));
+        }
+        for (index, (service, own)) in self.services.iter_mut().zip(&self.layers.services).enumerate() {
+            match overrides.services.get(&ServiceId(index)) {
+                Some(overridden) => service.configure(&[own, &overridden.value]),
+                None => service.configure(&[own]),
+            }
+        }
+    }
+
+    /// This topology with the values that [`Topology::select`] would give it. It is copied only if they differ.
+    pub fn with_environment(&self, environment: Option<&str>) -> Cow<'_, Self> {
+        let mut topology = Cow::Borrowed(self);
+        if self.overriding(environment) != self.selected {
+            topology.to_mut().select(environment);
+        }
+        topology
+    }
+
+    /// The environments that have the current values of topics and services, with their positions.
+    pub(crate) fn current_environments(&self) -> impl Iterator<Item = (usize, &Environment)> {
+        let has_values = |(index, environment): &(usize, &Environment)| match self.selected {
+            Some(selected) => *index == selected,
+            None => environment.overrides.is_empty(),
+        };
+        self.environments.iter().enumerate().filter(has_values)
+    }
+
+    /// One environment for each distinct set of values: each that has overrides, and the first that has none.
+    pub(crate) fn distinct_environments(&self) -> impl Iterator<Item = &Environment> {
+        let plain = self.environments.iter().find(|environment| environment.overrides.is_empty());
+        plain.into_iter().chain(self.environments.iter().filter(|environment| !environment.overrides.is_empty()))
+    }
+
+    /// The position of an environment, if it overrides anything.
+    fn overriding(&self, name: Option<&str>) -> Option<usize> {
+        let is_it = |known: &Environment| Some(known.name.as_str()) == name && !known.overrides.is_empty();
+        self.environments.iter().position(is_it)
+    }
+}
+
+impl Topic {
+    pub(crate) const PARTITIONS: NonZeroU32 = NonZeroU32::MIN;
+    pub(crate) const REPLICATION_FACTOR: NonZeroU32 = NonZeroU32::new(3).expect("it is not 0");
+
+    /// The configuration that the clients of a topic depend on.
+    pub const CLIENT_CONFIG: [&str; 2] = ["cleanup.policy", "max.message.bytes"];
+
+    /// Sets the effective values from layers in order of precedence.
+    ///
+    /// Defaults say nothing about an external topic. It takes only the replication settings from them, which the internal topics
+    /// of its readers inherit.
+    pub(crate) fn configure(&mut self, layers: &[(Layer, &TopicSettings)]) {
+        self.partitions = Spanned::new(Self::PARTITIONS, self.declared);
+        self.replication_factor = Spanned::new(Self::REPLICATION_FACTOR, self.declared);
+        (self.protected, self.traffic) = (false, None);
+        self.config.clear();
+        for (layer, settings) in layers {
+            let applies = self.external.is_none() || *layer >= Layer::Declaration;
+            if let Some(partitions) = settings.partitions.as_ref().filter(|_| applies) {
+                self.partitions = partitions.clone();
+            }
+            if let Some(replicas) = &settings.replication_factor {
+                self.replication_factor = replicas.clone();
+            }
+            let config = settings.config.iter().filter(|(key, _)| applies || *key == "min.insync.replicas");
+            self.config.extend(config.map(|(key, value)| (key.clone(), value.clone())));
+            self.protected = settings.protected.as_ref().map_or(self.protected, |protected| protected.value);
+            self.traffic = settings.traffic.clone().or(self.traffic.take());
+        }
+        self.tombstones = self.config.get("cleanup.policy").is_some_and(|policy| is_compacting(&policy.value));
+    }
+
+    /// The partition count; `None` for an external topic that does not declare it.
+    pub fn known_partitions(&self) -> Option<NonZeroU32> {
+        (self.external.is_none() || self.partitions.location != self.declared).then_some(self.partitions.value)
+    }
+}
+
+/// Whether a `cleanup.policy` includes compaction.
+fn is_compacting(policy: &str) -> bool {
+    policy.split(',').any(|policy| policy.trim() == "compact")
+}
+
+impl Service {
+    /// Sets the effective values from layers in order of precedence.
+    pub(crate) fn configure(&mut self, layers: &[&ServiceSettings]) {
+        let layers = || layers.iter().rev();
+        self.instances = layers().find_map(|own| own.instances.as_ref()).map_or(NonZeroU32::MIN, |count| count.value);
+        self.principal = layers().find_map(|own| own.principal.clone());
+        self.image = layers().find_map(|own| own.image.clone());
+    }
+}

@@ -1,0 +1,109 @@
+//! Checks every environment, and the overrides themselves.
+//!
+//! Rules that read overridable values run once for each distinct set of values. A finding that all environments share is reported
+//! once, as without overrides; any other names its environments.
+
+use std::borrow::Cow;
+
+use indexmap::{IndexMap, IndexSet};
+
+use crate::diagnostic::{Diagnostic, Severity};
+use crate::explain::Rule;
+use crate::ir::{Topic, Topology};
+use crate::name::EnvironmentName;
+use crate::source::Location;
+
+const COMPILED_SETTING: Rule = Rule {
+    code: "environment::compiled-setting",
+    severity: Severity::Error,
+    summary: "An environment that changes a topic's compaction or `max.message.bytes`.",
+    why: "One build of a service runs in all environments. Compaction determines whether a value can be a tombstone, and \
+          `max.message.bytes` limits the records that a service accepts, so both must be the same everywhere.",
+    example: "\
+environments: { prod: { cluster: { provider: embedded }, topics: { prices: { cleanup: compact } } } }
+topics: { prices: { key: string, value: long } }
+producers: { catalogue: { topics: [prices] } }
+consumers: { shelf: { topics: [prices] } }
+",
+    fix: "\
+environments: { prod: { cluster: { provider: embedded }, topics: { prices: { partitions: 12 } } } }
+topics: { prices: { key: string, value: long, cleanup: compact } }
+producers: { catalogue: { topics: [prices] } }
+consumers: { shelf: { topics: [prices] } }
+",
+};
+
+pub(super) const RULES: &[Rule] = &[COMPILED_SETTING];
+
+/// What makes two findings the same: the code, the message and the locations.
+type Identity = (&'static str, String, Vec<Location>);
+
+/// Calls `check` with the values of each environment, and merges the findings.
+pub(super) fn in_each(topology: &Topology, mut check: impl FnMut(&Topology) -> Vec<Diagnostic>) -> Vec<Diagnostic> {
+    if topology.environments.iter().all(|environment| environment.overrides.is_empty()) {
+        return check(topology);
+    }
+    let mut view = Cow::Borrowed(topology);
+    let found = topology.distinct_environments().map(|environment| {
+        if view.current_environments().all(|(_, current)| current.name != environment.name) {
+            view.to_mut().select(Some(environment.name.as_str()));
+        }
+        (view.current_environments().map(|(index, _)| &topology.environments[index].name).collect(), check(&view))
+    });
+    merged(topology, found)
+}
+
+/// Merges the findings of groups of environments.
+pub(crate) fn merged<'t>(
+    topology: &Topology,
+    found: impl Iterator<Item = (Vec<&'t EnvironmentName>, Vec<Diagnostic>)>,
+) -> Vec<Diagnostic> {
+    let mut merged: IndexMap<Identity, (Diagnostic, IndexSet<&EnvironmentName>)> = IndexMap::new();
+    for (environments, findings) in found {
+        for finding in findings {
+            let key =
+                (finding.code, finding.message.clone(), finding.labels.iter().map(|label| label.location).collect());
+            merged.entry(key).or_insert((finding, IndexSet::new())).1.extend(&environments);
+        }
+    }
+    merged.into_values().map(|(finding, environments)| naming(finding, &environments, topology)).collect()
+}
+
+/// Adds the environments to the message of a finding that not all of them have.
+fn naming(mut finding: Diagnostic, environments: &IndexSet<&EnvironmentName>, topology: &Topology) -> Diagnostic {
+    let names: Vec<String> = environments.iter().map(|name| format!("`{name}`")).collect();
+    // Rules about a cluster or a policy name the environments that they mean.
+    let says = |text: &str| {
+        ["environment ", "environments ", "cluster of "]
+            .iter()
+            .any(|lead| names.iter().any(|name| text.contains(&format!("{lead}{name}"))))
+    };
+    let is_named = says(&finding.message) || finding.labels.iter().any(|label| says(&label.text));
+    if environments.len() < topology.environments.len() && !is_named {
+        let noun = if names.len() == 1 { "environment" } else { "environments" };
+        finding.message += &format!(" in {noun} {}", names.join(", "));
+    }
+    finding
+}
+
+/// Checks that the current environment has the same client configuration as `base`, which has no overrides.
+pub(super) fn check(topology: &Topology, base: &Topology, findings: &mut Vec<Diagnostic>) {
+    let limit = |topic: &Topic| topic.config.get("max.message.bytes").map(|limit| limit.value.clone());
+    for (topic, declared) in topology.topics.iter().zip(&base.topics) {
+        let differences = [
+            ("cleanup.policy", "compaction", topic.tombstones != declared.tombstones),
+            ("max.message.bytes", "`max.message.bytes`", limit(topic) != limit(declared)),
+        ];
+        for (key, what, _) in differences.into_iter().filter(|(.., differs)| *differs) {
+            let Some(setting) = topic.config.get(key) else { continue };
+            findings.push(
+                COMPILED_SETTING
+                    .finding(format!("{what} of topic `{}` is overridden", topic.name))
+                    .label(setting.location, "this differs from the topic's declaration")
+                    .label(topic.declared, "the topic is declared here")
+                    .note("Services depend on this setting, and one build of them runs in all environments.")
+                    .help("set it on the topic, for all environments"),
+            );
+        }
+    }
+}

@@ -1,0 +1,173 @@
+//! Checks topics, services and schemas against the manifest's policies.
+//!
+//! Only an exemption in the policy itself suppresses a violation, so that the team that owns the policy's file reviews it.
+
+mod breach;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::diagnostic::{Diagnostic, Severity};
+use crate::explain::Rule;
+use crate::ir::{Date, Declaration, Exemption, Policy, PolicyRules, SchemaId, Topology};
+use breach::Breach;
+
+/// The code of a policy violation.
+pub const POLICY_VIOLATION: &str = "policy::violation";
+
+const VIOLATION: Rule = Rule {
+    code: POLICY_VIOLATION,
+    severity: Severity::Error,
+    summary: "A topic, service or schema that violates a policy of the manifest.",
+    why: "The finding shows the policy's own reason. An error stops `plan`, `apply`, `up` and `export`. `allow` does not \
+          suppress it; an entry in the policy's `exemptions` does.",
+    example: "\
+policies: { owners: { reason: On-call needs a contact., topics: { require: [owner] } } }
+topics: { clicks: { value: string } }
+producers: { web: { topics: [clicks] } }
+consumers: { log: { topics: [clicks] } }
+",
+    fix: "\
+policies: { owners: { reason: On-call needs a contact., topics: { require: [owner] } } }
+topics: { clicks: { value: string, owner: web } }
+producers: { web: { topics: [clicks] } }
+consumers: { log: { topics: [clicks] } }
+",
+};
+
+const EXEMPTION: Rule = Rule {
+    code: "policy::exemption",
+    severity: Severity::Warning,
+    summary: "An exemption that is not needed, or that expires within 14 days.",
+    why: "An unneeded exemption would hide a future violation. After an exemption expires, the violation is reported.",
+    example: "\
+policies:
+  owners:
+    reason: On-call needs a contact.
+    topics: { require: [owner] }
+    exemptions: [{ topic: clicks, reason: Its team is being formed. }]
+topics: { clicks: { value: string, owner: web } }
+producers: { web: { topics: [clicks] } }
+consumers: { log: { topics: [clicks] } }
+",
+    fix: "\
+policies: { owners: { reason: On-call needs a contact., topics: { require: [owner] } } }
+topics: { clicks: { value: string, owner: web } }
+producers: { web: { topics: [clicks] } }
+consumers: { log: { topics: [clicks] } }
+",
+};
+
+pub(super) const RULES: &[Rule] = &[VIOLATION, EXEMPTION];
+
+/// How many days before its expiry an exemption is reported.
+const NOTICE_DAYS: i64 = 14;
+
+/// Checks one environment after another, and remembers which exemptions were needed.
+pub(super) struct Policies {
+    /// Without a date, no exemption expires.
+    today: Option<Date>,
+    /// Each declaration that violates a policy, with the position of that policy.
+    violating: BTreeSet<(usize, Declaration)>,
+}
+
+impl Policies {
+    pub(super) fn new(today: Option<Date>) -> Self {
+        Self { today, violating: BTreeSet::new() }
+    }
+
+    /// Reports the violations in the current environments of a topology.
+    pub(super) fn check(&mut self, topology: &Topology, findings: &mut Vec<Diagnostic>) {
+        for (index, policy) in topology.policies.iter().enumerate() {
+            let Some(scope) = scope(topology, policy) else { continue };
+            let mut exemptions: BTreeMap<Declaration, &Exemption> = BTreeMap::new();
+            for exemption in &policy.exemptions {
+                let known = exemptions.entry(exemption.declaration.value).or_insert(exemption);
+                if self.has_expired(known) {
+                    *known = exemption;
+                }
+            }
+            for (declaration, rules) in selected(topology, policy) {
+                for constraint in &rules.constraints {
+                    let Some(breach) = Breach::of(topology, declaration, &constraint.value) else { continue };
+                    self.violating.insert((index, declaration));
+                    let exemption = exemptions.get(&declaration);
+                    if exemption.is_some_and(|exemption| !self.has_expired(exemption)) {
+                        continue;
+                    }
+                    let finding = breach.finding(policy, &scope).label(constraint.location, "the rule of the policy");
+                    findings.push(match exemption.and_then(|exemption| exemption.until.as_ref()) {
+                        Some(until) => finding.label(until.location, format!("its exemption expired after {until}")),
+                        None => finding,
+                    });
+                }
+            }
+        }
+    }
+
+    /// Reports the exemptions that no environment needs, and those that expire soon.
+    pub(super) fn finish(self, topology: &Topology, findings: &mut Vec<Diagnostic>) {
+        for (index, policy) in topology.policies.iter().enumerate() {
+            for Exemption { declaration, until, .. } in &policy.exemptions {
+                let (noun, name, _) = breach::describe(topology, declaration.value);
+                let subject = format!("the exemption of {noun} `{name}` from policy `{}`", policy.name);
+                let days_left = until.as_ref().zip(self.today).map(|(until, today)| until.value.days_since(today));
+                if !self.violating.contains(&(index, declaration.value)) {
+                    let finding = EXEMPTION.finding(format!("{subject} is not needed"));
+                    findings.push(finding.label(declaration.location, "this follows the policy").help("remove it"));
+                } else if let Some(until) = until.as_ref().filter(|_| matches!(days_left, Some(0..=NOTICE_DAYS))) {
+                    let finding = EXEMPTION.finding(format!("{subject} expires after {until}"));
+                    findings.push(finding.label(until.location, "the last day").help("fix the violation before then"));
+                }
+            }
+        }
+    }
+
+    fn has_expired(&self, exemption: &Exemption) -> bool {
+        exemption.until.as_ref().zip(self.today).is_some_and(|(until, today)| until.value < today)
+    }
+}
+
+/// The words that name the current environments in which a policy applies: empty if it has no `environments`, and `None` if it
+/// applies in none of them.
+fn scope(topology: &Topology, policy: &Policy) -> Option<String> {
+    let Some(environments) = &policy.environments else { return Some(String::new()) };
+    let current = topology.current_environments().filter(|(index, _)| environments.contains(index));
+    let names: Vec<String> = current.map(|(_, environment)| format!("`{}`", environment.name)).collect();
+    let noun = if names.len() == 1 { "environment" } else { "environments" };
+    (!names.is_empty()).then(|| format!(" in {noun} {}", names.join(", ")))
+}
+
+/// The declarations to which a policy applies, each with its rules.
+fn selected<'t>(topology: &Topology, policy: &'t Policy) -> Vec<(Declaration, &'t PolicyRules)> {
+    let mut selected = Vec::new();
+    if let Some(rules) = &policy.topics {
+        let topics = topology.topics().filter(|(_, topic)| topic.external.is_none());
+        let topics = topics.filter(|(_, topic)| rules.compacted.is_none_or(|compacted| compacted == topic.tombstones));
+        selected.extend(topics.map(|(id, _)| (Declaration::Topic(id), rules)));
+    }
+    if let Some(rules) = &policy.services {
+        let services = topology.services().filter(|(_, service)| !service.is_external());
+        selected.extend(services.map(|(id, _)| (Declaration::Service(id), rules)));
+    }
+    if let Some(rules) = &policy.schemas {
+        let foreign = schemas_of_others(topology);
+        let schemas = topology.schemas().filter(|(id, _)| !foreign.contains(id));
+        selected.extend(schemas.map(|(id, _)| (Declaration::Schema(id), rules)));
+    }
+    selected.retain(|(declaration, rules)| {
+        rules.matching.as_ref().is_none_or(|names| names.value.is_match(breach::describe(topology, *declaration).1))
+    });
+    selected
+}
+
+/// The schemas that only external topics have.
+fn schemas_of_others(topology: &Topology) -> BTreeSet<SchemaId> {
+    let of = |is_external: bool| -> BTreeSet<SchemaId> {
+        let topics = topology.topics.iter().filter(|topic| topic.external.is_some() == is_external);
+        topics
+            .flat_map(|topic| [topic.key.value, topic.value.value])
+            .flat_map(|side| topology.schemas_of(side))
+            .collect()
+    };
+    &of(true) - &of(false)
+}

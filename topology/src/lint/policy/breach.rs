@@ -1,0 +1,145 @@
+//! Evaluates one rule of a policy for one declaration.
+//!
+//! A value that the manifest leaves to the broker or the registry violates a bound on it, because it could be anything.
+
+use std::time::Duration;
+
+use super::VIOLATION;
+use crate::diagnostic::Diagnostic;
+use crate::ir::{Bounds, Constraint, Declaration, Policy, Required, Topic, Topology, written_duration};
+use crate::source::Location;
+
+/// How a declaration violates a rule.
+pub(super) struct Breach {
+    /// The declaration, such as ``topic `orders` ``, and the location of its name.
+    subject: (String, Location),
+    /// What is wrong, as a predicate of the subject.
+    what: String,
+    /// The offending value.
+    location: Location,
+    /// What the policy demands, in the imperative.
+    remedy: String,
+}
+
+/// The kind, the name and the location of a declaration.
+pub(super) fn describe(topology: &Topology, declaration: Declaration) -> (&'static str, &str, Location) {
+    match declaration {
+        Declaration::Topic(id) => ("topic", topology[id].name.as_str(), topology[id].declared),
+        Declaration::Service(id) => (topology[id].noun(), topology[id].name.as_str(), topology[id].declared),
+        Declaration::Schema(id) => ("schema", topology[id].name.as_str(), topology[id].declared),
+    }
+}
+
+impl Breach {
+    pub(super) fn of(topology: &Topology, declaration: Declaration, constraint: &Constraint) -> Option<Self> {
+        let (noun, name, declared) = describe(topology, declaration);
+        let breach = |what: String, location: Option<Location>, remedy: String| {
+            let subject = (format!("{noun} `{name}`"), declared);
+            Some(Self { subject, what, location: location.unwrap_or(declared), remedy })
+        };
+        let bounded = |key: &str, value: Option<(u64, Location)>, bounds: Bounds, show: fn(u64) -> String| {
+            let remedy = || format!("set `{key}` to {}", range(bounds, show));
+            match value {
+                Some((value, _)) if bounds.contains(value) => None,
+                Some((value, location)) => breach(format!("has `{key}: {}`", show(value)), Some(location), remedy()),
+                None => breach(format!("does not set `{key}`"), None, remedy()),
+            }
+        };
+        match (constraint, declaration) {
+            (Constraint::Name(pattern), _) if !pattern.value.is_match(name) => {
+                let written = pattern.value.as_str().strip_prefix("^(?:")?.strip_suffix(")$")?;
+                breach(format!("does not match `{written}`"), None, format!("rename the {noun}"))
+            }
+            (Constraint::Requires(key), _) if !has(topology, declaration, *key) => {
+                let key = if *key == Required::Owner { "owner" } else { "doc" };
+                breach(format!("has no `{key}`"), None, format!("add `{key}`"))
+            }
+            (Constraint::Partitions(bounds), Declaration::Topic(id)) => {
+                let count = &topology[id].partitions;
+                bounded("partitions", Some((count.value.get().into(), count.location)), *bounds, number)
+            }
+            (Constraint::ReplicationFactor(bounds), Declaration::Topic(id)) => {
+                let count = &topology[id].replication_factor;
+                bounded("replication_factor", Some((count.value.get().into(), count.location)), *bounds, number)
+            }
+            (Constraint::Retention(bounds), Declaration::Topic(id)) => match only_compacted(&topology[id]) {
+                Some(_) if bounds.contains(Bounds::UNLIMITED) => None,
+                Some(policy) => {
+                    let remedy =
+                        format!("write `cleanup: [compact, delete]` and a `retention` of {}", range(*bounds, time));
+                    breach("retains the latest record of each key forever".to_owned(), Some(policy), remedy)
+                }
+                None => bounded("retention", config(&topology[id], "retention.ms"), *bounds, time),
+            },
+            (Constraint::Config(key, bounds), Declaration::Topic(id)) => {
+                bounded(key, config(&topology[id], key), *bounds, number)
+            }
+            (Constraint::Instances(bounds), Declaration::Service(id)) => {
+                bounded("instances", Some((topology[id].instances.get().into(), declared)), *bounds, number)
+            }
+            (Constraint::Compatibility(allowed), Declaration::Schema(id)) => {
+                let word = |level: &dyn ToString| level.to_string().to_lowercase();
+                let words: Vec<String> = allowed.iter().map(|level| format!("`{}`", word(level))).collect();
+                let remedy = format!("set `compatibility` to {}", words.join(" or "));
+                match &topology[id].settings.compatibility {
+                    Some(level) if allowed.contains(&level.value) => None,
+                    Some(level) => {
+                        breach(format!("has `compatibility: {}`", word(level)), Some(level.location), remedy)
+                    }
+                    None => breach("does not set `compatibility`".to_owned(), None, remedy),
+                }
+            }
+            _ => None,
+        }
+    }
+
+    /// The finding. `scope` names the environments, if the policy does not apply in all.
+    pub(super) fn finding(self, policy: &Policy, scope: &str) -> Diagnostic {
+        let Self { subject: (subject, declared), what, location, remedy } = self;
+        let message = format!("{subject} {what}, which violates policy `{}`{scope}", policy.name);
+        let mut finding = Diagnostic { severity: policy.severity, ..VIOLATION.finding(message) };
+        finding = finding.label(location, "this violates the policy");
+        if location != declared {
+            finding = finding.label(declared, "declared here");
+        }
+        finding.note(&*policy.reason).help(format!("{remedy}, or ask for an entry in the policy's `exemptions`"))
+    }
+}
+
+fn has(topology: &Topology, declaration: Declaration, key: Required) -> bool {
+    let (owner, doc) = match declaration {
+        Declaration::Topic(id) => (topology[id].owner.as_ref(), &topology[id].doc),
+        Declaration::Service(id) => (topology[id].owner.as_ref(), &topology[id].doc),
+        Declaration::Schema(id) => (None, &topology[id].doc),
+    };
+    let text = if key == Required::Owner { owner.map(|owner| &owner.value) } else { doc.as_ref() };
+    text.is_some_and(|text| !text.trim().is_empty())
+}
+
+/// The location of a cleanup policy that never deletes by age.
+fn only_compacted(topic: &Topic) -> Option<Location> {
+    topic.config.get("cleanup.policy").filter(|policy| !policy.value.contains("delete")).map(|policy| policy.location)
+}
+
+fn config(topic: &Topic, key: &str) -> Option<(u64, Location)> {
+    let setting = topic.config.get(key)?;
+    let value = if setting.value == "-1" { Bounds::UNLIMITED } else { setting.value.parse().ok()? };
+    Some((value, setting.location))
+}
+
+fn range(bounds: Bounds, show: fn(u64) -> String) -> String {
+    match (bounds.min.map(show), bounds.max.map(show)) {
+        (Some(min), Some(max)) if min == max => min,
+        (Some(min), Some(max)) => format!("{min} to {max}"),
+        (Some(min), None) => format!("at least {min}"),
+        (None, max) => format!("at most {}", max.unwrap_or_default()),
+    }
+}
+
+fn number(value: u64) -> String {
+    if value == Bounds::UNLIMITED { "-1".to_owned() } else { value.to_string() }
+}
+
+fn time(millis: u64) -> String {
+    if millis == Bounds::UNLIMITED { "forever".to_owned() } else { written_duration(Duration::from_millis(millis)) }
+}

@@ -1,0 +1,226 @@
+//! Resolves the `cluster` of an environment.
+
+use std::num::NonZeroU32;
+
+use super::super::fields::{Field, Fields, Subject};
+use super::super::word::Provider;
+use super::template;
+use crate::diagnostic::Diagnostic;
+use crate::findings::Findings;
+use crate::grammar::environment::{CLUSTER, EMBEDDED, EXTERNAL, KAFKA, SECURITY};
+use crate::ir::{
+    Cluster, Coordination, EmbeddedCluster, ExternalCluster, KafkaCluster, Sasl, Security, SecurityProtocol,
+};
+use crate::source::Spanned;
+use crate::syntax::{Kind, Value};
+
+/// The Kafka that runs where a manifest does not say which.
+const DEFAULT_VERSION: &str = "4.3.1";
+/// How many brokers the embedded cluster answers as at most: each is a port, and no check needs more.
+const MOST_EMBEDDED_BROKERS: u32 = 100;
+/// How many brokers Apache Kafka can have here: as many as have their ports and fit one machine.
+const MOST_LOCAL_BROKERS: u32 = 9;
+/// How many brokers any other cluster can have. Far above Kafka's practice; a typing error of two zeros is caught.
+const MOST_BROKERS: u32 = 1000;
+
+/// The keys of a cluster without `provider` that say that it is not the embedded one.
+const OF_OTHERS: [(&str, &str); 4] =
+    [("version", "kafka"), ("coordination", "kafka"), ("bootstrap_servers", "external"), ("security", "external")];
+
+pub(super) fn default_brokers() -> NonZeroU32 {
+    NonZeroU32::MIN.saturating_add(2)
+}
+
+pub(super) fn resolve(field: &Field<'_>, findings: &mut Findings) -> Option<Cluster> {
+    let subject = Subject { noun: CLUSTER.noun, ..field.subject };
+    let provider = provider_field(field.value).map(|(key, value)| Field { subject, key, value });
+    let Some(provider) = provider else {
+        return unprovided(field, findings);
+    };
+    let Some(provider) = provider.word(findings) else {
+        Fields::read(&CLUSTER, subject.name, field.key, field.value, findings);
+        return None;
+    };
+    match provider.value {
+        Provider::Embedded => {
+            let fields = Fields::read(&EMBEDDED, subject.name, field.key, field.value, findings)?;
+            Some(Cluster::Embedded(embedded(&fields, findings)))
+        }
+        Provider::Kafka => {
+            let fields = Fields::read(&KAFKA, subject.name, field.key, field.value, findings)?;
+            Some(Cluster::Kafka(kafka(&fields, findings)))
+        }
+        Provider::External => {
+            let fields = Fields::read(&EXTERNAL, subject.name, field.key, field.value, findings)?;
+            external(&fields, findings).map(Cluster::External)
+        }
+    }
+}
+
+/// A cluster without `provider` is the embedded one, unless a key says that another was meant.
+fn unprovided(field: &Field<'_>, findings: &mut Findings) -> Option<Cluster> {
+    let fields = Fields::read(&CLUSTER, field.subject.name, field.key, field.value, findings)?;
+    if let Some((_, provider)) = OF_OTHERS.iter().find(|(key, _)| fields.get(key).is_some()) {
+        fields.require("provider", provider, findings);
+        return None;
+    }
+    Some(Cluster::Embedded(embedded(&fields, findings)))
+}
+
+fn provider_field(value: Value<'_>) -> Option<(Value<'_>, Value<'_>)> {
+    match value.kind() {
+        Kind::Mapping(entries) => entries.iter().find(|(key, _)| key.text() == "provider"),
+        _ => None,
+    }
+}
+
+fn embedded(fields: &Fields<'_>, findings: &mut Findings) -> EmbeddedCluster {
+    let brokers = fields.get("brokers").and_then(|field| field.count(MOST_EMBEDDED_BROKERS, findings));
+    let ephemeral = fields.get("ephemeral").and_then(|field| field.flag(findings));
+    EmbeddedCluster {
+        brokers: brokers.unwrap_or_else(|| Spanned::new(default_brokers(), fields.place)),
+        ephemeral: ephemeral.unwrap_or(false),
+    }
+}
+
+fn kafka(fields: &Fields<'_>, findings: &mut Findings) -> KafkaCluster {
+    let version = fields.get("version").and_then(|field| version(&field, findings));
+    let brokers = fields.get("brokers").and_then(|field| field.count(MOST_LOCAL_BROKERS, findings));
+    let coordination = fields.get("coordination").and_then(|field| field.word(findings));
+    let cluster = KafkaCluster {
+        version: version.unwrap_or_else(|| Spanned::new(DEFAULT_VERSION.to_owned(), fields.place)),
+        brokers: brokers.unwrap_or_else(|| Spanned::new(default_brokers(), fields.place)),
+        coordination: coordination.unwrap_or_else(|| Spanned::new(Coordination::Kraft, fields.place)),
+    };
+    check_coordination(&cluster, findings);
+    cluster
+}
+
+fn version(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<String>> {
+    const VERSION_RULE: &str = "Each number is at most 65535 and has no leading zeros.";
+    let text = field.text("a version such as \"4.3.1\"", findings)?;
+    let is_number = |part: &str| part.parse::<u16>().is_ok_and(|number| number.to_string() == part);
+    if text.value.split('.').count() == 3 && text.value.split('.').all(is_number) {
+        return Some(Spanned::new(text.value.to_owned(), text.location));
+    }
+    let finding = Diagnostic::error("cluster::version", format!("`{}` is not a Kafka version", text.value));
+    findings.push(
+        field
+            .point(finding, "expected three numbers separated by dots")
+            .note(VERSION_RULE)
+            .help("write a version such as \"4.3.1\""),
+    );
+    None
+}
+
+fn check_coordination(cluster: &KafkaCluster, findings: &mut Findings) {
+    let major = cluster.version.value.split('.').next().and_then(|major| major.parse::<u32>().ok());
+    if cluster.coordination.value == Coordination::Zookeeper && major.is_some_and(|major| major >= 4) {
+        findings.push(
+            Diagnostic::error(
+                "cluster::no-zookeeper",
+                format!("Kafka {} does not support ZooKeeper", cluster.version.value),
+            )
+            .label(cluster.coordination.location, "ZooKeeper is selected here")
+            .label(cluster.version.location, "the version")
+            .note("Kafka 4.0 removed ZooKeeper; 3.9 is the last line that runs on it.")
+            .help("write `coordination: kraft`, or `version: \"3.9.1\"`"),
+        );
+    }
+}
+
+fn external(fields: &Fields<'_>, findings: &mut Findings) -> Option<ExternalCluster> {
+    let servers = fields.require("bootstrap_servers", "[broker.example.com:9092]", findings);
+    let servers = servers.and_then(|field| bootstrap_servers(&field, findings));
+    let brokers = fields.get("brokers").and_then(|field| field.count(MOST_BROKERS, findings));
+    let security = match fields.get("security") {
+        Some(field) => security(&field, findings),
+        None => Some(plaintext()),
+    };
+    Some(ExternalCluster { bootstrap_servers: servers?, security: security?, brokers })
+}
+
+fn bootstrap_servers(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<Vec<String>>> {
+    const EXPECTED: &str = "a list of `host:port`";
+    let items: Vec<Field<'_>> = match field.value.kind() {
+        Kind::Scalar(_) => vec![*field],
+        _ => field.items(EXPECTED, findings)?.iter().map(|value| Field { value, ..*field }).collect(),
+    };
+    let mut servers = Vec::new();
+    let mut is_right = true;
+    for item in &items {
+        let text = item.verbatim("`host:port`", findings);
+        let Some(text) = text.filter(|_| template(item, findings).is_some()) else {
+            is_right = false;
+            continue;
+        };
+        for server in text.value.split(',').map(str::trim) {
+            // The value of a variable is checked when a command connects.
+            if server.contains("${") || ExternalCluster::is_address(server) {
+                servers.push(server.to_owned());
+            } else {
+                is_right = false;
+                report_server(server, item, findings);
+            }
+        }
+    }
+    if items.is_empty() {
+        field.report_mismatch(EXPECTED, findings);
+    }
+    (is_right && !servers.is_empty()).then(|| Spanned::new(servers, field.location()))
+}
+
+fn report_server(server: &str, item: &Field<'_>, findings: &mut Findings) {
+    let finding = Diagnostic::error("cluster::bootstrap-server", format!("`{server}` is not `host:port`"));
+    findings.push(
+        item.point(finding, "this address")
+            .note("Clients need the address of at least one broker; the port is often 9092.")
+            .help("write it as `host:port`"),
+    );
+}
+
+fn plaintext() -> Security {
+    Security { protocol: SecurityProtocol::Plaintext, sasl: None, ca_file: None }
+}
+
+fn security(field: &Field<'_>, findings: &mut Findings) -> Option<Security> {
+    let fields = Fields::read(&SECURITY, field.subject.name, field.key, field.value, findings)?;
+    let protocol = match fields.get("protocol") {
+        Some(field) => field.word::<SecurityProtocol>(findings)?.value,
+        None => SecurityProtocol::Plaintext,
+    };
+    let ca_file = match fields.get("ca_file") {
+        Some(field) => Some(field.text("the path of a file", findings)?.value.to_owned()),
+        None => None,
+    };
+    let sasl = match protocol {
+        SecurityProtocol::SaslPlaintext | SecurityProtocol::SaslSsl => Some(sasl(&fields, findings)?),
+        SecurityProtocol::Plaintext | SecurityProtocol::Ssl => {
+            refuse_sasl(&fields, findings);
+            None
+        }
+    };
+    Some(Security { protocol, sasl, ca_file })
+}
+
+fn sasl(fields: &Fields<'_>, findings: &mut Findings) -> Option<Sasl> {
+    let mechanism = fields.require("mechanism", "scram-sha-512", findings);
+    let mechanism = mechanism.and_then(|field| field.word(findings));
+    let username = fields.require("username", "\"${KAFKA_USERNAME}\"", findings);
+    let username = username.and_then(|field| template(&field, findings));
+    let password = fields.require("password", "\"${KAFKA_PASSWORD}\"", findings);
+    let password = password.and_then(|field| template(&field, findings));
+    Some(Sasl { mechanism: mechanism?.value, username: username?, password: password? })
+}
+
+fn refuse_sasl(fields: &Fields<'_>, findings: &mut Findings) {
+    for field in ["mechanism", "username", "password"].iter().filter_map(|key| fields.get(key)) {
+        let message = format!("`{}` of {} needs a SASL protocol", field.key_name(), field.subject);
+        findings.push(
+            Diagnostic::error("cluster::unused-credentials", message)
+                .label(field.key.location(), "never sent")
+                .note("Credentials are sent only with the protocols `sasl_plaintext` and `sasl_ssl`.")
+                .help("write `protocol: sasl_ssl`, or remove this key"),
+        );
+    }
+}

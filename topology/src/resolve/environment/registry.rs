@@ -1,0 +1,69 @@
+//! Resolves the `registry` of an environment.
+
+use super::super::fields::{Field, Fields};
+use super::template;
+use crate::diagnostic::Diagnostic;
+use crate::findings::Findings;
+use crate::grammar::environment::REGISTRY;
+use crate::ir::{ExternalCluster, Registry, SecurityProtocol};
+use crate::source::Spanned;
+use crate::syntax::Kind;
+
+/// The registry; ours in place of one that is broken, so that no check asks why there is none.
+pub(super) fn resolve(field: &Field<'_>, findings: &mut Findings) -> Registry {
+    match field.value.kind() {
+        Kind::Scalar(scalar) if scalar.text == "none" => return Registry::Absent,
+        Kind::Scalar(scalar) if scalar.text == "local" => return Registry::Local,
+        Kind::Mapping(_) => {}
+        _ => {
+            field.report_mismatch("`local`, `none` or a mapping with `url`", findings);
+            return Registry::Local;
+        }
+    }
+    let fields = Fields::read(&REGISTRY, field.subject.name, field.key, field.value, findings);
+    fields.and_then(|fields| external_registry(&fields, findings)).unwrap_or(Registry::Local)
+}
+
+/// Our registry keeps its schemas in the cluster and cannot authenticate itself there. What stands for a registry that
+/// is broken has been reported.
+pub(super) fn check_local(field: &Field<'_>, cluster: &ExternalCluster, findings: &mut Findings) {
+    let is_written = matches!(field.value.kind(), Kind::Scalar(scalar) if scalar.text == "local");
+    if !is_written || cluster.security.protocol == SecurityProtocol::Plaintext {
+        return;
+    }
+    let message = format!("{} has a local registry on a secured cluster", field.subject);
+    findings.push(
+        field
+            .point(Diagnostic::error("registry::secured-cluster", message), "`up` would start this registry")
+            .label(cluster.bootstrap_servers.location, "the cluster, whose `security` is not `plaintext`")
+            .note("The registry that `up` starts cannot connect with TLS or SASL in this version.")
+            .help("use an external registry: `registry: { url: \"https://HOST\" }`"),
+    );
+}
+
+fn external_registry(fields: &Fields<'_>, findings: &mut Findings) -> Option<Registry> {
+    let url = fields.require("url", "https://registry.example.com", findings);
+    let url = url.and_then(|field| url_of(&field, findings));
+    let mut credentials = None;
+    if fields.get("username").or_else(|| fields.get("password")).is_some() {
+        let username = fields.require("username", "\"${REGISTRY_USERNAME}\"", findings);
+        let password = fields.require("password", "\"${REGISTRY_PASSWORD}\"", findings);
+        let username = username.and_then(|field| template(&field, findings));
+        let password = password.and_then(|field| template(&field, findings));
+        credentials = Some((username?, password?));
+    }
+    Some(Registry::External { url: url?, credentials })
+}
+
+fn url_of(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<String>> {
+    let text = field.verbatim("a URL", findings)?;
+    template(field, findings)?;
+    // The value of a variable is checked when a command connects.
+    if !text.value.starts_with("${") && !Registry::is_url(text.value) {
+        let message = format!("`{}` of {} is not an HTTP URL", field.key_name(), field.subject);
+        let finding = Diagnostic::error("registry::url", message);
+        findings.push(field.point(finding, "this address").help("write it as `https://HOST` or `http://HOST:PORT`"));
+        return None;
+    }
+    Some(Spanned::new(text.value.trim_end_matches('/').to_owned(), text.location))
+}

@@ -1,0 +1,87 @@
+//! Resolves the keys of a service that is not generated: `command`, `ready`, `image` and `external`.
+
+use super::fields::{Field, Fields, Shortened};
+use crate::diagnostic::Diagnostic;
+use crate::findings::Findings;
+use crate::ir::{Command, Implementation};
+use crate::source::{Location, Sources, Spanned};
+
+/// The keys that the runtime of a generated service implements.
+const OF_RUNTIME: [&str; 5] = ["outbox", "concurrency", "batch", "deadline", "on_error"];
+
+/// Reads how a producer or consumer is implemented.
+pub(super) fn resolve(fields: &Fields<'_>, sources: &Sources, findings: &mut Findings) -> Option<Implementation> {
+    let external = fields.get("external").filter(|field| field.flag(findings).unwrap_or(false));
+    let command = fields.get("command");
+    let Some(cause) = external.or(command) else {
+        for field in ["image", "ready"].iter().filter_map(|key| fields.get(key)) {
+            findings.push(needs_command(&field, fields.place));
+        }
+        return Some(Implementation::Generated);
+    };
+    let of_launch: &[&str] = if external.is_some() { &["command", "image", "ready"] } else { &[] };
+    for field in OF_RUNTIME.iter().chain(of_launch).filter_map(|key| fields.get(key)) {
+        let (key, cause_key) = (field.key_name(), cause.key_name());
+        let message = format!("`{key}` of {} cannot be used with `{cause_key}`", fields.subject);
+        let why = if of_launch.contains(&key) {
+            "An external service is neither launched nor exported."
+        } else {
+            "Only generated services implement this key; it would have no effect on another program."
+        };
+        findings.push(
+            Diagnostic::error("service::misplaced-key", message)
+                .label(field.key.location(), "this key")
+                .label(cause.key.location(), "the service is not generated")
+                .note(why)
+                .help(format!("remove `{key}`")),
+        );
+    }
+    if external.is_some() {
+        return Some(Implementation::External);
+    }
+    let ready = fields.get("ready").and_then(|field| ready(&field, findings));
+    let directory = sources.get(fields.place.file).directory().to_owned();
+    Some(Implementation::Command(Command { words: words(&cause, findings)?, directory, ready }))
+}
+
+/// The error for `image` or `ready` on a service without `command`, which is declared at `service`.
+pub(super) fn needs_command(field: &Field<'_>, service: Location) -> Diagnostic {
+    Diagnostic::error("service::misplaced-key", format!("`{}` of {} needs `command`", field.key_name(), field.subject))
+        .label(field.key.location(), "this key")
+        .label(service, "this service has no `command`")
+        .note("The images of generated services are named by `topology export --image`.")
+        .help(format!("add `command: [PROGRAM, ARGUMENT]`, or remove `{}`", field.key_name()))
+}
+
+fn words(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<Vec<String>>> {
+    const EXPECTED: &str = "a list of a program and its arguments, such as `[python3, main.py]`";
+    field.items(EXPECTED, findings)?;
+    let items = field.one_or_many();
+    if items.first().is_none_or(|program| program.value.text().is_empty()) {
+        return field.mismatch(EXPECTED, findings);
+    }
+    let words: Vec<Option<String>> =
+        items.iter().map(|item| Some(item.text("a string", findings)?.value.to_owned())).collect();
+    Some(Spanned::new(words.into_iter().collect::<Option<_>>()?, items[0].location()))
+}
+
+fn ready(field: &Field<'_>, findings: &mut Findings) -> Option<String> {
+    const EXPECTED: &str = "an HTTP path such as `/ready`";
+    let path = field.text(EXPECTED, findings)?.value;
+    if path.starts_with('/') && path.chars().all(|character| character.is_ascii_graphic()) {
+        return Some(path.to_owned());
+    }
+    field.mismatch(EXPECTED, findings)
+}
+
+/// Reads the name of a container image.
+pub(super) fn image(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<String>> {
+    let text = field.text("the name of a container image", findings)?;
+    let is_allowed = |character: char| character.is_ascii_alphanumeric() || "._-/:@".contains(character);
+    if !text.value.is_empty() && text.value.chars().all(is_allowed) {
+        return Some(Spanned::new(text.value.to_owned(), text.location));
+    }
+    let finding = Diagnostic::error("name::rule", format!("`{}` is not an image name", Shortened(text.value)));
+    findings.push(field.point(finding, "this name").help("write a name such as `registry.example.com/fraud:1.4.0`"));
+    None
+}

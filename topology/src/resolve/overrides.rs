@@ -1,0 +1,81 @@
+//! Resolves the values that an environment overrides: `defaults`, `topics`, `services` and `settings`.
+
+use std::collections::BTreeMap;
+
+use super::declared::Declared;
+use super::environment::template;
+use super::fields::{Field, Fields};
+use super::implementation::needs_command;
+use super::section::{Section, declared_twice};
+use super::service::{self, Services};
+use super::topic;
+use crate::findings::Findings;
+use crate::grammar::environment::{SERVICE_OVERRIDE, TOPIC_OVERRIDE};
+use crate::ir::{EnvironmentSetting, Overrides, Topic, TopicId};
+use crate::source::{Location, Spanned};
+
+/// What overrides refer to.
+pub(super) struct Targets<'s, 't> {
+    pub(super) topics: &'s [Topic],
+    pub(super) topic_names: &'s Declared<'t, TopicId>,
+    pub(super) services: &'s Services<'t>,
+}
+
+/// Reads the overrides and the service settings in all entries of one environment.
+pub(super) fn resolve<'t>(
+    parts: &[Fields<'t>],
+    defaults: Option<Field<'t>>,
+    targets: &Targets<'_, 't>,
+    findings: &mut Findings,
+) -> (Overrides, Vec<EnvironmentSetting>) {
+    let all = |key: &str| parts.iter().filter_map(|fields| fields.get(key)).collect::<Vec<_>>();
+    let mut overrides = Overrides { defaults: topic::defaults(defaults, findings), ..Overrides::default() };
+    for entry in Section::merge(&all("topics"), ("topics", TOPIC_OVERRIDE.noun), findings).entries {
+        let id = targets.topic_names.find_key(&entry, findings);
+        let fields = Fields::of_named(&TOPIC_OVERRIDE, entry.key, entry.value, findings);
+        let Some((id, fields)) = id.zip(fields) else { continue };
+        let settings = topic::own_settings(&fields, targets.topics[id.value.index()].external, findings);
+        overrides.topics.insert(id.value, Spanned::new(settings, whole(&entry)));
+    }
+    let mut values: Vec<(&str, Field<'t>)> = Vec::new();
+    for section in all("settings") {
+        let entries = section.named_entries(findings).unwrap_or_default();
+        values.extend(entries.into_iter().map(|entry| (entry.key_name(), entry)));
+    }
+    for entry in Section::merge(&all("services"), ("services", SERVICE_OVERRIDE.noun), findings).entries {
+        let id = targets.services.declared.find_key(&entry, findings);
+        let fields = Fields::of_named(&SERVICE_OVERRIDE, entry.key, entry.value, findings);
+        let Some((id, fields)) = id.zip(fields) else { continue };
+        let service = &targets.services.list[id.value.index()];
+        if let Some(image) = fields.get("image").filter(|_| service.command().is_none()) {
+            findings.push(needs_command(&image, service.declared));
+        }
+        values.extend(fields.get("settings").map(|field| (entry.key_name(), field)));
+        overrides.services.insert(id.value, Spanned::new(service::own_settings(&fields, findings), whole(&entry)));
+    }
+    (overrides, settings(&values, findings))
+}
+
+/// An entry from its key to the end of its value. The value of an alias is elsewhere.
+fn whole(entry: &Field<'_>) -> Location {
+    entry.key.location().to(entry.value.alias().unwrap_or(entry.value.location()))
+}
+
+/// The values of settings, from the mappings that each service has. `lint` checks their names and types.
+fn settings(values: &[(&str, Field<'_>)], findings: &mut Findings) -> Vec<EnvironmentSetting> {
+    let mut first: BTreeMap<(&str, &str), Location> = BTreeMap::new();
+    let mut settings = Vec::new();
+    for (service, mapping) in values {
+        for entry in mapping.named_entries(findings).unwrap_or_default() {
+            let declared = entry.key.location();
+            if let Some(first) = first.insert((service, entry.key_name()), declared) {
+                findings.push(declared_twice("the value of setting", entry.key, first));
+                continue;
+            }
+            let (service, setting) = ((*service).to_owned(), entry.key_name().to_owned());
+            let value = template(&entry, findings);
+            settings.extend(value.map(|value| EnvironmentSetting { service, setting, value, declared }));
+        }
+    }
+    settings
+}

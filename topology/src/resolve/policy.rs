@@ -1,0 +1,199 @@
+//! Resolves `policies`. [`lint`](crate::lint) checks the declarations against them.
+
+use regex_lite::Regex;
+use schema::compatibility::Level;
+
+use super::declared::Declared;
+use super::fields::{Field, Fields, Shortened};
+use super::section::Section;
+use super::word::{Cleanup, Word};
+use super::{topic, unit};
+use crate::diagnostic::{Diagnostic, Severity};
+use crate::findings::Findings;
+use crate::grammar::Shape;
+use crate::grammar::policy::{BOUNDS, EXEMPTION, POLICY, SCHEMAS, SERVICES, TOPICS};
+use crate::ir::{
+    Bounds, Constraint, Date, Declaration, Exemption, Policy, PolicyRules, Required, SchemaId, ServiceId, TopicId,
+};
+use crate::source::Spanned;
+use crate::syntax::Kind;
+
+/// What policies refer to.
+pub(super) struct Names<'s, 't> {
+    pub(super) environments: &'s Declared<'t, usize>,
+    pub(super) schemas: &'s Declared<'t, SchemaId>,
+    pub(super) topics: &'s Declared<'t, TopicId>,
+    pub(super) services: &'s Declared<'t, ServiceId>,
+}
+
+/// Reads a bound.
+type ReadBound = fn(&Field<'_>, &mut Findings) -> Option<u64>;
+
+pub(super) fn resolve<'t>(section: &Section<'t>, names: &Names<'_, 't>, findings: &mut Findings) -> Vec<Policy> {
+    section.entries.iter().filter_map(|entry| policy(entry, names, findings)).collect()
+}
+
+fn policy<'t>(entry: &Field<'t>, names: &Names<'_, 't>, findings: &mut Findings) -> Option<Policy> {
+    let fields = Fields::of_named(&POLICY, entry.key, entry.value, findings)?;
+    let reason = reason(&fields, findings);
+    let severity = fields.get("severity").and_then(|field| field.word(findings));
+    let environments = fields.get("environments").map(|field| {
+        let items = non_empty(&field, "a list of environments", findings);
+        items.iter().filter_map(|item| Some(names.environments.find(item, findings)?.value)).collect()
+    });
+    let [topics, services, schemas] = [("topics", &TOPICS), ("services", &SERVICES), ("schemas", &SCHEMAS)]
+        .map(|(key, shape)| fields.get(key).and_then(|field| rules(&field, shape, findings)));
+    if ["topics", "services", "schemas"].iter().all(|key| fields.get(key).is_none()) {
+        fields.require("topics", "{ require: [owner] }", findings);
+    }
+    let exemptions = fields.get("exemptions").filter(|field| field.items("a list of exemptions", findings).is_some());
+    let exemptions = exemptions.iter().flat_map(Field::one_or_many);
+    let exemptions = exemptions.filter_map(|item| exemption(&item, names, findings)).collect();
+    Some(Policy {
+        name: Spanned::new(entry.key_name().to_owned(), entry.key.location()),
+        reason: reason?,
+        severity: severity.map_or(Severity::Error, |severity| severity.value),
+        environments,
+        topics,
+        services,
+        schemas,
+        exemptions,
+    })
+}
+
+fn reason(fields: &Fields<'_>, findings: &mut Findings) -> Option<String> {
+    let field = fields.require("reason", "TEXT", findings)?;
+    let reason = field.prose(findings)?;
+    if reason.is_empty() { field.mismatch("a reason", findings) } else { Some(reason) }
+}
+
+fn non_empty<'t>(field: &Field<'t>, expected: &str, findings: &mut Findings) -> Vec<Field<'t>> {
+    match field.items(expected, findings) {
+        Some(items) if items.is_empty() => field.mismatch(expected, findings).unwrap_or_default(),
+        Some(_) => field.one_or_many(),
+        None => Vec::new(),
+    }
+}
+
+fn words<W: Word>(field: &Field<'_>, findings: &mut Findings) -> Vec<Spanned<W>> {
+    non_empty(field, "a list", findings).iter().filter_map(|item| item.word(findings)).collect()
+}
+
+/// The rules for one kind of declaration.
+fn rules(field: &Field<'_>, shape: &Shape, findings: &mut Findings) -> Option<PolicyRules> {
+    let fields = Fields::read(shape, field.subject.name, field.key, field.value, findings)?;
+    let mut rules = PolicyRules::default();
+    for field in shape.names().filter_map(|key| fields.get(key)) {
+        let mut add = |found: Option<Constraint>| {
+            rules.constraints.extend(found.map(|constraint| Spanned::new(constraint, field.key.location())));
+        };
+        match field.key_name() {
+            "matching" => rules.matching = Some(pattern(&field, findings)?),
+            "with_cleanup" => rules.compacted = Some(field.word::<Cleanup>(findings)?.value == Cleanup::Compact),
+            "name" => add(pattern(&field, findings).map(Constraint::Name)),
+            "require" => {
+                for key in words::<Required>(&field, findings) {
+                    if key.value == Required::Owner && shape.noun == SCHEMAS.noun {
+                        field.report_mismatch("`[doc]`", findings);
+                    }
+                    add(Some(Constraint::Requires(key.value)));
+                }
+            }
+            "partitions" => add(bounds(&field, integer, findings).map(Constraint::Partitions)),
+            "replication_factor" => add(bounds(&field, integer, findings).map(Constraint::ReplicationFactor)),
+            "instances" => add(bounds(&field, integer, findings).map(Constraint::Instances)),
+            "retention" => add(bounds(&field, retention, findings).map(Constraint::Retention)),
+            "compatibility" => {
+                let levels = words::<Level>(&field, findings).into_iter().map(|level| level.value);
+                add(Some(Constraint::Compatibility(levels.collect())));
+            }
+            _ => {
+                for entry in field.named_entries(findings).unwrap_or_default() {
+                    let key = entry.key_name().to_owned();
+                    add(bounds(&entry, quantity, findings).map(|bounds| Constraint::Config(key, bounds)));
+                }
+            }
+        }
+    }
+    Some(rules)
+}
+
+fn pattern(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<Regex>> {
+    let text = field.verbatim("a regular expression", findings)?;
+    // Compiled alone first, so that a stray `)` cannot close the group that anchors it.
+    match Regex::new(text.value).and_then(|_| Regex::new(&format!("^(?:{})$", text.value))) {
+        Ok(regex) => Some(Spanned::new(regex, text.location)),
+        Err(error) => {
+            let message = format!("`{}` is not a regular expression", Shortened(text.value));
+            let finding = field.point(Diagnostic::error("policy::pattern", message), error.to_string());
+            findings.push(finding.help("write an expression for the whole name, such as `orders\\..+`"));
+            None
+        }
+    }
+}
+
+fn bounds(field: &Field<'_>, read: ReadBound, findings: &mut Findings) -> Option<Bounds> {
+    let fields = Fields::read(&BOUNDS, field.subject.name, field.key, field.value, findings)?;
+    if fields.get("max").is_none() {
+        fields.require("min", "VALUE", findings)?;
+    }
+    let [min, max] = ["min", "max"].map(|key| fields.get(key).and_then(|field| read(&field, findings)));
+    if min.zip(max).is_some_and(|(min, max)| min > max) {
+        let message = format!("`{}` of {} has a `min` above its `max`", field.key_name(), field.subject);
+        let finding = field.point(Diagnostic::error("manifest::empty-range", message), "no value is in this range");
+        findings.push(finding.help("swap the two values"));
+        return None;
+    }
+    Some(Bounds { min, max })
+}
+
+fn integer(field: &Field<'_>, findings: &mut Findings) -> Option<u64> {
+    Some(field.number(0..=u32::MAX, findings)?.value.into())
+}
+
+fn retention(field: &Field<'_>, findings: &mut Findings) -> Option<u64> {
+    Some(topic::retention_ms(field, findings)?.value.parse().unwrap_or(Bounds::UNLIMITED))
+}
+
+/// An integer, a duration in milliseconds or a size in bytes.
+fn quantity(field: &Field<'_>, findings: &mut Findings) -> Option<u64> {
+    const EXPECTED: &str = "an integer, a duration or a size";
+    let text = field.text(EXPECTED, findings)?.value;
+    let duration = || u64::try_from(unit::duration(text).ok()?.as_millis()).ok();
+    text.parse()
+        .ok()
+        .or_else(duration)
+        .or_else(|| unit::bytes(text).ok())
+        .or_else(|| field.mismatch(EXPECTED, findings))
+}
+
+fn exemption<'t>(item: &Field<'t>, names: &Names<'_, 't>, findings: &mut Findings) -> Option<Exemption> {
+    const EXPECTED: &str = "a mapping with one of `topic`, `service` and `schema`, and a `reason`";
+    let Kind::Mapping(entries) = item.value.kind() else { return item.mismatch(EXPECTED, findings) };
+    let key = entries.iter().next().map_or(item.key, |(key, _)| key);
+    let fields = Fields::read(&EXEMPTION, item.subject.name, key, item.value, findings)?;
+    let reason = reason(&fields, findings);
+    let until = fields.get("until").map(|field| date(&field, findings));
+    let (declaration, field) = match ["topic", "service", "schema"].map(|key| fields.get(key)) {
+        [Some(field), None, None] => (Declaration::Topic(names.topics.find(&field, findings)?.value), field),
+        [None, Some(field), None] => (Declaration::Service(names.services.find(&field, findings)?.value), field),
+        [None, None, Some(field)] => (Declaration::Schema(names.schemas.find(&field, findings)?.value), field),
+        _ => {
+            let message = format!("{} does not name exactly one topic, service or schema", fields.subject);
+            let finding = Diagnostic::error("manifest::wrong-type", message).label(fields.place, "this exemption");
+            findings.push(finding.help(format!("write {EXPECTED}")));
+            return None;
+        }
+    };
+    let until = until.map_or(Some(None), |until| until.map(Some))?;
+    Some(Exemption { declaration: Spanned::new(declaration, field.location()), reason: reason?, until })
+}
+
+fn date(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<Date>> {
+    const EXPECTED: &str = "a date such as `2027-03-31`";
+    let text = field.text(EXPECTED, findings)?;
+    match unit::moment(&format!("{}T00:00:00Z", text.value)).and_then(|millis| Date::of_unix_time(millis / 1000)) {
+        Some(date) => Some(Spanned::new(date, text.location)),
+        None => field.mismatch(EXPECTED, findings),
+    }
+}
