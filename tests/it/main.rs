@@ -7,6 +7,7 @@ mod folder;
 mod acls;
 mod cluster;
 mod commands;
+mod composition;
 mod cost;
 mod export;
 mod formats;

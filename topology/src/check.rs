@@ -4,7 +4,7 @@ use crate::allowance;
 use crate::compatibility;
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::ir::Date;
-use crate::lint::lint_on;
+use crate::lint::{depends_on_grants, lint_on};
 use crate::load::Loaded;
 
 /// Returns all findings about a manifest, in source order. No exemption from a policy counts as expired.
@@ -21,7 +21,9 @@ pub fn check_on(loaded: &Loaded, today: Option<Date>) -> Vec<Diagnostic> {
     let is_worth_saying = |found: &Diagnostic| is_whole || found.severity == Severity::Error;
     findings.extend(lint_on(topology, today).into_iter().filter(is_worth_saying));
     // What a manifest allows may be for the part that could not be read, or for a comparison.
-    let was_looked_for = |code: &str| is_whole && !compatibility::CODES.contains(&code);
+    // Manifests that predate grants counting as readers and writers have both a grant and an `allow` entry.
+    let is_granted = |code: &str| depends_on_grants(code) && topology.grants().next().is_some();
+    let was_looked_for = |code: &str| is_whole && !compatibility::CODES.contains(&code) && !is_granted(code);
     findings = allowance::settle(topology, findings, was_looked_for);
     findings.sort_by_key(|finding| finding.labels.first().map(|label| label.location));
     findings

@@ -7,12 +7,12 @@
 //!
 //! * [`build`]: builds the tree from the parser's events.
 //! * [`limit`]: size limits.
-//! * [`mishap`]: converts parser errors to findings.
+//! * [`errors`]: converts parser errors to findings.
 
 mod build;
 pub(crate) mod limit;
 pub(crate) mod look_alike;
-mod mishap;
+mod errors;
 #[cfg(test)]
 mod tests;
 

@@ -60,6 +60,7 @@ fn schema_file(path: &str) -> io::Result<Vec<u8>> {
         "priced.avsc" => {
             r#"{"type": "record", "name": "lab.Priced", "fields": [{"name": "id", "type": "string"}, {"name": "price", "type": {"type": "fixed", "name": "Price", "size": 2, "logicalType": "decimal", "precision": 4}, "default": "\u0000\u0001"}]}"#
         }
+        "teams/payments.yaml" | "platform/policies.yaml" => "{}",
         "broken.rs" => "pub fn is_long(text: &str) -> bool { text.len() > 10",
         "long.rs" => "pub fn is_long(text: &str) -> bool { text.len() > 10 }",
         "account.rs" => "impl crate::Aggregate for crate::Account {}",

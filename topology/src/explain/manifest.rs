@@ -139,10 +139,13 @@ consumers: { log: { topics: [clicks], on_error: { backoff: 1s..30s } } }
         code: "manifest::misplaced-variable",
         severity: Severity::Error,
         summary: "A `${VARIABLE}` in a value that does not support variable substitution.",
-        why: "Variables are substituted in `username` and `password` of `security` and `registry`, in the `settings` \
-              of an environment, and in the `password` of a user. Any other value would be used literally.",
-        example: "environments: { prod: { cluster: { provider: external, bootstrap_servers: [\"${BROKER}:9092\"] } } }\n",
-        fix: "environments: { prod: { cluster: { provider: external, bootstrap_servers: [\"b1:9092\"] } } }\n",
+        why: "Variables are substituted in the addresses, credentials and `settings` of an environment, and in the \
+              `password` of a user. Any other value would be used literally; an environment can override it instead.",
+        example: "topics: { clicks: { value: string, partitions: \"${PARTITIONS}\" } }\n",
+        fix: "\
+environments: { prod: { cluster: { provider: embedded }, topics: { clicks: { partitions: 24 } } } }
+topics: { clicks: { value: string } }
+",
     },
     Rule {
         code: "manifest::misplaced-secret",

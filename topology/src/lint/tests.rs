@@ -1,6 +1,7 @@
 //! Each rule: it fires where it should, says the right thing, and is silent beside it. That the example of each
 //! rule's explanation fires and its fix does not is tested with the explanations.
 
+mod environments;
 mod expressions;
 mod formats;
 mod lookups;

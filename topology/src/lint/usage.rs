@@ -72,6 +72,11 @@ consumers: { counter: { topics: [clicks] } }
 
 pub(super) const RULES: &[Rule] = &[UNUSED_SCHEMA, NO_CONSUMER, NO_PRODUCER, UNUSED_TOPIC];
 
+/// Whether a grant can make a finding with this code disappear.
+pub(crate) fn depends_on_grants(code: &str) -> bool {
+    [NO_CONSUMER.code, NO_PRODUCER.code, UNUSED_TOPIC.code].contains(&code)
+}
+
 pub(super) fn check(topology: &Topology, flows: &Flows, findings: &mut Vec<Diagnostic>) {
     unused_schemas(topology, findings);
     unused_topics(topology, flows, findings);
@@ -152,10 +157,13 @@ fn unused_topics(topology: &Topology, flows: &Flows, findings: &mut Vec<Diagnost
     let read: BTreeSet<TopicId> = topology.grants().flat_map(|grant| topology.granted(&grant.read)).collect();
     for (id, topic) in topology.topics() {
         let name = &topic.name;
-        let finding = match (flows.is_written(id) || written.contains(&id), flows.is_read(id) || read.contains(&id)) {
+        // The other side of an external topic belongs to its owner.
+        let sides = [flows.is_written(id) || written.contains(&id), flows.is_read(id) || read.contains(&id)];
+        if sides == [true, true] || (topic.external.is_some() && sides.contains(&true)) {
+            continue;
+        }
+        let finding = match (flows.is_written(id), flows.is_read(id)) {
             (true, true) => continue,
-            // The other side of an external topic belongs to its owner.
-            (true, false) | (false, true) if topic.external.is_some() => continue,
             (true, false) => NO_CONSUMER
                 .finding(format!("topic `{name}` has no consumer"))
                 .label(topic.declared, "written, but never read")

@@ -32,22 +32,18 @@ pub(super) fn resolve<'t>(
     findings: &mut Findings,
 ) -> (Vec<Environment>, Declared<'t, usize>) {
     let mut entries: IndexMap<&str, Vec<(Field<'t>, Fields<'t>)>> = IndexMap::new();
+    let mut defined: Vec<&str> = Vec::new();
     let mut declared = Declared::new("environment", "environments");
     for section in roots.fields("environments") {
         for entry in section.named_entries(findings).unwrap_or_default() {
             let fields = Fields::of_named(&ENVIRONMENT, entry.key, entry.value, findings);
+            defined.extend(fields.and_then(|fields| fields.get("cluster")).map(|_| entry.key_name()));
             entries.entry(entry.key_name()).or_default().extend(fields.map(|fields| (entry, fields)));
             declared.declare(entry.key, None);
         }
     }
-    // The first environment is the default, and a file that only adds overrides must not change which one that is.
-    let definition = |parts: &[(Field<'t>, Fields<'t>)]| {
-        let defining = parts.iter().find(|(_, fields)| fields.get("cluster").is_some());
-        defining.map(|(entry, _)| entry.key.location().file)
-    };
-    entries.sort_by_cached_key(|_, parts| definition(parts));
-    let defined: Vec<&str> =
-        entries.iter().filter(|(_, parts)| definition(parts).is_some()).map(|(name, _)| *name).collect();
+    // The first environment is the default, and an entry that only adds overrides must not change which one that is.
+    entries.sort_by_cached_key(|name, _| defined.iter().position(|known| known == name));
     let mut environments = Vec::new();
     for parts in entries.values() {
         let Some((entry, fields)) = defining(parts, &defined, findings) else { continue };

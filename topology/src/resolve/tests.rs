@@ -115,12 +115,9 @@ fn a_variable_where_none_is_filled_in_is_one_finding() {
     let cluster = |rest: &str| format!("environments: {{ e: {{ cluster: {{ provider: external, {rest} }} }} }}\n");
     let topic = |rest: &str| format!("topics: {{ a: {{ value: string, {rest} }} }}\n");
     for section in [
-        cluster("bootstrap_servers: \"${B}\""),
-        cluster("bootstrap_servers: [\"${B}:9092\"]"),
         cluster("bootstrap_servers: [b:1], brokers: \"${N}\""),
         cluster("bootstrap_servers: [b:1], security: { protocol: ssl, ca_file: \"${CA}\" }"),
         cluster("bootstrap_servers: [b:1], security: { protocol: \"${P}\" }"),
-        cluster("bootstrap_servers: [b:1] }, registry: { url: \"https://${HOST}\""),
         "environments: { e: { cluster: { provider: kafka, version: \"${V}\" } } }\n".to_owned(),
         "runtime: { path: \"${HOME}/topology\" }\n".to_owned(),
         "schemas: { a: \"${DIR}/order.avsc\" }\n".to_owned(),

@@ -8,7 +8,7 @@ use indexmap::map::Entry as Slot;
 use indexmap::{IndexMap, IndexSet};
 use schema::Span;
 
-use super::{Content, Entry, Link, Node, Scalar, Tree, limit, look_alike, mishap};
+use super::{Content, Entry, Link, Node, Scalar, Tree, errors, limit, look_alike};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::import::{UNRESOLVED_TAG, unresolved};
@@ -39,7 +39,7 @@ fn build<'t>(mut builder: Builder<'t, '_>) -> Tree<'t> {
             Ok((event, span)) => builder.take(event, builder.span(span)),
             Err(error) => {
                 let opened = builder.open.last().map(|open| builder.location(open.span));
-                Err(Stop::BreaksOff(Box::new(mishap::of(&error, file, text, opened))))
+                Err(Stop::BreaksOff(Box::new(errors::of(&error, file, text, opened))))
             }
         };
         match next {
@@ -128,7 +128,7 @@ impl<'t, 'f> Builder<'t, 'f> {
             Event::SequenceEnd | Event::MappingEnd => self.end(span),
             Event::Alias(anchor) => self.alias(anchor, span),
             Event::UnresolvedAlias(name) => {
-                let finding = mishap::unknown_alias(&name, self.location(span));
+                let finding = errors::unknown_alias(&name, self.location(span));
                 self.unusable(span, Some(finding));
             }
             _ => {}
@@ -161,7 +161,7 @@ impl<'t, 'f> Builder<'t, 'f> {
     fn start(&mut self, shape: Shape, span: Span, anchor: usize, tag: Option<&Tag>) -> Result<(), Stop> {
         self.check_tag(tag, span);
         if self.open.len() == limit::DEPTH {
-            return Err(Stop::BreaksOff(Box::new(mishap::too_deep(self.location(span)))));
+            return Err(Stop::BreaksOff(Box::new(errors::too_deep(self.location(span)))));
         }
         let node = self.add(span, Content::Unusable);
         if anchor != 0 {
@@ -196,19 +196,19 @@ impl<'t, 'f> Builder<'t, 'f> {
     fn alias(&mut self, anchor: usize, span: Span) {
         let location = self.location(span);
         let Some(Anchor { node, size }) = self.anchors.get(&anchor) else {
-            return self.unusable(span, Some(mishap::unknown_alias(self.slice(span), location)));
+            return self.unusable(span, Some(errors::unknown_alias(self.slice(span), location)));
         };
         let Some(size) = *size else {
             let anchored = self.tree.nodes[*node as usize].span;
-            let start = mishap::first_character(self.text, anchored.start as usize);
-            let finding = mishap::recursive_alias(location, self.location(start));
+            let start = errors::first_character(self.text, anchored.start as usize);
+            let finding = errors::recursive_alias(location, self.location(start));
             return self.unusable(span, Some(finding));
         };
         let link = Link { node: *node, alias: Some(span) };
         let was_within = self.aliased_nodes <= limit::ALIASED_NODES;
         self.aliased_nodes = self.aliased_nodes.saturating_add(size);
         if self.aliased_nodes > limit::ALIASED_NODES {
-            return self.unusable(span, was_within.then(|| mishap::too_many_aliased(location)));
+            return self.unusable(span, was_within.then(|| errors::too_many_aliased(location)));
         }
         self.attach(link, size, span);
     }
@@ -247,7 +247,7 @@ impl<'t, 'f> Builder<'t, 'f> {
                     }
                 }
                 Content::Unusable => {}
-                _ => self.findings.push(mishap::key_without_text(self.link_location(entry.key))),
+                _ => self.findings.push(errors::key_without_text(self.link_location(entry.key))),
             }
         }
         self.remove_duplicates(&mut entries);
@@ -282,7 +282,7 @@ impl<'t, 'f> Builder<'t, 'f> {
         });
         for (first, second) in duplicates {
             let text = scalar_text(&self.tree.nodes, second);
-            let finding = mishap::duplicate_key(text, self.link_location(first), self.link_location(second));
+            let finding = errors::duplicate_key(text, self.link_location(first), self.link_location(second));
             self.findings.push(finding);
         }
     }
@@ -307,21 +307,21 @@ impl<'t, 'f> Builder<'t, 'f> {
                         .map(|entry| Entry { key: through(entry.key), value: through(entry.value) }),
                 ),
                 Content::Unusable => {}
-                _ => self.findings.push(mishap::merge_of_no_mapping(self.link_location(source))),
+                _ => self.findings.push(errors::merge_of_no_mapping(self.link_location(source))),
             }
         }
     }
 
     fn check_tag(&mut self, tag: Option<&Tag>, span: Span) {
         if let Some(tag) = tag.filter(|tag| tag.is_custom()) {
-            self.findings.push(mishap::unknown_tag(&tag.original(), self.location(span)));
+            self.findings.push(errors::unknown_tag(&tag.original(), self.location(span)));
         }
     }
 
     fn second_document(&self, span: Span) -> Diagnostic {
         let first = self.tree.root.map(|root| self.tree.nodes[root.node as usize].span);
-        let first = first.map(|span| self.location(mishap::first_character(self.text, span.start as usize)));
-        mishap::second_document(self.location(span), first)
+        let first = first.map(|span| self.location(errors::first_character(self.text, span.start as usize)));
+        errors::second_document(self.location(span), first)
     }
 
     /// Keeps what was complete at a syntax error: whole sections, and whole entries of the open section. Deeper nodes
@@ -348,7 +348,7 @@ impl<'t, 'f> Builder<'t, 'f> {
             Some(_) => false,
         };
         if is_empty && self.findings.is_empty() && !self.takes_several {
-            self.findings.push(mishap::empty(self.location(Span::new(0, 0))));
+            self.findings.push(errors::empty(self.location(Span::new(0, 0))));
         }
         if is_empty {
             self.tree.root = None;

@@ -1,0 +1,119 @@
+//! A manifest in several files, with environments and policies, through the binary.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use serde_json::{Value, json};
+use topology_tests::{binary, project};
+
+use crate::transcript;
+
+const ROOT: &str = r#"topology: shop
+version: 1
+include: [teams/*/team.yaml]
+environments:
+  local: { cluster: { provider: embedded } }
+  prod:
+    cluster: { provider: external, bootstrap_servers: "${KAFKA_BROKERS}" }
+    registry: { url: "${REGISTRY_URL}" }
+    defaults: { topics: { config: { min.insync.replicas: 2 } } }
+    services: { counter: { instances: 6, settings: { token: hunter2 } } }
+defaults: { topics: { partitions: 3 } }
+"#;
+
+const SALES: &str = "schemas: { order: order.avsc }
+topics:
+  orders: { key: string, value: order, retention: 1d }
+  counts: { key: string, value: long, cleanup: compact }
+environments:
+  prod: { topics: { orders: { partitions: 48, retention: 30d } } }
+producers: { checkout: { topics: [orders], external: true } }
+consumers: { board: { topics: [counts], external: true } }
+processors:
+  counter:
+    settings: { token: { type: secret } }
+    flow:
+      orders: { source: orders }
+      counted: { from: orders, aggregate: count(), into: long }
+      out: { from: counted, sink: counts }
+";
+
+const ORDER: &str = r#"{"type": "record", "name": "Order", "fields": [{"name": "id", "type": "string"}]}"#;
+
+fn company() -> tempfile::TempDir {
+    let folder = project::manifest(ROOT);
+    write(folder.path(), "teams/sales/team.yaml", SALES);
+    write(folder.path(), "teams/sales/order.avsc", ORDER);
+    folder
+}
+
+fn write(root: &Path, path: &str, text: &str) {
+    let path = root.join(path);
+    fs::create_dir_all(path.parent().expect("it is in a directory")).expect("the directory is writable");
+    fs::write(path, text).expect("the directory is writable");
+}
+
+fn commit(root: &Path) {
+    for words in [
+        &["init", "-q"][..],
+        &["add", "."],
+        &["-c", "user.name=t", "-c", "user.email=t@example.com", "commit", "-qm", "t"],
+    ] {
+        assert!(Command::new("git").args(words).current_dir(root).status().expect("git runs").success());
+    }
+}
+
+#[test]
+fn resolved_values_name_their_origin_and_hide_secrets() {
+    let folder = company();
+    let yaml = transcript(folder.path(), &["lint", "--emit", "resolved", "--env", "prod"]);
+    assert!(!yaml.contains("hunter2"));
+    insta::assert_snapshot!(yaml);
+    let local = binary::run(folder.path(), &["lint", "--emit", "resolved", "--format", "json"]).expect_code(0);
+    let local: Value = serde_json::from_str(&local.stdout).expect("it is JSON");
+    let partitions = json!({ "key": "partitions", "value": 3, "layer": "defaults", "location": "topology.yaml:11" });
+    assert_eq!(local["topics"][0]["values"][0], partitions);
+}
+
+#[test]
+fn against_compares_across_files_and_environments() {
+    let folder = company();
+    let root = folder.path();
+    commit(root);
+    fs::rename(root.join("teams/sales"), root.join("teams/orders")).expect("the directory is writable");
+    let against = || binary::run(root, &["lint", "--against", "HEAD"]);
+    assert_eq!(against().expect_code(0).stderr.trim(), "no findings", "moving a file changes nothing");
+
+    write(root, "teams/orders/order.avsc", &ORDER.replace("string", "long"));
+    write(root, "teams/orders/team.yaml", &SALES.replace("48", "96"));
+    let found = against().expect_code(1).stderr.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(found.contains("HEAD:teams/sales/order.avsc"), "{found}");
+    assert!(found.contains("teams/orders/team.yaml:6") && found.contains("`prod`"), "{found}");
+}
+
+#[test]
+fn findings_name_included_files_from_the_working_directory() {
+    let folder = company();
+    write(folder.path(), "teams/risk/team.yaml", "topics: { orders: { value: string } }\n");
+    std::os::unix::fs::symlink("..", folder.path().join("teams/loop")).expect("the directory is writable");
+    let words = ["lint", "--format", "github", "--manifest", "../topology.yaml"];
+    let found = binary::run(&folder.path().join("teams"), &words).expect_code(1).stdout;
+    assert!(found.contains("file=../teams/sales/team.yaml,line=3") && found.contains("declared twice"), "{found}");
+}
+
+#[test]
+fn an_expired_exemption_stops_deployments_but_not_other_commands() {
+    let folder = company();
+    let policy = "policies:
+  owners:
+    reason: On-call needs a contact.
+    topics: { matching: orders, require: [owner] }
+    exemptions: [{ topic: orders, reason: The team is being formed., until: 2020-01-01 }]\n";
+    write(folder.path(), "teams/platform/team.yaml", policy);
+    for words in [&["lint"][..], &["plan"], &["apply", "--yes"], &["export", "kubernetes"]] {
+        let found = binary::run(folder.path(), words).expect_code(1).stderr;
+        assert!(found.contains("On-call needs a contact.") && found.contains("2020-01-01"), "{found}");
+    }
+    binary::run(folder.path(), &["graph"]).expect_code(0);
+}
