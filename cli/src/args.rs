@@ -196,6 +196,14 @@ pub(crate) enum Command {
         /// Shell to generate completions for.
         shell: Shell,
     },
+    /// Run the language server for editors, on stdin and stdout
+    Lsp {
+        /// Has no effect. Some editors always pass it.
+        #[arg(long, hide = true)]
+        stdio: bool,
+    },
+    /// Print the JSON Schema of the manifest, for editors
+    ManifestSchema,
     /// Print the man page, or write man pages for all commands
     Man {
         /// Directory to write the pages to. Default: print the page of `topology` to stdout.
@@ -223,6 +231,9 @@ pub(crate) struct LintArgs {
     /// If there are no errors, also print this to stdout, as YAML or with `--format json` as JSON.
     #[arg(long, value_enum, value_name = "WHAT")]
     pub(crate) emit: Option<Emit>,
+    /// Apply the safe fixes to the manifest and its included files, then report the remaining findings.
+    #[arg(long)]
+    pub(crate) fix: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]

@@ -36,6 +36,7 @@ pub(crate) mod access;
 pub(crate) mod schema;
 pub(crate) mod registry;
 pub(crate) mod cluster;
+pub(crate) mod editor;
 pub(crate) mod man;
 
 use clap::CommandFactory;
@@ -102,6 +103,8 @@ pub(crate) fn run(cli: Cli, terminal: Terminal) -> Result<ExitStatus, Failure> {
             terminal.result(&String::from_utf8_lossy(&script));
             Ok(ExitStatus::Clean)
         }
+        Command::Lsp { stdio: _ } => editor::serve(&scope.global),
+        Command::ManifestSchema => Ok(editor::manifest_schema(terminal)),
         Command::Man { folder } => man::run(folder.as_deref(), terminal),
     }
 }

@@ -1,7 +1,7 @@
 //! Writes the generated crates of a project, for `generate` and for every command that builds services.
 
-use codegen::{File, Options};
-use topology::Topology;
+use codegen::{File, Options, Ownership};
+use topology::{Topology, json_schema};
 
 use crate::disk::{self, Written};
 use crate::failure::Failure;
@@ -13,7 +13,7 @@ use crate::terminal::Terminal;
 /// Brings the project's generated files up to date.
 pub(crate) fn write(project: &Project, topology: &Topology) -> Result<Written, Failure> {
     let settled = renamed::settle(&project.root, topology)?;
-    disk::write(&project.root, &files(topology), settled)
+    disk::write(&project.root, &files(project, topology)?, settled)
 }
 
 /// Prints the files that changed.
@@ -30,7 +30,12 @@ pub(crate) fn report(written: &Written, terminal: Terminal) {
     terminal.step("Generated", &format!("{changed} files changed, {} unchanged", written.unchanged));
 }
 
-/// Every generated file, including the vendored runtime.
-pub(crate) fn files(topology: &Topology) -> Vec<File> {
-    codegen::generate(topology, &Options { vendored: runtime_source::files() })
+/// Every generated file, including the vendored runtime, and the manifest's JSON Schema if the project has it.
+pub(crate) fn files(project: &Project, topology: &Topology) -> Result<Vec<File>, Failure> {
+    let mut files = codegen::generate(topology, &Options { vendored: runtime_source::files() });
+    if disk::read(&project.root.join(json_schema::FILE_NAME))?.is_some_and(|text| json_schema::is_generated(&text)) {
+        let path = json_schema::FILE_NAME.to_owned();
+        files.push(File { path, text: json_schema::text(), ownership: Ownership::Generated });
+    }
+    Ok(files)
 }

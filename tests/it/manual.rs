@@ -101,7 +101,7 @@ fn pages() -> Vec<Page> {
 }
 
 /// The code blocks of every page but the tutorial, which has its own schemas and its own test.
-fn blocks() -> Vec<Block> {
+pub(crate) fn blocks() -> Vec<Block> {
     pages().into_iter().filter(|page| page.path != "docs/tutorial.md").flat_map(|page| page.blocks).collect()
 }
 
@@ -150,7 +150,7 @@ const CUSTOMER: &str = r#"{
 }"#;
 
 /// A directory with the schemas that the manual's manifests use, and with the Rust files that it shows.
-fn project() -> tempfile::TempDir {
+pub(crate) fn project() -> tempfile::TempDir {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let schemas = folder.path().join("schemas");
     copy(&binary::repository().join("examples/shop/schemas"), &schemas);

@@ -23,6 +23,11 @@ pub(crate) fn current_key<'k>(noun: &str, key: &'k str) -> &'k str {
     KEYS.iter().find(|(of, old, _)| (*of, *old) == (noun, key)).map_or(key, |(.., current)| current)
 }
 
+/// Whether `old` is an old name of `key` in any mapping.
+pub(crate) fn is_old_key(old: &str, key: &str) -> bool {
+    KEYS.iter().any(|(_, known, current)| (*known, *current) == (old, key))
+}
+
 /// The old keys of a mapping that describes a `noun`.
 pub(crate) fn old_keys(noun: &str) -> impl Iterator<Item = &'static str> {
     KEYS.iter().filter(move |(of, ..)| *of == noun).map(|(_, old, _)| *old)

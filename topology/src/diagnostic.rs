@@ -30,7 +30,7 @@ pub struct Diagnostic {
     pub note: Option<String>,
     /// What to do, in the imperative.
     pub help: Option<String>,
-    /// An automatic fix, if one is certain to be right.
+    /// A likely correction. Editors offer it, and [`crate::fix`] decides whether it is applied without review.
     pub fix: Option<Fix>,
 }
 

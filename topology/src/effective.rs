@@ -88,6 +88,15 @@ impl Effective {
     }
 }
 
+impl Entry {
+    /// The effective values of one topic in an environment.
+    pub fn of_topic(topology: &Topology, id: TopicId, environment: &Environment, sources: &Sources) -> Self {
+        let mut topic = topology[id].clone();
+        topic.configure(&topology.layers.of_topic(id, &environment.overrides));
+        Builder { topology, environment, sources }.topic(id, &topic)
+    }
+}
+
 fn write_values(text: &mut String, indent: &str, values: &[Setting]) {
     let lines: Vec<String> = values.iter().map(|setting| format!("{}: {}", setting.key, setting.value)).collect();
     let width = lines.iter().map(|line| line.chars().count()).max().unwrap_or_default();

@@ -124,6 +124,39 @@ impl Shape {
     }
 }
 
+impl Type {
+    /// The types of an [`Type::Either`], or else the type itself.
+    pub(crate) fn alternatives(self) -> Vec<Self> {
+        match self {
+            Self::Either(types) => types.iter().copied().flat_map(Self::alternatives).collect(),
+            single => vec![single],
+        }
+    }
+
+    /// The type of the value under a key, or without a key that of a list item.
+    pub(crate) fn child(self, key: Option<&str>) -> Option<Self> {
+        match (self, key) {
+            (Self::List(inner), None) | (Self::Map(_, inner), Some(_)) => Some(*inner),
+            (Self::Mapping(shape), Some(key)) => shape.key(key).map(|key| key.value),
+            _ => None,
+        }
+    }
+}
+
+impl Symbol {
+    /// The word for it in messages.
+    pub(crate) fn noun(self) -> &'static str {
+        match self {
+            Self::Environment => "environment",
+            Self::Schema => "schema",
+            Self::Topic => "topic",
+            Self::Service => "service",
+            Self::Stage => "stage",
+            Self::Policy => "policy",
+        }
+    }
+}
+
 /// The names of Kafka's topic configuration keys.
 pub fn topic_configs() -> impl Iterator<Item = &'static str> {
     crate::lint::config_keys()

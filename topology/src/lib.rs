@@ -29,6 +29,9 @@
 //! * [`mod@import`]: generates a manifest from an existing cluster.
 //! * [`mod@convert`]: generates a manifest from the files of other tools.
 //! * [`access`]: derives the ACLs that services need.
+//! * [`json_schema`]: the JSON Schema of the manifest.
+//! * [`editor`]: completion, hover, navigation and rename.
+//! * [`fix`]: applies the fixes that are safe.
 //!
 //! This crate uses no network, no files and no clock.
 
@@ -62,6 +65,9 @@ pub mod yaml;
 pub mod import;
 pub mod convert;
 pub mod access;
+pub mod json_schema;
+pub mod editor;
+pub mod fix;
 
 pub use check::{check, check_on};
 pub use diagnostic::{Diagnostic, Severity};

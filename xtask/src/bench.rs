@@ -13,6 +13,7 @@
 //! * `up`: the phases of a cold and a warm start, and the time from a saved edit to the service running again.
 
 mod lint;
+mod keystroke;
 mod against;
 mod measure;
 mod up;

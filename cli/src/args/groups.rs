@@ -13,7 +13,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
     ("Operations commands", &["console", "topic", "offsets", "dlq", "replay"]),
     ("Stream processing and event sourcing commands", &["processors", "query", "aggregates", "history"]),
     ("Schema commands", &["schema", "registry"]),
-    ("Other commands", &["export", "graph", "cost", "completions", "man", HELP]),
+    ("Other commands", &["export", "graph", "cost", "lsp", "manifest-schema", "completions", "man", HELP]),
 ];
 
 /// The command that clap adds when it parses.

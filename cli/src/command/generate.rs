@@ -24,7 +24,7 @@ pub(crate) fn run(args: &GenerateArgs, scope: &Scope) -> Result<ExitStatus, Fail
 
 fn check(project: &Project, topology: &Topology, terminal: Terminal) -> Result<ExitStatus, Failure> {
     let listed = disk::generated_files(&project.root)?;
-    let expected = generation::files(topology);
+    let expected = generation::files(project, topology)?;
     let mut actual = std::collections::BTreeMap::new();
     for path in expected.iter().map(|file| &file.path).chain(&listed) {
         if let Some(text) = disk::read(&project.root.join(path))? {

@@ -2,17 +2,24 @@
 
 use topology::compatibility::Promise;
 use topology::effective::Effective;
+use topology::fix::Change;
 
 use crate::args::{Emit, LintArgs, LintFormat};
 use crate::baseline;
 use crate::command::Scope;
+use crate::disk;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::project::{self, Project};
+use crate::project::{self, OnDisk, Project};
 use crate::render::{Summary, github, json, sarif};
+use crate::terminal::Terminal;
 
 pub(crate) fn run(args: &LintArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let mut project = Project::load(&scope.global)?;
+    if args.fix {
+        fix(&project, scope.terminal)?;
+        project = Project::load(&scope.global)?;
+    }
     if let Some(revision) = &args.against {
         baseline::add_findings(&mut project, revision, Promise::default())?;
     }
@@ -42,6 +49,24 @@ pub(crate) fn run(args: &LintArgs, scope: &Scope) -> Result<ExitStatus, Failure>
         LintFormat::Github => terminal.result(&github::render(sources, diagnostics)),
     }
     Ok(if project.has_errors() { ExitStatus::Findings } else { ExitStatus::Clean })
+}
+
+/// Writes the safe fixes, one file at a time, and prints each.
+fn fix(project: &Project, terminal: Terminal) -> Result<(), Failure> {
+    let fixed = topology::fix::fix(&project.manifest.to_string_lossy(), &OnDisk(&project.root))
+        .map_err(|error| Failure::world("the manifest could not be read").because(&error))?;
+    for (path, file) in &fixed {
+        disk::rewrite(&project.root.join(path), &file.text).map_err(|error| {
+            Failure::world(format!("`{path}` could not be fixed, and is unchanged"))
+                .because(&error)
+                .help("make the file and its directory writable, and run the command again")
+        })?;
+        for Change { line, old, new } in &file.changes {
+            let change = if new == " " { format!("{old:?} with a space") } else { format!("`{old}` with `{new}`") };
+            terminal.step("Fixed", &format!("{path}:{line}: replaced {change}"));
+        }
+    }
+    Ok(())
 }
 
 /// Prints the effective values to stdout, and the findings to stderr. They are printed despite policy violations, which they help

@@ -89,6 +89,8 @@ pub(crate) const KAFKA: Shape =
     Shape { noun: CLUSTER_NOUN, keys: &[PROVIDER, VERSION, BROKERS, COORDINATION], later: &[] };
 pub(crate) const EXTERNAL: Shape =
     Shape { noun: CLUSTER_NOUN, keys: &[PROVIDER, BOOTSTRAP_SERVERS, BROKERS, SECURITY_KEY], later: &[] };
+/// Each `provider` with the keys of its cluster.
+pub(crate) const PROVIDERS: [(&str, &Shape); 3] = [("embedded", &EMBEDDED), ("kafka", &KAFKA), ("external", &EXTERNAL)];
 
 const USERNAME: Key = key("username", Type::Text, "The user name. It may contain `${VARIABLE}`.");
 const PASSWORD: Key = key("password", Type::Text, "The password, as `${VARIABLE}`.");

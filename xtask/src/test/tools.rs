@@ -8,13 +8,15 @@ use std::process::{Command, Stdio};
 use crate::shell;
 
 /// Programs that single tests run: each with a question that it answers, and what the names of its tests hold.
-const CLIENTS: [(&str, &str, &[&str]); 6] = [
+const CLIENTS: [(&str, &str, &[&str]); 7] = [
     ("kcat", "-V", &["kcat"]),
     ("npm", "--version", &["nodes_registry_clients", "in_a_browser"]),
     ("initdb", "--version", &["in_postgres"]),
     ("pgbouncer", "--version", &["through_pgbouncer"]),
     ("systemd-analyze", "--version", &["systemd_finds"]),
     ("chromium", "--version", &["in_a_browser"]),
+    // The configuration in the manual needs Neovim 0.11; an older version fails this question.
+    ("nvim", "--clean --headless +if(!has('nvim-0.11'))|cquit|endif +quit", &["in_neovim"]),
 ];
 
 /// What this machine lacks.
@@ -105,7 +107,7 @@ fn node() -> Result<PathBuf, String> {
 /// Whether a program answers a question.
 fn is_there(program: &str, question: &str) -> bool {
     let mut command = Command::new(program);
-    command.arg(question).stdout(Stdio::null()).stderr(Stdio::null());
+    command.args(question.split(' ')).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
     command.status().is_ok_and(|status| status.success())
 }
 

@@ -1,3 +1,4 @@
+# yaml-language-server: $schema=topology.schema.json
 # {{name}}: `checkout` produces orders, `revenue` turns paid orders into payments, and `billing` consumes payments.
 # Run `topology up` to start the system. Run `topology explain CODE` for details on a lint error or warning.
 topology: {{name}}

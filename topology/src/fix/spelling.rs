@@ -1,0 +1,67 @@
+//! Decides whether a word can only be a misspelling of another.
+
+use std::collections::BTreeSet;
+
+use crate::grammar::{MANIFEST, Type};
+
+/// One typing error in a shorter word often gives another word.
+const SHORTEST: usize = 5;
+
+/// The keys and the enumerated values of the whole grammar.
+#[derive(Default)]
+pub(super) struct Vocabulary {
+    pub(super) keys: BTreeSet<&'static str>,
+    pub(super) words: BTreeSet<&'static str>,
+}
+
+impl Vocabulary {
+    pub(super) fn of_manifest() -> Self {
+        let mut vocabulary = Self::default();
+        let mut open = vec![Type::Mapping(&MANIFEST)];
+        while let Some(of) = open.pop() {
+            match of {
+                Type::Word(words) => vocabulary.words.extend(words()),
+                Type::List(inner) | Type::Map(_, inner) => open.push(*inner),
+                Type::Either(types) => open.extend(types),
+                Type::Mapping(shape) => {
+                    vocabulary.keys.extend(shape.names().chain(shape.later.iter().copied()));
+                    open.extend(shape.keys.iter().map(|key| key.value));
+                }
+                _ => {}
+            }
+        }
+        vocabulary
+    }
+}
+
+/// Whether `old` can only mean `new`. It cannot if it is, or resembles, another known word: `partitions` in a stage is not a
+/// misspelling of `partition`.
+pub(super) fn is_certain(old: &str, new: &str, known: &BTreeSet<&str>) -> bool {
+    let digits = |word: &str| word.chars().filter(char::is_ascii_digit).collect::<String>();
+    let is_ambiguous = known.iter().any(|other| !is_same(other, new) && is_near(old, other));
+    is_same(old, new) || (new.len() >= SHORTEST && is_near(old, new) && digits(old) == digits(new) && !is_ambiguous)
+}
+
+/// Whether two words differ at most in case and separators.
+pub(super) fn is_same(one: &str, other: &str) -> bool {
+    letters(one).eq(letters(other))
+}
+
+/// Whether two words also differ by at most one added, omitted or replaced letter, or by two swapped letters.
+pub(super) fn is_near(one: &str, other: &str) -> bool {
+    let (one, other): (Vec<char>, Vec<char>) = (letters(one).collect(), letters(other).collect());
+    let common = one.iter().zip(&other).take_while(|(one, other)| one == other).count();
+    match (&one[common..], &other[common..]) {
+        ([first, second, one @ ..], [third, fourth, other @ ..])
+            if (first, second) == (fourth, third) && one == other =>
+        {
+            true
+        }
+        ([_, one @ ..], [_, other @ ..]) if one == other => true,
+        (one, other) => one == other || one.get(1..) == Some(other) || other.get(1..) == Some(one),
+    }
+}
+
+fn letters(word: &str) -> impl Iterator<Item = char> {
+    word.chars().filter(|c| !matches!(c, '-' | '_' | '.')).map(|c| c.to_ascii_lowercase())
+}
