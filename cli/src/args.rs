@@ -6,6 +6,7 @@ mod cluster;
 mod console;
 mod cost;
 mod dlq;
+mod env;
 mod export;
 mod groups;
 mod offsets;
@@ -37,6 +38,7 @@ pub(crate) use self::cluster::{
 pub(crate) use self::console::ConsoleArgs;
 pub(crate) use self::cost::CostArgs;
 pub(crate) use self::dlq::{Chosen, DlqArgs, DlqCommand, DlqListArgs, DlqPurgeArgs, DlqReplayArgs, DlqShowArgs};
+pub(crate) use self::env::{ClientKind, EnvArgs, EnvFormat};
 pub(crate) use self::export::{AsyncapiFormat, ExportCommand, ExportOutput};
 pub(crate) use self::offsets::{MoveArgs, OffsetsArgs, OffsetsCommand};
 pub(crate) use self::processors::{
@@ -154,6 +156,8 @@ pub(crate) enum Command {
     Scale(ScaleArgs),
     /// Show the state of each process and the lag of each consumer group
     Status(StatusArgs),
+    /// Print the Kafka client settings for a service in any language
+    Env(EnvArgs),
     /// Serve the web console
     Console(ConsoleArgs),
     /// Show the logs of services and other processes
@@ -298,6 +302,18 @@ pub(crate) struct UpArgs {
     /// By default it is read-only.
     #[arg(long)]
     pub(crate) allow_writes: bool,
+    /// Run in the background until `topology down`.
+    #[arg(short, long)]
+    pub(crate) detach: bool,
+    /// With `--detach`: return when every service is ready, or fail with the reason.
+    #[arg(long, requires = "detach")]
+    pub(crate) wait: bool,
+    /// With `--wait`: how long to wait, including the build. Default: 15m.
+    #[arg(long, value_name = "DURATION", requires = "wait", value_parser = duration)]
+    pub(crate) timeout: Option<Duration>,
+    /// Run as the background process of `--detach`, and give the services this long to become ready.
+    #[arg(long, hide = true, value_name = "DURATION", conflicts_with = "detach", value_parser = duration)]
+    pub(crate) supervise: Option<Duration>,
 }
 
 #[derive(Debug, Args)]

@@ -65,6 +65,10 @@ pub(crate) async fn build(
     let began = Instant::now();
     let mut collected = Messages::default();
     let services = service_crates(topology);
+    if !codegen::is_rust_project(topology) {
+        terminal.step("Built", "nothing: no service is generated");
+        return Ok(Built::default());
+    }
     if services.is_empty() && !has_packages(&project.root) {
         terminal.step("Built", "nothing: the manifest has no services");
         return Ok(Built::default());
@@ -104,6 +108,24 @@ pub(crate) async fn build(
 /// Whether a person has packages beside those that are generated. Without any, the workspace is an error to cargo.
 fn has_packages(root: &Path) -> bool {
     std::fs::read_dir(root.join("services")).is_ok_and(|mut packages| packages.next().is_some())
+}
+
+/// The failure for directories under `services/` that the workspace includes although they are not Rust packages.
+fn non_packages(root: &Path) -> Option<Failure> {
+    let workspace = std::fs::read_to_string(root.join("Cargo.toml")).ok().filter(|text| text.contains("services/*"))?;
+    let excluded = codegen::project::rename::excluded(&workspace);
+    let entries = std::fs::read_dir(root.join("services")).ok()?.flatten();
+    let others = entries.filter(|entry| entry.path().is_dir() && !entry.path().join("Cargo.toml").exists());
+    let mut folders: Vec<String> = others.map(|entry| format!("services/{}", entry.file_name().display())).collect();
+    folders.retain(|folder| !excluded.contains(folder));
+    folders.sort();
+    if folders.is_empty() {
+        return None;
+    }
+    let message =
+        format!("cargo expects a Rust package in every directory of services/, but {} has none", folders.join(", "));
+    folders.extend(excluded);
+    Some(Failure::findings(message).help(format!("set `exclude = {folders:?}` under [workspace] in Cargo.toml")))
 }
 
 /// The file that has what cargo says; a build does not fail for want of it.
@@ -164,6 +186,9 @@ impl Messages {
         if located.diagnostics.is_empty() && located.others.is_empty() {
             let last = self.said.len().saturating_sub(30);
             terminal.report(&self.said[last..].join("\n"));
+        }
+        if let Some(failure) = non_packages(&project.root).filter(|_| self.compiler.is_empty()) {
+            return failure;
         }
         if located.diagnostics.is_empty() {
             Failure::findings(format!("the services could not be built: cargo {ended}"))

@@ -22,6 +22,7 @@ pub(crate) mod down;
 pub(crate) mod service;
 pub(crate) mod scale;
 pub(crate) mod status;
+pub(crate) mod env;
 pub(crate) mod console;
 pub(crate) mod logs;
 pub(crate) mod topic;
@@ -79,6 +80,7 @@ pub(crate) fn run(cli: Cli, terminal: Terminal) -> Result<ExitStatus, Failure> {
         Command::Restart(args) => service::run(Action::Restart, &args, &scope),
         Command::Scale(args) => scale::run(&args, &scope),
         Command::Status(args) => status::run(&args, &scope),
+        Command::Env(args) => env::run(&args, &scope),
         Command::Console(args) => console::run(&args, &scope),
         Command::Logs(args) => logs::run(&args, &scope),
         Command::Topic(args) => topic::run(args.command, &scope),

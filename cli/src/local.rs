@@ -5,10 +5,12 @@
 //! * [`embedded`]: the embedded cluster as one of them.
 //! * [`console`]: the console as another.
 //! * [`services`]: the built services as process specifications.
+//! * [`commands`]: the programs and variables of services with `command`.
 //! * [`lines`]: what the processes write, on this terminal.
 //! * [`running`]: what another `up` of this project runs now; [`names`]: selecting its processes by name.
 
 pub(crate) mod cluster;
+pub(crate) mod commands;
 pub(crate) mod console;
 pub(crate) mod lines;
 pub(crate) mod embedded;

@@ -39,7 +39,7 @@ pub(crate) fn settle(root: &Path, topology: &Topology) -> Result<Written, Failur
     let crates = service_crates(topology);
     let mut left = left(root, &crates)?;
     let mut moves = Vec::new();
-    for (service, crates) in topology.services.iter().zip(&crates) {
+    for (service, crates) in topology.generated_services().zip(&crates) {
         if let Some(here) = left.remove(&crates.binary_folder) {
             is_told(service, &here)?;
             moves.push(Move { from: here, to: crates });
@@ -57,7 +57,9 @@ pub(crate) fn settle(root: &Path, topology: &Topology) -> Result<Written, Failur
     for folder in left.into_keys() {
         match stub(root, &folder, &scaffolds)? {
             Some(files) => stubs.extend(files),
-            None => return Err(unclaimed(root, &crates, &folder)),
+            None => {
+                return Err(no_longer_generated(topology, &folder).unwrap_or_else(|| unclaimed(root, &crates, &folder)));
+            }
         }
     }
     let mut written = Written::default();
@@ -122,6 +124,19 @@ fn stub(root: &Path, folder: &str, scaffolds: &BTreeMap<String, String>) -> Resu
         }
     }
     Ok(Some(files))
+}
+
+/// The Rust package of a service that now has `command` or is external.
+fn no_longer_generated(topology: &Topology, folder: &str) -> Option<Failure> {
+    let name = folder.trim_start_matches("services/");
+    topology.services.iter().find(|service| service.name.as_str() == name)?;
+    let message = format!(
+        "`{name}` is no longer generated, but the package in {folder} needs its generated crate; nothing was written"
+    );
+    Some(Failure::findings(message).help(format!(
+        "delete {folder}/Cargo.toml and the Rust code that you no longer need, or keep them out of the build with \
+         `exclude = [\"{folder}\"]` under [workspace] in Cargo.toml"
+    )))
 }
 
 /// Code that no service of the manifest claims.

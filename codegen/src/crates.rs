@@ -33,12 +33,12 @@ const OTHER_PACKAGES: [&str; 4] = ["topology-runtime", "topology-codec", "tokio"
 /// Names that Cargo keeps for its own folders beside executables.
 const CARGO_FOLDERS: [&str; 4] = ["build", "deps", "examples", "incremental"];
 
-/// The packages of every service, in the order of [`Topology::services`].
+/// The packages of every generated service, in the order of [`Topology::generated_services`].
 pub fn service_crates(topology: &Topology) -> Vec<ServiceCrates> {
     let mut folders: BTreeSet<String> = OTHER_FOLDERS.map(str::to_owned).into();
     let mut packages: BTreeSet<String> = OTHER_PACKAGES.map(str::to_owned).into();
     packages.insert(events_package(topology));
-    let services = topology.services.iter().map(|service| &service.name);
+    let services = topology.generated_services().map(|service| &service.name);
     let libraries: Vec<(ServiceName, String, String)> = services
         .map(|service| {
             let folder = claim(&mut folders, service.as_str());

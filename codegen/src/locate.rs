@@ -39,7 +39,8 @@ pub struct Located {
 
 /// Tells apart the messages of `cargo build --message-format=json`. `read` gives the text of a file of the project.
 pub fn compiler_diagnostics(topology: &Topology, messages: &[Value], read: &dyn Fn(&str) -> Option<String>) -> Located {
-    let names = Names::new(topology);
+    let topology = topology.with_environment(None);
+    let names = Names::new(&topology);
     let mut located = Located::default();
     for message in messages.iter().filter_map(|value| Envelope::deserialize(value).ok()) {
         let message = message.message;
@@ -62,7 +63,8 @@ pub fn compiler_diagnostics(topology: &Topology, messages: &[Value], read: &dyn 
 /// The place in the manifest that a range of bytes of a generated file came from: the very tokens where they can be
 /// found, else the whole expression whose function it is in. `None` outside of such functions.
 pub fn locate(topology: &Topology, path: &str, generated: &str, range: Range<usize>) -> Option<Location> {
-    let names = Names::new(topology);
+    let topology = topology.with_environment(None);
+    let names = Names::new(&topology);
     let text = generated.to_owned();
     let function = Function::at(&names, path, text, range.start)?;
     Some(function.tokens(range).unwrap_or(function.site.expression.location))

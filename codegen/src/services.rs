@@ -58,7 +58,7 @@ type Module = (&'static str, syn::File);
 pub fn files(topology: &Topology) -> Vec<File> {
     let names = Names::new(topology);
     let crates = service_crates(topology);
-    topology.services.iter().zip(&crates).flat_map(|(service, crates)| library(&names, service, crates)).collect()
+    topology.generated_services().zip(&crates).flat_map(|(service, crates)| library(&names, service, crates)).collect()
 }
 
 /// The files of one service's library.
@@ -110,10 +110,8 @@ fn runtime(names: &Names<'_>, service: &Service) -> Dependency {
         features.push("tls");
     }
     let is_external = topology.environments.iter().any(|node| matches!(node.cluster, Cluster::External(_)));
-    let compresses =
-        |key: &str| topology.topics.iter().any(|topic| topic.config.get(key).is_some_and(|v| v.value == "zstd"));
     // What others write to a cluster of theirs may be compressed with anything.
-    if is_external || compresses("compression.type") {
+    if is_external || uses_zstd(topology) {
         features.push("zstd");
     }
     if let ServiceKind::Producer(producer) = &service.kind {
@@ -152,10 +150,15 @@ impl Store<'_> {
 
 /// What all processors keep.
 pub fn stores(topology: &Topology) -> Vec<Store<'_>> {
-    let mut keeping = topology.processors().filter(|(_, processor)| processor.has_state()).peekable();
-    let Some(names) = keeping.peek().map(|_| Names::new(topology)) else { return Vec::new() };
+    let stateful: Vec<_> = topology.processors().filter(|(_, processor)| processor.has_state()).collect();
+    if stateful.is_empty() {
+        return Vec::new();
+    }
+    // The fingerprints must be those of the generated code. Flows are the same in all environments.
+    let topology = &*topology.with_environment(None);
+    let names = Names::new(topology);
     let mut stores = Vec::new();
-    for (service, processor) in keeping {
+    for (service, processor) in stateful {
         let stages = StageNames::new(processor);
         let flow = flow::Flow::new(&names, service, processor, &stages);
         stores.extend(topology.flow_topics(service).into_iter().filter_map(|topic| {
@@ -167,9 +170,20 @@ pub fn stores(topology: &Topology) -> Vec<Store<'_>> {
     stores
 }
 
+/// Whether a topic is compressed with zstd in any environment.
+fn uses_zstd(topology: &Topology) -> bool {
+    let overrides = topology.environments.iter().flat_map(|environment| {
+        let overrides = &environment.overrides;
+        overrides.topics.values().map(|topic| &topic.value.config).chain([&overrides.defaults.config])
+    });
+    let mut configs = topology.topics.iter().map(|topic| &topic.config).chain(overrides);
+    configs.any(|config| config.get("compression.type").is_some_and(|codec| codec.value == "zstd"))
+}
+
 fn needs_tls(cluster: &Cluster, registry: &Registry) -> bool {
-    let is_https = matches!(registry, Registry::External { url, .. } if url.value.starts_with("https:"));
-    is_https || matches!(cluster, Cluster::External(external) if is_encrypted(&external.security))
+    // A URL that starts with a variable may turn out to be HTTPS.
+    let may_be_https = matches!(registry, Registry::External { url, .. } if !url.value.starts_with("http:"));
+    may_be_https || matches!(cluster, Cluster::External(external) if is_encrypted(&external.security))
 }
 
 /// Whether librdkafka needs OpenSSL: for TLS, and for SASL too, whose SCRAM hashes come from there.

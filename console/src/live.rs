@@ -77,7 +77,8 @@ fn add_cluster(graph: &mut Graph, seen: &Seen) {
 
 /// Whether no process of a service runs, as far as that is known: of a producer, only where `topology up` runs it.
 fn is_down(seen: &Seen, service: &Service) -> bool {
-    if let Some(status) = &seen.now.processes {
+    // An external service has no local process; only its group shows whether it runs.
+    if let Some(status) = seen.now.processes.as_ref().filter(|_| !service.is_external()) {
         let mut own =
             status.processes.iter().filter(|process| process.record.service.as_deref() == Some(service.name.as_str()));
         return !own.any(|process| process.record.identity.is_some());

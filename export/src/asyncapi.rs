@@ -7,13 +7,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Map, Value, json};
 use topology::Topology;
 use topology::ir::{
-    Cluster, Environment, ExternalCluster, Payload, Registry, SaslMechanism, SchemaId, SchemaKind, SecurityProtocol,
-    Service, Side, SubjectNameStrategy, Topic, TopicId,
+    Cluster, Environment, ExternalCluster, Granted, Payload, Registry, SaslMechanism, SchemaId, SchemaKind,
+    SecurityProtocol, Service, Side, SubjectNameStrategy, Topic, TopicId,
 };
 use topology::source::FileId;
+use topology::template::Template;
 use topology::yaml::Document;
 
 use crate::File;
+use crate::service::substituted;
 
 /// The version of the Kafka bindings.
 const BINDING: &str = "0.5.0";
@@ -48,7 +50,8 @@ fn document(topology: &Topology, version: &str) -> Value {
     }
     document["channels"] =
         topology.topics().map(|(_, topic)| (topic.name.to_string(), channel(topology, topic))).collect();
-    document["operations"] = topology.services.iter().flat_map(|service| operations(topology, service)).collect();
+    let of_services = topology.services.iter().flat_map(|service| operations(topology, service));
+    document["operations"] = of_services.chain(granted_operations(topology)).collect();
     let mut components = Map::new();
     let schemas: Map<String, Value> =
         used_schemas(topology).into_iter().map(|(id, name)| (name, schema(topology, id))).collect();
@@ -87,8 +90,19 @@ fn servers(topology: &Topology) -> (Map<String, Value>, Map<String, Value>) {
 fn server(environment: &Environment, cluster: &ExternalCluster, address: &str) -> Value {
     let is_encrypted = matches!(cluster.security.protocol, SecurityProtocol::Ssl | SecurityProtocol::SaslSsl);
     let protocol = if is_encrypted { "kafka-secure" } else { "kafka" };
-    let mut server = json!({ "host": address, "protocol": protocol });
+    let address = Template::new(address, cluster.bootstrap_servers.location);
+    let mut server = json!({ "host": substituted(&address, |name| format!("{{{name}}}")), "protocol": protocol });
+    for name in address.variables() {
+        server["variables"][name] = json!({ "description": format!("The value of the environment variable {name}.") });
+    }
     if let Registry::External { url, .. } = &environment.registry {
+        let template = Template::new(url.value.as_str(), url.location);
+        if template.variables().next().is_some() {
+            // Server variables do not apply to bindings.
+            let url = substituted(&template, |name| format!("<{name}>"));
+            server["description"] = format!("The schema registry is at `{url}`, from environment variables.").into();
+            return server;
+        }
         let registry = json!({
             "schemaRegistryUrl": url.value,
             "schemaRegistryVendor": "confluent",
@@ -117,6 +131,10 @@ fn channel(topology: &Topology, topic: &Topic) -> Value {
         channel["tags"] = json!([{ "name": owner.value, "description": "The owner of the topic." }]);
     }
     channel["messages"] = messages(topology, topic).into();
+    // The owner of an external topic decides its partitions and configuration.
+    if topic.external.is_some() {
+        return channel;
+    }
     let mut binding = json!({ "partitions": topic.partitions.value, "replicas": topic.replication_factor.value });
     let settings = settings(topic);
     if !settings.is_empty() {
@@ -182,7 +200,7 @@ fn described(topology: &Topology, topic: &Topic, mut message: Value, mut binding
     message
 }
 
-fn strategy(strategy: SubjectNameStrategy) -> &'static str {
+pub(crate) fn strategy(strategy: SubjectNameStrategy) -> &'static str {
     match strategy {
         SubjectNameStrategy::Topic => "TopicNameStrategy",
         SubjectNameStrategy::Record => "RecordNameStrategy",
@@ -313,6 +331,30 @@ fn operations(topology: &Topology, service: &Service) -> Vec<(String, Value)> {
         let name = format!("{}.{action}.{}", service.name, topology[topic].name);
         if !operations.iter().any(|(known, _)| *known == name) {
             operations.push((name, operation(topology, service, action, topic)));
+        }
+    }
+    operations
+}
+
+/// One operation for each declared topic that a grant lets a principal read, and one for each that it may write.
+fn granted_operations(topology: &Topology) -> Map<String, Value> {
+    let mut operations = Map::new();
+    for grant in topology.grants() {
+        let principal = grant.principal.value.as_str();
+        for (action, entries) in [("receive", &grant.read), ("send", &grant.write)] {
+            for topic in topology.granted(entries).map(|topic| &topology[topic].name) {
+                let mut operation = json!({
+                    "action": action,
+                    "channel": { "$ref": format!("#/channels/{topic}") },
+                    "tags": [{ "name": principal, "description": "A principal with a grant." }],
+                });
+                if let ("receive", Some(Granted::One(group))) = (action, grant.group.as_ref().map(|group| &group.value))
+                {
+                    let group = json!({ "type": "string", "enum": [group] });
+                    operation["bindings"] = json!({ "kafka": { "groupId": group, "bindingVersion": BINDING } });
+                }
+                operations.insert(format!("{principal}.{action}.{topic}"), operation);
+            }
         }
     }
     operations

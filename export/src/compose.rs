@@ -55,6 +55,7 @@ struct System<'t> {
 /// Renders `compose.yaml`.
 pub fn file(deployment: Deployment<'_>, build: &BuildContext) -> File {
     let Deployment { topology, environment, resources, image } = deployment;
+    let topology = &*topology.with_environment(Some(environment.name.as_str()));
     let brokers = match &environment.cluster {
         Cluster::External(_) => 0,
         cluster => service::brokers(cluster),
@@ -63,8 +64,9 @@ pub fn file(deployment: Deployment<'_>, build: &BuildContext) -> File {
     let mut system = System { topology, environment, resources, image, build, brokers, configs, services, volumes };
     system.kafka();
     system.registry();
-    for (service, crates) in topology.services.iter().zip(service_crates(topology)) {
-        system.service(service, &crates);
+    let crates = service_crates(topology);
+    for service in topology.deployed_services() {
+        system.service(service, crates.iter().find(|crates| crates.service == service.name));
     }
     let System { configs, services, volumes, .. } = system;
     let mut document = json!({ "name": topology.name.value, "services": services });
@@ -79,6 +81,11 @@ pub fn file(deployment: Deployment<'_>, build: &BuildContext) -> File {
 /// Escapes Compose's variable interpolation.
 fn literal(text: &str) -> String {
     text.replace('$', "$$")
+}
+
+/// A reference to a variable that Compose requires.
+fn required(variable: &str) -> String {
+    format!("${{{variable}:?set it in the environment or in .env}}")
 }
 
 impl System<'_> {
@@ -176,12 +183,16 @@ impl System<'_> {
             return;
         }
         let (registry, schemas) = (self.other("registry"), self.other("schemas"));
+        let brokers = match Value::bootstrap_servers(&self.bootstrap_servers(), self.environment) {
+            Value::Address(template, _) => service::substituted(&template, required),
+            _ => format!("PLAINTEXT://{}", self.bootstrap_servers().replace(',', ",PLAINTEXT://")),
+        };
         let server = json!({
             "image": service::REGISTRY_IMAGE,
             "environment": {
                 "SCHEMA_REGISTRY_HOST_NAME": registry,
                 "SCHEMA_REGISTRY_LISTENERS": format!("http://0.0.0.0:{REGISTRY}"),
-                "SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS": format!("PLAINTEXT://{}", self.bootstrap_servers().replace(',', ",PLAINTEXT://")),
+                "SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS": brokers,
             },
             "ports": [format!("127.0.0.1:{REGISTRY}:{REGISTRY}")],
             "depends_on": self.after_kafka(),
@@ -214,16 +225,16 @@ impl System<'_> {
         }
     }
 
-    fn service(&mut self, service: &Service, crates: &ServiceCrates) {
-        let mut container = json!({
-            "image": image(self.image, self.topology, &service.name),
-            "build": {
+    fn service(&mut self, service: &Service, crates: Option<&ServiceCrates>) {
+        let mut container = json!({ "image": image(self.image, self.topology, service) });
+        if let Some(crates) = crates {
+            container["build"] = json!({
                 "context": self.build.context,
                 "dockerfile": self.build.project.join("Dockerfile"),
                 "args": { "SERVICE": crates.binary },
-            },
-            "environment": self.variables(service),
-        });
+            });
+        }
+        container["environment"] = self.variables(service);
         let mut waits = self.after_kafka();
         let schemas = self.other("schemas");
         if self.services.contains_key(&schemas) {
@@ -263,7 +274,11 @@ impl System<'_> {
             variables.push(Variable::text("HTTP_STATE", "on"));
             variables.push(Variable::state_dir(service::STATE));
         }
+        if service.command().is_some_and(|command| command.ready.is_some()) {
+            variables.push(Variable::text("HTTP_LISTEN", format!("0.0.0.0:{}", service::HTTP_PORT)));
+        }
         let value = |Variable { name, value }| match value {
+            Value::Address(template, _) => (name, service::substituted(&template, required).into()),
             Value::Literal(text) => (name, literal(&text).into()),
             Value::External(owner, key) => {
                 let owner = match owner {
@@ -272,7 +287,7 @@ impl System<'_> {
                     SecretScope::Service => service.name.as_str(),
                 };
                 let given = format!("{owner}_{key}").replace('-', "_").to_uppercase();
-                (name, format!("${{{given}:?set it in the environment or in .env}}").into())
+                (name, required(&given).into())
             }
         };
         variables.into_iter().map(value).collect::<Map<String, Json>>().into()

@@ -4,7 +4,7 @@ use std::path::{Component, Path, PathBuf};
 
 use codegen::crates::{ServiceCrates, service_crates};
 use topology::Topology;
-use topology::ir::RuntimeSource;
+use topology::ir::{RuntimeSource, Service};
 
 use crate::File;
 use crate::image::{ImagePattern, image};
@@ -40,12 +40,12 @@ pub fn context(topology: &Topology, root: &Path) -> BuildContext {
 /// Renders the Dockerfile of the project in `root`.
 pub fn file(topology: &Topology, root: &Path, pattern: Option<&ImagePattern>) -> File {
     let BuildContext { context, project } = self::context(topology, root);
-    let command = |crates: &ServiceCrates| {
-        let (binary, called) = (&crates.binary, image(pattern, topology, &crates.service));
+    let command = |(service, crates): (&Service, ServiceCrates)| {
+        let (binary, called) = (&crates.binary, image(pattern, topology, service));
         let file = if context == "." { "" } else { "--file Dockerfile " };
         format!("#   docker build {file}--build-arg SERVICE={binary} --tag {called} {context}")
     };
-    let commands: Vec<String> = service_crates(topology).iter().map(command).collect();
+    let commands: Vec<String> = topology.generated_services().zip(service_crates(topology)).map(command).collect();
     let text = TEXT.replace("{{name}}", topology.name.value.as_str()).replace("{{commands}}", &commands.join("\n"));
     let folder = Path::new(ROOT).join(project).display().to_string();
     File::new("Dockerfile", text.replace("{{folder}}", folder.trim_end_matches('/')))

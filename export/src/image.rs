@@ -3,7 +3,7 @@
 use std::str::FromStr;
 
 use topology::Topology;
-use topology::name::ServiceName;
+use topology::ir::Service;
 
 use crate::name;
 
@@ -14,8 +14,12 @@ const SERVICE: &str = "{service}";
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ImagePattern(String);
 
-/// The image name of a service.
-pub(crate) fn image(pattern: Option<&ImagePattern>, topology: &Topology, service: &ServiceName) -> String {
+/// The image name of a service: its `image`, or else one from the pattern.
+pub(crate) fn image(pattern: Option<&ImagePattern>, topology: &Topology, service: &Service) -> String {
+    if let Some(image) = &service.image {
+        return image.value.clone();
+    }
+    let service = &service.name;
     match pattern {
         Some(ImagePattern(pattern)) => pattern.replace(SERVICE, service.as_str()),
         None => format!("{}:latest", name::workload(&format!("{}-{service}", topology.name.value))),

@@ -21,7 +21,11 @@ use self::strimzi::Kafka;
 use crate::image::ImagePattern;
 use crate::resources::Resources;
 use crate::service::{self, SecretScope, Value, Variable};
+use crate::shell::quoted;
 use crate::{Deployment, Error, File, name};
+
+/// The suffix of the Secret with the addresses that the manifest takes from variables.
+const ADDRESSES: &str = "kafka-addresses";
 
 /// The inputs shared by all resources.
 struct System<'t> {
@@ -36,6 +40,7 @@ struct System<'t> {
 /// Renders one file for each kind of resource; empty files are omitted.
 pub fn files(deployment: Deployment<'_>) -> Result<Vec<File>, Error> {
     let Deployment { topology, environment, resources, image } = deployment;
+    let topology = &*topology.with_environment(Some(environment.name.as_str()));
     let system = System { topology, environment, resources, image, kafka: Kafka::of(topology, environment)? };
     let mut files = Vec::new();
     let mut file = |name: &str, head: String, documents: Vec<Document>| {
@@ -56,7 +61,8 @@ pub fn files(deployment: Deployment<'_>) -> Result<Vec<File>, Error> {
     if matches!(environment.registry, Registry::Local) && service::has_schemas(topology) {
         file("registry.yaml", registry::HEADER.to_owned(), system.registry_documents());
     }
-    let services = topology.services.iter().map(|service| system.service(service)).collect::<Result<Vec<_>, _>>()?;
+    let services =
+        topology.deployed_services().map(|service| system.service(service)).collect::<Result<Vec<_>, _>>()?;
     file("services.yaml", system.secrets()?, services.into_iter().flatten().collect());
     file("scaling.yaml", scaling::HEADER.to_owned(), system.scaling()?);
     Ok(files)
@@ -64,6 +70,7 @@ pub fn files(deployment: Deployment<'_>) -> Result<Vec<File>, Error> {
 
 /// The ACLs and quotas that Strimzi cannot express, each with the reason and a remedy.
 pub fn skipped(topology: &Topology, environment: &Environment) -> Result<Vec<String>, Error> {
+    let topology = &*topology.with_environment(Some(environment.name.as_str()));
     let is_external = matches!(environment.cluster, Cluster::External(_));
     let kafka = Kafka::of(topology, environment)?.filter(|_| is_external);
     Ok(kafka.map(|kafka| kafka.skipped(topology)).unwrap_or_default())
@@ -139,6 +146,7 @@ impl System<'_> {
         let Variable { name, value } = variable;
         Ok(match value {
             Value::Literal(text) => json!({ "name": name, "value": literal(text) }),
+            Value::Address(_, key) => self.address_variable(name, key),
             // A Strimzi user has the same name as its Secret.
             Value::External(SecretScope::Cluster, key) if self.has_users() && key == "username" => {
                 json!({ "name": name, "value": strimzi::user_name(&self.topology.principal(service))? })
@@ -150,11 +158,28 @@ impl System<'_> {
         })
     }
 
+    /// An `env` entry that reads an address from the Secret of addresses.
+    fn address_variable(&self, name: &str, key: &str) -> Json {
+        json!({ "name": name, "valueFrom": { "secretKeyRef": { "name": self.name(ADDRESSES), "key": key } } })
+    }
+
+    /// The key of the bootstrap servers in the Secret of addresses, if they contain variables.
+    fn bootstrap_key(&self) -> Option<&'static str> {
+        match Value::bootstrap_servers(&self.bootstrap_servers(), self.environment) {
+            Value::Address(_, key) => Some(key),
+            Value::Literal(_) | Value::External(..) => None,
+        }
+    }
+
     /// The header of `services.yaml`: the commands that create the Secrets and the `ConfigMap` that the services need.
     fn secrets(&self) -> Result<String, Error> {
         let mut secrets: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-        for service in &self.topology.services {
+        let mut addresses = BTreeMap::new();
+        for service in self.topology.deployed_services() {
             for variable in self.variables(service) {
+                if let Value::Address(template, key) = &variable.value {
+                    addresses.insert(*key, service::substituted(template, |name| format!("<{name}>")));
+                }
                 if let Value::External(owner, key) = variable.value
                     && !(owner == SecretScope::Cluster && self.has_users())
                 {
@@ -169,6 +194,15 @@ impl System<'_> {
                  Create a ConfigMap with the CA certificates of the brokers:\n  \
                  kubectl create configmap {} --from-file=ca.crt={file}",
                 self.name("kafka-ca")
+            );
+        }
+        if !addresses.is_empty() {
+            let literal = |(key, value)| format!(" {}", quoted(&format!("--from-literal={key}={value}")));
+            head += &format!(
+                "\n\nCreate a Secret with the addresses, and replace each <VARIABLE> with its value:\n  \
+                 kubectl create secret generic {}{}",
+                self.name(ADDRESSES),
+                addresses.into_iter().map(literal).collect::<String>()
             );
         }
         if !secrets.is_empty() {

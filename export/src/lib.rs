@@ -8,6 +8,7 @@
 //! * [`dockerfile`], [`ImagePattern`]: the container images.
 //! * `registration`: the script that registers schemas where `topology apply` is not run.
 //! * [`kubernetes`], [`compose`], [`systemd`], [`asyncapi`], [`grafana`]: one module for each format.
+//! * [`client`]: the Kafka client settings of a service in any language.
 //! * `name`, [`shell`]: Kubernetes names and shell quoting.
 
 pub mod resources;
@@ -20,6 +21,7 @@ pub mod compose;
 pub mod systemd;
 pub mod asyncapi;
 pub mod grafana;
+pub mod client;
 mod name;
 pub mod shell;
 

@@ -7,6 +7,9 @@ use std::num::NonZeroU32;
 
 use topology::Topology;
 use topology::ir::{Cluster, Environment, Registry, SaslMechanism, Security, SecurityProtocol, Service, SettingKind};
+use topology::template::Template;
+
+use crate::client;
 
 /// The HTTP port of a service in its container.
 pub(crate) const HTTP_PORT: u16 = 8080;
@@ -15,6 +18,9 @@ pub(crate) const HTTP_PORT: u16 = 8080;
 pub(crate) const STATE: &str = "/var/lib/topology";
 /// The registry image. There is no published image of `topology registry serve`.
 pub(crate) const REGISTRY_IMAGE: &str = "confluentinc/cp-schema-registry:8.0.0";
+
+/// The variable with the bootstrap servers.
+pub(crate) const BOOTSTRAP_SERVERS: &str = "TOPOLOGY_BOOTSTRAP_SERVERS";
 
 /// An environment variable of a service.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -28,6 +34,8 @@ pub(crate) struct Variable {
 pub(crate) enum Value {
     /// A value from the manifest.
     Literal(String),
+    /// An address with `${VARIABLE}`s, and its key in a Secret.
+    Address(Template, &'static str),
     /// A value that the operator provides, by scope and key.
     External(SecretScope, String),
 }
@@ -41,6 +49,24 @@ pub(crate) enum SecretScope {
     Registry,
     /// The settings of one service.
     Service,
+}
+
+impl Value {
+    /// The bootstrap servers, which may contain variables.
+    pub(crate) fn bootstrap_servers(servers: &str, environment: &Environment) -> Self {
+        Self::address(servers, environment, "bootstrap-servers")
+    }
+
+    fn address(text: &str, environment: &Environment, key: &'static str) -> Self {
+        let template = Template::new(text, environment.declared);
+        let has_variables = template.variables().next().is_some();
+        if has_variables { Self::Address(template, key) } else { Self::Literal(text.to_owned()) }
+    }
+}
+
+/// A template with each variable in the syntax of another tool.
+pub(crate) fn substituted(template: &Template, reference: impl Fn(&str) -> String) -> String {
+    template.fill(|name| Some(reference(name))).expect("every variable has a replacement")
 }
 
 impl Variable {
@@ -65,7 +91,8 @@ pub(crate) fn variables(
     service: &Service,
     (brokers, registry): (&str, &str),
 ) -> Vec<Variable> {
-    let mut variables = vec![Variable::text("BOOTSTRAP_SERVERS", brokers)];
+    let brokers = Value::bootstrap_servers(brokers, environment);
+    let mut variables = vec![Variable { name: BOOTSTRAP_SERVERS.to_owned(), value: brokers }];
     if let Cluster::External(cluster) = &environment.cluster {
         variables.extend(login(&cluster.security));
     }
@@ -73,6 +100,10 @@ pub(crate) fn variables(
         variables.extend(self::registry(environment, registry));
     }
     variables.extend(settings(environment, service));
+    if !is_generated(service) {
+        let described = client::service_variables(topology, service).into_iter();
+        variables.extend(described.map(|(name, text)| Variable { name, value: Value::Literal(text) }));
+    }
     variables
 }
 
@@ -93,7 +124,7 @@ fn login(security: &Security) -> Vec<Variable> {
     variables
 }
 
-fn mechanism(mechanism: SaslMechanism) -> &'static str {
+pub(crate) fn mechanism(mechanism: SaslMechanism) -> &'static str {
     match mechanism {
         SaslMechanism::Plain => "PLAIN",
         SaslMechanism::ScramSha256 => "SCRAM-SHA-256",
@@ -107,7 +138,10 @@ fn registry(environment: &Environment, local: &str) -> Vec<Variable> {
         Registry::Absent => Vec::new(),
         Registry::Local => vec![Variable::text("SCHEMA_REGISTRY_URL", local)],
         Registry::External { url, credentials } => {
-            let mut variables = vec![Variable::text("SCHEMA_REGISTRY_URL", &url.value)];
+            let mut variables = vec![Variable {
+                name: "TOPOLOGY_SCHEMA_REGISTRY_URL".to_owned(),
+                value: Value::address(&url.value, environment, "schema-registry-url"),
+            }];
             if credentials.is_some() {
                 variables.push(Variable::external("SCHEMA_REGISTRY_USERNAME", SecretScope::Registry, "username"));
                 variables.push(Variable::external("SCHEMA_REGISTRY_PASSWORD", SecretScope::Registry, "password"));
@@ -117,7 +151,8 @@ fn registry(environment: &Environment, local: &str) -> Vec<Variable> {
     }
 }
 
-/// The settings that the environment defines, and those that have no default.
+/// The settings that the environment defines, and those that have no default. Only generated code knows the defaults,
+/// so other services get those too.
 fn settings(environment: &Environment, service: &Service) -> Vec<Variable> {
     let known = |name: &str| {
         let is_meant = |setting: &&_| -> bool {
@@ -133,7 +168,10 @@ fn settings(environment: &Environment, service: &Service) -> Vec<Variable> {
         let text = known(name).and_then(|known| known.value.fill(|_| None).ok());
         match (known(name), text) {
             (_, Some(text)) if setting.kind != SettingKind::Secret => Some(Variable::text(&variable, text)),
-            (None, _) if setting.default.is_some() => None,
+            (None, _) if setting.default.is_some() && is_generated(service) => None,
+            (None, _) if setting.default.is_some() && setting.kind != SettingKind::Secret => {
+                setting.default.as_ref().map(|default| Variable::text(&variable, default))
+            }
             _ => Some(Variable::external(&variable, SecretScope::Service, name)),
         }
     };
@@ -160,6 +198,16 @@ pub(crate) fn assigned_topics(topology: &Topology, service: &Service) -> Vec<(St
     topics
 }
 
+/// Whether a service is built from a generated crate.
+pub(crate) fn is_generated(service: &Service) -> bool {
+    service.command().is_none() && !service.is_external()
+}
+
+/// The path of a service's readiness endpoint; `None` if it has no HTTP port.
+pub(crate) fn ready_path(service: &Service) -> Option<&str> {
+    service.command().map_or(Some("/ready"), |command| command.ready.as_deref())
+}
+
 /// Whether a service is stateful.
 pub(crate) fn has_state(service: &Service) -> bool {
     service.processor().is_some_and(topology::ir::Processor::has_state)
@@ -184,7 +232,7 @@ pub(crate) fn free_name(topology: &Topology, wanted: &str) -> String {
 
 /// Whether any topic has records with schemas.
 pub(crate) fn has_schemas(topology: &Topology) -> bool {
-    !topology.subjects().is_empty()
+    !topology.subjects().is_empty() || !topology.external_subjects().is_empty()
 }
 
 /// The number of brokers.

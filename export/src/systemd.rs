@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use codegen::crates::service_crates;
 use topology::Topology;
-use topology::ir::{Cluster, Environment, Service};
+use topology::ir::{Cluster, Command, Environment, Service};
 
 use crate::File;
 use crate::service::{self, Value, Variable};
@@ -24,14 +24,22 @@ struct System<'t> {
 
 /// Renders a unit for each service instance, and a target that groups them.
 pub fn files(topology: &Topology, environment: &Environment) -> Vec<File> {
+    let topology = &*topology.with_environment(Some(environment.name.as_str()));
     let name = &topology.name.value;
     let (programs, given) = (format!("/usr/local/lib/{name}"), format!("/etc/{name}"));
     let system = System { topology, environment, programs, given };
     let mut files = vec![system.target()];
     let mut port = FIRST_PORT;
-    for (service, crates) in topology.services.iter().zip(service_crates(topology)) {
+    let crates = service_crates(topology);
+    for service in topology.deployed_services() {
+        let binary = crates.iter().find(|crates| crates.service == service.name).map(|crates| &crates.binary);
+        let start = match (service.command(), binary) {
+            (Some(command), _) => system.command(command),
+            (None, Some(binary)) => format!("ExecStart={}/{binary}", system.programs),
+            (None, None) => continue,
+        };
         for number in 1..=service.instances.get() {
-            files.push(system.unit(service, &crates.binary, (number, port)));
+            files.push(system.unit(service, &start, (number, port)));
             port = port.saturating_add(1);
         }
     }
@@ -49,8 +57,30 @@ impl System<'_> {
         File { name: format!("{name}.target"), text }
     }
 
-    /// The unit of one instance. Instances are numbered from 1.
-    fn unit(&self, service: &Service, program: &str, (number, port): (u32, u16)) -> File {
+    /// The lines that start a service with `command`.
+    fn command(&self, command: &Command) -> String {
+        let directory = format!("{}/{}", self.programs, command.directory);
+        let directory = directory.trim_end_matches("/.").trim_end_matches('/');
+        let word = |(position, word): (usize, &String)| {
+            let escaped = match position {
+                // systemd resolves no relative paths, and expands no variables in the program.
+                0 if word.contains('/') && !word.starts_with('/') => format!("{directory}/{word}"),
+                0 => word.clone(),
+                _ => word.replace('$', "$$"),
+            };
+            if word.is_empty() || word == ";" { format!("\"{word}\"") } else { quoted(&escaped.replace('%', "%%")) }
+        };
+        let words: Vec<String> = command.words.value.iter().enumerate().map(word).collect();
+        format!(
+            "# Install the project's files in {}.\nWorkingDirectory={}\nExecStart={}",
+            self.programs,
+            directory.replace('%', "%%"),
+            words.join(" ")
+        )
+    }
+
+    /// The unit of one instance, which the lines of `start` start. Instances are numbered from 1.
+    fn unit(&self, service: &Service, start: &str, (number, port): (u32, u16)) -> File {
         let (system, name) = (&self.topology.name.value, &service.name);
         let suffix = Self::suffix(service, number);
         let unit = format!("{system}-{name}{suffix}.service");
@@ -62,7 +92,7 @@ impl System<'_> {
             doc.unwrap_or_default().replace('%', "%%").replace('\\', r"\\"),
         );
         let mut add = |line: &str| writeln!(text, "{line}").expect("a String takes everything");
-        add(&format!("ExecStart={}/{program}", self.programs));
+        add(start);
         let (known, given) = self.variables(service, number, port);
         for (name, value) in known {
             add(&format!("Environment={}", quoted(&format!("{name}={value}").replace('%', "%%"))));
@@ -92,7 +122,9 @@ impl System<'_> {
         if let Some(file) = service::ca_file(self.environment) {
             variables.push(Variable::text("SSL_CA_FILE", file));
         }
-        variables.push(Variable::text("HTTP_LISTEN", format!("127.0.0.1:{port}")));
+        if service::ready_path(service).is_some() {
+            variables.push(Variable::text("HTTP_LISTEN", format!("127.0.0.1:{port}")));
+        }
         variables.push(Variable::text("INSTANCE", (number - 1).to_string()));
         if service::has_state(service) {
             let folder =
@@ -103,7 +135,7 @@ impl System<'_> {
         for Variable { name, value } in variables {
             match value {
                 Value::Literal(text) => known.push((name, text)),
-                Value::External(..) => given.push(name),
+                Value::Address(..) | Value::External(..) => given.push(name),
             }
         }
         (known, given)

@@ -59,6 +59,16 @@ impl Project {
         self.root.join("build.log")
     }
 
+    /// The output of a detached supervisor.
+    pub fn supervisor_log(&self) -> PathBuf {
+        self.root.join("up.log")
+    }
+
+    /// The file in which the supervisor records the progress of its startup.
+    pub fn startup_file(&self) -> PathBuf {
+        self.root.join("startup")
+    }
+
     /// The file that lists what the supervisor has started.
     pub fn state_file(&self) -> PathBuf {
         self.root.join("state.json")

@@ -70,6 +70,7 @@ pub fn range(
 ) -> Result<RangeReplay, Failure> {
     let group = context.group(name)?;
     let (name, retry) = (group.name(), group.owner.retry_topic());
+    context.require_retry_support(name)?;
     if context.client.of(&retry)?.is_none() {
         return Err(Failure::usage(format!(
             "cannot replay a range for `{name}`: retry topic `{retry}` does not exist"

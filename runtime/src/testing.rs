@@ -155,6 +155,12 @@ impl Harness {
         Self::new(processor.application.into_offline(Producer::in_memory, identity), None, ids)
     }
 
+    /// Sets the partition count of a topic, which the `partition` of a sink depends on. Default: 1.
+    pub fn set_partition_count(&mut self, topic: &str, count: i32) {
+        self.producer.set_partition_count(topic, count);
+        self.topics.counts.insert(topic.to_owned(), count);
+    }
+
     /// `ids` maps subjects to schema ids. Other schemas get an id derived from their text.
     fn new(parts: OfflineApplication, state: Option<Box<dyn TestState>>, ids: &BTreeMap<String, u32>) -> Self {
         let (info, on_error) = (parts.info, parts.on_error);

@@ -13,6 +13,7 @@ mod formats;
 mod generate;
 mod hostile;
 mod import;
+mod languages;
 mod lint;
 mod manual;
 mod mermaid;

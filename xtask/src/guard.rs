@@ -10,7 +10,7 @@ use std::fs;
 
 use crate::shell;
 
-/// The projects in `examples`.
+/// The Rust projects in `examples`.
 pub(crate) const EXAMPLES: [&str; 4] = ["shop", "parcels", "warehouse", "bank"];
 
 /// A crate, the crates that it must never reach, and why.

@@ -123,7 +123,7 @@ fn cargo_checks(runner: &Runner) {
 
 fn examples_are_fresh() -> Result<(), String> {
     let topology = shell::target().join("debug/topology");
-    for example in guard::EXAMPLES {
+    for example in guard::EXAMPLES.into_iter().chain(["fraud"]) {
         let manifest = format!("examples/{example}/topology.yaml");
         for words in [["lint", "--manifest", &manifest, "--quiet"], ["generate", "--check", "--manifest", &manifest]] {
             let name = format!("{} {example}", words[0]);

@@ -8,7 +8,10 @@ use clap::Command;
 /// Each heading with its commands, in the order of the help.
 const GROUPS: [(&str, &[&str]); 7] = [
     ("Project commands", &["new", "import", "lint", "explain", "generate", "build", "test"]),
-    ("Local development commands", &["up", "down", "status", "logs", "start", "stop", "restart", "scale", "cluster"]),
+    (
+        "Local development commands",
+        &["up", "down", "status", "logs", "start", "stop", "restart", "scale", "env", "cluster"],
+    ),
     ("Provisioning commands", &["plan", "apply", "drift", "runs", "undo", "adopt", "release", "destroy", "access"]),
     ("Operations commands", &["console", "topic", "offsets", "dlq", "replay"]),
     ("Stream processing and event sourcing commands", &["processors", "query", "aggregates", "history"]),

@@ -30,6 +30,10 @@ pub(crate) fn run(command: &ExportCommand, scope: &Scope) -> Result<ExitStatus, 
             }
         }
         ExportCommand::Dockerfile { image, output } => {
+            if !codegen::is_rust_project(topology) {
+                return Err(Failure::findings("the manifest has no generated services for a Dockerfile to build")
+                    .help("build the image of a service with `command` yourself, and name it with `image`"));
+            }
             let mut files = vec![dockerfile::file(topology, &project.root, image.name.as_ref())];
             // On stdout, a second file would corrupt the Dockerfile.
             files.extend(output.folder.as_ref().map(|_| dockerfile::ignore_file()));

@@ -10,6 +10,7 @@ use launch::ports::{Mode, PortRequest};
 use launch::state::State;
 use launch::supervisor::{Changes, Others};
 use topology::Topology;
+use topology::ir::Service;
 
 use crate::args::ScaleArgs;
 use crate::command::Scope;
@@ -31,12 +32,13 @@ pub(crate) fn run(args: &ScaleArgs, scope: &Scope) -> Result<ExitStatus, Failure
     let nothing = || Failure::world("nothing is running").help("`topology up` starts the environment");
     let cannot = |error: launch::Error| failed("not every instance is ready", &error);
     let state = running::state(&project)?.ok_or_else(nothing)?;
+    let topology = project.topology.as_ref().map(|topology| topology.with_environment(Some(&state.environment)));
     let changes = interrupt::block_on(async {
         let client = control::connect(&running::folder(&project)).await.map_err(cannot)?.ok_or_else(nothing)?;
         let specs = client.specs().await.map_err(cannot)?;
         let mut wanted = Vec::new();
         for (name, count) in &args.services {
-            warn_of_idle(project.topology.as_ref(), name, *count, scope.terminal);
+            warn_of_idle(topology.as_deref(), name, *count, scope.terminal);
             wanted.extend(instances(&project, &state, &specs, name, *count)?);
         }
         reconcile(&client, wanted, scope.terminal).await.map_err(cannot)
@@ -91,7 +93,11 @@ fn instances(
 fn warn_of_idle(topology: Option<&Topology>, name: &str, count: u32, terminal: Terminal) {
     let Some(topology) = topology else { return };
     let service = topology.services.iter().find(|service| service.name.as_str() == name);
-    let partitions = service.map_or(0, |service| topology.most_instances(service));
+    let has_counts = |service: &&Service| service.reads().all(|id| topology[id.value].known_partitions().is_some());
+    let partitions = service
+        .filter(|service| !service.is_external())
+        .filter(has_counts)
+        .map_or(0, |service| topology.most_instances(service));
     if partitions > 0 && count > partitions {
         terminal.report(&format!(
             "attention: {} of {count} instances will be idle: `{name}` consumes {partitions} partitions, and each is \

@@ -1,5 +1,6 @@
 //! `test`: runs the tests of the manifest, and prints the expected and the actual records of those that fail.
 
+use operate::program::ServiceProgram;
 use operate::testing::{self, RecordDiff, TestReport, TestResult, TestRunner, TestSummary};
 use serde_json::Value;
 use topology::Diagnostic;
@@ -24,7 +25,8 @@ const MAX_WIDTH: usize = 60;
 
 pub(crate) fn run(args: &TestArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let project = Project::load(&scope.global)?;
-    let topology = project.checked(scope.terminal)?;
+    // A test must have the same result in every environment.
+    let topology = &*project.checked(scope.terminal)?.with_environment(None);
     let selected = testing::select(topology, &args.names)?;
     let invalid = testing::validate(topology)?;
     if !invalid.is_empty() {
@@ -34,7 +36,7 @@ pub(crate) fn run(args: &TestArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     let executables = Executables::build(&project, scope)?;
     let (mut runner, mut results) = (TestRunner::new(topology)?, Vec::new());
     for (service, test) in selected {
-        let result = runner.run(&executables.program(service)?, test)?;
+        let result = runner.run(&ServiceProgram { topology, ..executables.program(service)? }, test)?;
         if args.format == Format::Human {
             print(&result, &project.sources, scope.terminal);
         }

@@ -1,12 +1,15 @@
 //! `up`: check, generate, start the cluster and build, apply, and run every service.
 //!
 //! The first `up` of a project owns the processes and shows their logs until it is stopped. A second `up` hands its
-//! build to the first, which restarts only the processes that changed.
+//! build to the first, which restarts only the processes that changed. With `--detach`, the first runs in the background.
 
 mod host;
 mod join;
+mod detach;
+mod startup;
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use launch::ProcessSpec;
 use launch::control;
@@ -28,11 +31,16 @@ use crate::generation;
 use crate::interrupt::{self, Signals};
 use crate::local::cluster::Infrastructure;
 use crate::local::services::{self, Instance, Surroundings};
-use crate::local::{Endpoints, console, failed, plan as ports, running};
+use crate::local::{Endpoints, commands, console, failed, plan as ports, running};
 use crate::passwords;
 use crate::planning;
 use crate::project::{self, Project};
 use crate::terminal::Terminal;
+
+/// How long services may take to become ready, unless `--wait` has a timeout.
+const READY_TIMEOUT: Duration = Duration::from_mins(1);
+/// The default of `--timeout`, which includes a first build.
+const WAIT_TIMEOUT: Duration = Duration::from_mins(15);
 
 /// The inputs of every phase of `up`.
 #[derive(Clone, Copy, Debug)]
@@ -47,6 +55,10 @@ struct Job<'a> {
     mode: Mode,
     has_console: bool,
     console_writes: bool,
+    /// How long services may take to become ready.
+    ready_timeout: Duration,
+    /// Whether this is the background process of `--detach`.
+    is_detached: bool,
     terminal: Terminal,
 }
 
@@ -59,11 +71,11 @@ struct Planned {
 pub(crate) fn run(args: &UpArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let project = Project::load(&scope.global)?;
     let topology = project.compliant(scope.terminal)?;
-    scope.terminal.findings(&project.sources, &project.diagnostics);
-    scope.terminal.step("Checked", &format!("topology {}", topology.name));
     let instances = services::instances(topology);
     let environment = project::environment(topology, &scope.global)?;
-    let settings = services::settings(environment)?;
+    let settings = services::settings(topology, environment)?;
+    commands::check(&project, topology, scope.terminal)?;
+    let wait = args.wait.then(|| args.timeout.unwrap_or(WAIT_TIMEOUT));
     let job = Job {
         project: &project,
         topology,
@@ -74,8 +86,13 @@ pub(crate) fn run(args: &UpArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
         mode: if args.any_port { Mode::Any } else { Mode::Preferred },
         has_console: !args.no_console && instances.iter().all(|instance| instance.name != console::PROCESS),
         console_writes: args.allow_writes,
+        ready_timeout: wait.or(args.supervise).unwrap_or(READY_TIMEOUT),
+        is_detached: args.supervise.is_some(),
         terminal: scope.terminal,
     };
+    if args.detach {
+        return interrupt::runtime()?.block_on(Box::pin(detach::run(job, wait)));
+    }
     interrupt::runtime()?.block_on(bring_up(job))
 }
 
@@ -83,10 +100,8 @@ async fn bring_up(job: Job<'_>) -> Result<ExitStatus, Failure> {
     // Signal handlers come first, so that an interrupt at any point shuts down cleanly.
     let signals = Signals::listen()?;
     let folder = running::folder(job.project);
-    let client = control::connect(&folder)
-        .await
-        .map_err(|error| failed("cannot determine whether the environment is running", &error))?;
-    generation::report(&generation::write(job.project, job.topology)?, job.terminal);
+    let client = job.supervisor().await?;
+    job.generate()?;
     match client {
         Some(client) => Box::pin(join::run(job, client, signals)).await,
         None => Box::pin(host::run(job, &folder, signals)).await,
@@ -94,6 +109,21 @@ async fn bring_up(job: Job<'_>) -> Result<ExitStatus, Failure> {
 }
 
 impl Job<'_> {
+    /// The running supervisor of the project.
+    async fn supervisor(&self) -> Result<Option<control::Client>, Failure> {
+        control::connect(&running::folder(self.project))
+            .await
+            .map_err(|error| failed("cannot determine whether the environment is running", &error))
+    }
+
+    /// Reports the warnings of the manifest, and writes the generated crates.
+    fn generate(&self) -> Result<(), Failure> {
+        self.terminal.findings(&self.project.sources, &self.project.diagnostics);
+        self.terminal.step("Checked", &format!("topology {}", self.topology.name));
+        generation::report(&generation::write(self.project, self.topology)?, self.terminal);
+        Ok(())
+    }
+
     /// Decides the ports of everything. `ours` are those that the running environment holds.
     fn ports(&self, ours: &[u16]) -> Result<PortPlan, launch::Error> {
         let mut requests = ports::ports(self.environment, self.instances)?;

@@ -15,7 +15,7 @@ pub(crate) fn ports(environment: &Environment, instances: &[Instance]) -> Result
     if matches!(environment.registry, Registry::Local) {
         requests.push(PortRequest::preferred(REGISTRY, REGISTRY_PORT));
     }
-    let services = instances.iter().zip(FIRST_SERVICE_PORT..);
+    let services = instances.iter().filter(|instance| instance.ready_path().is_some()).zip(FIRST_SERVICE_PORT..);
     requests.extend(services.map(|(instance, port)| PortRequest::preferred(&instance.name, port)));
     Ok(requests)
 }

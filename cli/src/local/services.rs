@@ -1,20 +1,21 @@
-//! The built services as process specifications.
+//! The services that `up` launches, as process specifications.
 
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 
-use codegen::crates::{ServiceCrates, service_crates};
+use codegen::crates::service_crates;
 use launch::supervisor::{Port, Probe, Restart};
 use launch::{Kind, ProcessSpec};
 pub(crate) use operate::local::number_of;
 use topology::Topology;
-use topology::ir::{Environment, EnvironmentSetting, Service, ServiceKind};
+use topology::ir::{Command, Environment, EnvironmentSetting, Service, ServiceKind};
 use topology::name::ServiceName;
 
 use crate::cargo::Built;
 use crate::failure::Failure;
+use crate::local::commands;
 
 /// A process of a service: `billing`, or `billing-2` of several instances.
 #[derive(Clone, Debug)]
@@ -22,30 +23,56 @@ pub(crate) struct Instance {
     /// The process's name.
     pub(crate) name: String,
     pub(crate) service: ServiceName,
-    /// The executable that cargo builds for it, which is called differently where the name is taken.
-    executable: String,
+    program: Program,
     number: u32,
     is_producer: bool,
 }
 
+/// What an instance runs.
+#[derive(Clone, Debug)]
+enum Program {
+    /// The executable that cargo builds, which is called differently where the service's name is taken.
+    Built(String),
+    Command(Command),
+}
+
+impl Instance {
+    /// The path of its readiness endpoint; `None` if it has no HTTP port.
+    pub(crate) fn ready_path(&self) -> Option<&str> {
+        match &self.program {
+            Program::Built(_) => Some("/ready"),
+            Program::Command(command) => command.ready.as_deref(),
+        }
+    }
+
+    /// Whether it serves the metrics of the runtime.
+    pub(crate) fn has_metrics(&self) -> bool {
+        matches!(self.program, Program::Built(_))
+    }
+}
+
 /// Every process of every service: those that read before those that only write.
 pub(crate) fn instances(topology: &Topology) -> Vec<Instance> {
-    let crates = service_crates(topology);
-    let mut services: Vec<(&Service, &ServiceCrates)> = topology.services.iter().zip(&crates).collect();
+    let mut binaries = service_crates(topology).into_iter().map(|crates| Program::Built(crates.binary));
+    let program = |service: &Service| service.command().cloned().map(Program::Command);
+    let mut services: Vec<(&Service, Program)> = topology
+        .deployed_services()
+        .filter_map(|service| Some((service, program(service).or_else(|| binaries.next())?)))
+        .collect();
     services.sort_by_key(|(service, _)| match service.kind {
         ServiceKind::Consumer(_) => 0,
         ServiceKind::Processor(_) => 1,
         ServiceKind::Producer(_) => 2,
     });
-    services.into_iter().flat_map(|(service, crates)| of_service(service, &crates.binary)).collect()
+    services.into_iter().flat_map(|(service, program)| of_service(service, program)).collect()
 }
 
-fn of_service(service: &Service, executable: &str) -> impl Iterator<Item = Instance> {
+fn of_service(service: &Service, program: Program) -> impl Iterator<Item = Instance> {
     let (name, count) = (&service.name, service.instances.get());
     (1..=count).map(move |number| Instance {
         name: if count == 1 { name.to_string() } else { format!("{name}-{number}") },
         service: name.clone(),
-        executable: executable.to_owned(),
+        program: program.clone(),
         number,
         is_producer: service.reading().is_none(),
     })
@@ -65,11 +92,17 @@ pub(crate) struct Surroundings<'a> {
 }
 
 /// The variables that tell services their settings in an environment, by service.
-pub(crate) fn settings(environment: &Environment) -> Result<BTreeMap<String, BTreeMap<String, String>>, Failure> {
+pub(crate) fn settings(
+    topology: &Topology,
+    environment: &Environment,
+) -> Result<BTreeMap<String, BTreeMap<String, String>>, Failure> {
     let variable = |name: &str| std::env::var(name).ok();
     let mut settings: BTreeMap<String, BTreeMap<String, String>> = BTreeMap::new();
     let mut unset = Vec::new();
     for EnvironmentSetting { service, setting, value, .. } in &environment.settings {
+        if !topology.deployed_services().any(|launched| launched.name.as_str() == service) {
+            continue;
+        }
         let missing = value.variables().filter(|name| variable(name).is_none());
         unset.extend(missing.map(|name| format!("`{name}` (`{setting}` of `{service}`)")));
         if let Ok(filled) = value.fill(variable) {
@@ -78,6 +111,9 @@ pub(crate) fn settings(environment: &Environment) -> Result<BTreeMap<String, BTr
         }
     }
     if unset.is_empty() {
+        for service in topology.services.iter().filter(|service| service.command().is_some()) {
+            commands::complete(topology, service, settings.entry(service.name.to_string()).or_default())?;
+        }
         return Ok(settings);
     }
     let unset = unset.join(", ");
@@ -102,29 +138,48 @@ fn spec(
     readers: &[String],
     port: Option<u16>,
 ) -> Result<ProcessSpec, Failure> {
-    let program = surroundings.built.executables.get(&instance.executable).ok_or_else(|| no_executable(instance))?;
-    let mut spec = ProcessSpec::new(&instance.name, Kind::Service, program);
+    let mut spec = invocation(instance, surroundings)?;
     spec.service = Some(instance.service.to_string());
     // Only a producer can have written everything; whatever reads goes on for ever.
     spec.restart = if instance.is_producer { Restart::OnFailure } else { Restart::UnlessStopped };
-    spec.cwd = Some(surroundings.root.to_owned());
     spec.env = surroundings.environment.clone();
     spec.env.extend(surroundings.settings.get(instance.service.as_str()).cloned().unwrap_or_default());
-    make_own(&mut spec, instance.number, port);
+    make_own(&mut spec, instance.number, port.zip(instance.ready_path()));
     spec.depends_on.clone_from(&surroundings.infrastructure);
     if instance.is_producer {
         spec.depends_on.extend_from_slice(readers);
     }
-    spec.fingerprint = fingerprint(program, &spec)?;
+    spec.fingerprint = fingerprint(&spec)?;
     Ok(spec)
 }
 
-/// What tells an instance from the others of its service: its number, from 1, and its port.
-fn make_own(spec: &mut ProcessSpec, number: u32, port: Option<u16>) {
+/// A specification with the program, the arguments and the working directory of an instance.
+fn invocation(instance: &Instance, surroundings: &Surroundings<'_>) -> Result<ProcessSpec, Failure> {
+    let Surroundings { root, built, .. } = surroundings;
+    let new = |program: &PathBuf| ProcessSpec::new(&instance.name, Kind::Service, program);
+    match &instance.program {
+        Program::Built(name) => {
+            let program = built.executables.get(name).ok_or_else(|| no_executable(&instance.service, name))?;
+            Ok(ProcessSpec { cwd: Some(root.to_path_buf()), ..new(program) })
+        }
+        Program::Command(command) => {
+            let removed = || Failure::world(format!("the program of `{}` is no longer installed", instance.service));
+            Ok(ProcessSpec {
+                args: command.words.value.iter().skip(1).cloned().collect(),
+                cwd: Some(commands::directory(root, command)),
+                probe: Probe::Alive,
+                ..new(&commands::program(root, command).ok_or_else(removed)?)
+            })
+        }
+    }
+}
+
+/// What tells an instance from the others of its service: its number, from 1, and its port with the readiness path.
+fn make_own(spec: &mut ProcessSpec, number: u32, http: Option<(u16, &str)>) {
     spec.env.insert("TOPOLOGY_INSTANCE".to_owned(), (number - 1).to_string());
-    if let Some(port) = port {
+    if let Some((port, path)) = http {
         spec.env.insert("TOPOLOGY_HTTP_LISTEN".to_owned(), format!("127.0.0.1:{port}"));
-        spec.probe = Probe::Http { url: format!("http://127.0.0.1:{port}/ready") };
+        spec.probe = Probe::Http { url: format!("http://127.0.0.1:{port}{path}") };
         spec.ports = vec![Port { label: "http".to_owned(), number: port }];
     }
 }
@@ -132,26 +187,38 @@ fn make_own(spec: &mut ProcessSpec, number: u32, port: Option<u16>) {
 /// Another instance of a service that runs, as `up` built it last.
 pub(crate) fn sibling(of: &ProcessSpec, name: String, number: u32, port: Option<u16>) -> Result<ProcessSpec, Failure> {
     let mut spec = ProcessSpec { name, ..of.clone() };
-    make_own(&mut spec, number, port);
-    spec.fingerprint = fingerprint(&of.program, &spec)?;
+    make_own(&mut spec, number, port.zip(probed_path(of)));
+    spec.fingerprint = fingerprint(&spec)?;
     Ok(spec)
 }
 
-/// Changes when the executable was linked again or the environment differs. A hash, because the environment may hold
-/// passwords and fingerprints are written to disk.
-fn fingerprint(program: &PathBuf, spec: &ProcessSpec) -> Result<String, Failure> {
+fn probed_path(spec: &ProcessSpec) -> Option<&str> {
+    let Probe::Http { url } = &spec.probe else { return None };
+    let address = url.strip_prefix("http://")?;
+    address.find('/').map(|start| &address[start..])
+}
+
+/// Changes with the executable, the arguments, the files that they name, and the environment. A hash, because the
+/// environment may hold passwords and fingerprints are written to disk.
+fn fingerprint(spec: &ProcessSpec) -> Result<String, Failure> {
+    let program = &spec.program;
     let lost = |error: std::io::Error| {
         Failure::world(format!("executable `{}` could not be read", program.display())).because(&error)
     };
     let metadata = std::fs::metadata(program).map_err(lost)?;
     let modified = metadata.modified().map_err(lost)?.duration_since(UNIX_EPOCH).unwrap_or_default();
     let mut hasher = DefaultHasher::new();
-    (program, metadata.len(), modified, &spec.env).hash(&mut hasher);
+    (program, metadata.len(), modified, &spec.env, &spec.args, &spec.cwd, probed_path(spec)).hash(&mut hasher);
+    // A file may also be the value of an option: `--config=app.toml`.
+    let values = spec.args.iter().filter_map(|argument| Some(argument.split_once('=')?.1));
+    for name in spec.args.iter().map(String::as_str).chain(values) {
+        let file = spec.cwd.as_ref().and_then(|cwd| cwd.join(name).metadata().ok()).filter(std::fs::Metadata::is_file);
+        file.map(|file| (file.len(), file.modified().ok())).hash(&mut hasher);
+    }
     Ok(format!("{:016x}", hasher.finish()))
 }
 
-fn no_executable(instance: &Instance) -> Failure {
-    let (service, executable) = (&instance.service, &instance.executable);
+fn no_executable(service: &ServiceName, executable: &str) -> Failure {
     Failure::findings(format!("the workspace builds no executable `{executable}`"))
         .help(format!("keep the package in services/{service}, or delete that directory and run `topology generate`"))
 }

@@ -44,7 +44,7 @@ pub fn files(topology: &Topology) -> Vec<File> {
     let mut files = vec![File::scaffold(".gitignore", GITIGNORE)];
     // To cargo, a workspace is an error until there are packages for all of its members.
     files.extend((!crates.is_empty()).then(|| File::scaffold("Cargo.toml", WORKSPACE)));
-    for (service, crates) in topology.services.iter().zip(&crates) {
+    for (service, crates) in topology.generated_services().zip(&crates) {
         let (dependencies, main) = match &service.kind {
             ServiceKind::Producer(node) => {
                 (vec![Dependency::version("tokio", "1", &["time"])], producer(&names, crates, node))

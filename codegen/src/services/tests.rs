@@ -207,3 +207,35 @@ fn records_are_added_up_on_their_way_where_nobody_can_tell() {
         assert!(!adds_up(old, new), "{new}");
     }
 }
+
+#[test]
+fn one_build_serves_every_environment() {
+    let topology = load(
+        r#"
+topology: shop
+version: 1
+environments:
+  local: { cluster: { provider: embedded } }
+  large:
+    cluster: { provider: embedded }
+    registry: { url: "${REGISTRY_URL}" }
+    topics: { lanes: { partitions: 48, config: { compression.type: zstd } } }
+    services: { writer: { instances: 6 } }
+topics: { texts: { value: string }, lanes: { value: string, partitions: 3 } }
+producers: { script: { topics: [texts], command: [python3, script.py] } }
+processors:
+  writer: { flow: { texts: { source: texts }, out: { from: texts, sink: lanes, partition: event.len() } } }
+consumers: { elsewhere: { topics: [lanes], external: true } }
+"#,
+    );
+    let generated = |environment| {
+        let options = crate::Options { vendored: Vec::new() };
+        let files = crate::generate(&topology.with_environment(Some(environment)), &options);
+        files.into_iter().map(|file| (file.path, file.text)).collect::<Vec<_>>()
+    };
+    let files = generated("local");
+    assert_eq!(files, generated("large"));
+    assert!(files.iter().any(|(_, text)| text.contains("output.select_partition(")));
+    assert!(files.iter().all(|(path, _)| !path.contains("script") && !path.contains("elsewhere")));
+    assert_eq!(runtime_line(&topology), r#"topology-runtime = { path = "../runtime", features = ["tls", "zstd"] }"#);
+}

@@ -33,11 +33,15 @@ impl System<'_> {
         let (metadata, selector) = (self.metadata(&part, "registry"), self.selector(&part));
         let text = |name: &str, value: String| json!({ "name": format!("SCHEMA_REGISTRY_{name}"), "value": value });
         let host = json!({ "fieldRef": { "fieldPath": "status.podIP" } });
+        let brokers = match self.bootstrap_key() {
+            Some(key) => self.address_variable("SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS", key),
+            None => text("KAFKASTORE_BOOTSTRAP_SERVERS", format!("PLAINTEXT://{}", self.bootstrap_servers())),
+        };
         let container = json!({
             "name": "registry",
             "image": REGISTRY_IMAGE,
             "env": [
-                text("KAFKASTORE_BOOTSTRAP_SERVERS", format!("PLAINTEXT://{}", self.bootstrap_servers())),
+                brokers,
                 text("LISTENERS", format!("http://0.0.0.0:{PORT}")),
                 json!({ "name": "SCHEMA_REGISTRY_HOST_NAME", "valueFrom": host }),
             ],

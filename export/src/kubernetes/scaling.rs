@@ -26,7 +26,7 @@ impl System<'_> {
 
     pub(super) fn scaling(&self) -> Result<Vec<Document>, Error> {
         let mut documents = Vec::new();
-        for service in &self.topology.services {
+        for service in self.topology.deployed_services() {
             if let Some(range) = self.replica_range(service) {
                 documents.extend(self.authentication(service)?);
                 documents.push(self.scaled(service, range));
@@ -56,8 +56,12 @@ impl System<'_> {
     fn trigger(&self, service: &Service, topic: &str) -> Json {
         let reading = service.reading();
         let is_latest = reading.is_some_and(|reading| reading.start == Start::Latest);
+        let (parameter, brokers) = match self.bootstrap_key() {
+            Some(_) => ("bootstrapServersFromEnv", service::BOOTSTRAP_SERVERS.to_owned()),
+            None => ("bootstrapServers", self.bootstrap_servers()),
+        };
         let mut metadata = json!({
-            "bootstrapServers": self.bootstrap_servers(),
+            parameter: brokers,
             "consumerGroup": reading.map(|reading| reading.group.to_string()),
             "topic": topic,
             "lagThreshold": LAG_THRESHOLD,

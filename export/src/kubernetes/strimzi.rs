@@ -40,6 +40,10 @@ impl Kafka {
         let Cluster::External(cluster) = &environment.cluster else {
             return Ok(Some(Self { name: own, namespace: None, port: 9092, security: None, is_own: true, brokers }));
         };
+        // Which cluster an address with variables names is not known until it is deployed.
+        if cluster.servers().variables().next().is_some() {
+            return Ok(None);
+        }
         let address = cluster.bootstrap_servers.value.first().and_then(|address| address.split_once(':'));
         let Some((host, port)) = address else { return Ok(None) };
         let mut labels = host.split('.');

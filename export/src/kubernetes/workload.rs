@@ -82,18 +82,23 @@ impl System<'_> {
         let name = service.name.as_str();
         let mut container = json!({
             "name": "service",
-            "image": image(self.image, self.topology, &service.name),
+            "image": image(self.image, self.topology, service),
             "imagePullPolicy": "IfNotPresent",
             "env": self.environment_of(service)?,
-            "ports": [{ "name": "http", "containerPort": HTTP_PORT }],
-            "readinessProbe": { "httpGet": { "path": "/ready", "port": "http" } },
-            "livenessProbe": { "httpGet": { "path": "/health", "port": "http" }, "initialDelaySeconds": 10 },
-            "resources": resources(service),
-            "securityContext": {
-                "allowPrivilegeEscalation": false,
-                "readOnlyRootFilesystem": true,
-                "capabilities": { "drop": ["ALL"] },
-            },
+        });
+        if let Some(path) = service::ready_path(service) {
+            container["ports"] = json!([{ "name": "http", "containerPort": HTTP_PORT }]);
+            container["readinessProbe"] = json!({ "httpGet": { "path": path, "port": "http" } });
+        }
+        if service::is_generated(service) {
+            container["livenessProbe"] =
+                json!({ "httpGet": { "path": "/health", "port": "http" }, "initialDelaySeconds": 10 });
+        }
+        container["resources"] = resources(service);
+        container["securityContext"] = json!({
+            "allowPrivilegeEscalation": false,
+            "readOnlyRootFilesystem": true,
+            "capabilities": { "drop": ["ALL"] },
         });
         let mounts = self.mounts(service);
         if !mounts.is_empty() {
@@ -113,15 +118,20 @@ impl System<'_> {
             },
             "containers": [container],
         });
-        if let Some(authorities) = self.ca_volume() {
-            spec["volumes"] = json!([authorities]);
+        // The root file system is read-only, but the JVM and many libraries need a temporary directory.
+        let temporary = service.command().map(|_| json!({ "name": "tmp", "emptyDir": {} }));
+        let volumes: Vec<Json> = self.ca_volume().into_iter().chain(temporary).collect();
+        if !volumes.is_empty() {
+            spec["volumes"] = volumes.into();
         }
-        let scraped = json!({
-            "prometheus.io/scrape": "true",
-            "prometheus.io/port": HTTP_PORT.to_string(),
-            "prometheus.io/path": "/metrics",
-        });
-        let metadata = json!({ "labels": self.labels(name, service.noun()), "annotations": scraped });
+        let mut metadata = json!({ "labels": self.labels(name, service.noun()) });
+        if service::is_generated(service) {
+            metadata["annotations"] = json!({
+                "prometheus.io/scrape": "true",
+                "prometheus.io/port": HTTP_PORT.to_string(),
+                "prometheus.io/path": "/metrics",
+            });
+        }
         Ok(json!({ "metadata": metadata, "spec": spec }))
     }
 
@@ -130,7 +140,9 @@ impl System<'_> {
         if self.ca_volume().is_some() {
             variables.push(Variable::text("SSL_CA_FILE", format!("{CA_PATH}/ca.crt")));
         }
-        variables.push(Variable::text("HTTP_LISTEN", format!("0.0.0.0:{HTTP_PORT}")));
+        if service::ready_path(service).is_some() {
+            variables.push(Variable::text("HTTP_LISTEN", format!("0.0.0.0:{HTTP_PORT}")));
+        }
         if service::has_state(service) {
             variables.push(Variable::text("HTTP_STATE", "on"));
             variables.push(Variable::state_dir(STATE));
@@ -147,7 +159,8 @@ impl System<'_> {
         let authorities =
             self.ca_volume().map(|_| json!({ "name": "kafka-ca", "mountPath": CA_PATH, "readOnly": true }));
         let state = service::has_state(service).then(|| json!({ "name": "state", "mountPath": STATE }));
-        authorities.into_iter().chain(state).collect()
+        let temporary = service.command().map(|_| json!({ "name": "tmp", "mountPath": "/tmp" }));
+        authorities.into_iter().chain(state).chain(temporary).collect()
     }
 
     /// The volume with the brokers' CA certificates, unless the system's are used.

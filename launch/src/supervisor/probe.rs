@@ -15,6 +15,8 @@ use tokio::net::TcpStream;
 pub enum Probe {
     /// Ready as soon as it runs.
     None,
+    /// Ready once it has run for a second. For a program that cannot be asked.
+    Alive,
     /// Ready when a GET answers with a status from 200 to 299.
     Http {
         /// The address: `http://`, host, port and path.
@@ -56,6 +58,9 @@ fn unbound() -> Check {
 /// How long one question may take.
 const LIMIT: Duration = Duration::from_secs(5);
 
+/// How long a process with [`Probe::Alive`] must run.
+const MIN_UPTIME: Duration = Duration::from_secs(1);
+
 /// How much of an answer is read.
 const LONGEST_ANSWER: u64 = 10_000;
 
@@ -74,6 +79,10 @@ impl Probe {
         let question = async {
             match self {
                 Self::None => Ok(()),
+                Self::Alive => {
+                    tokio::time::sleep(MIN_UPTIME).await;
+                    Ok(())
+                }
                 Self::Http { url } => http(url).await,
                 Self::ZooKeeper { address } => zookeeper(address).await,
                 Self::Custom(custom) => (custom.check)().await,

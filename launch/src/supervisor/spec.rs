@@ -18,7 +18,7 @@ pub enum Kind {
     Broker,
     /// The schema registry.
     Registry,
-    /// A generated service.
+    /// A service of the manifest.
     Service,
     /// Pages that show the others. Nobody waits for it: the environment is as good without it.
     Console,

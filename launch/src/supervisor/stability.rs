@@ -17,7 +17,7 @@ impl Supervisor {
     /// # Errors
     ///
     /// As [`wait_ready`](Self::wait_ready). A service that crashes each time that it is ready ends as a crash loop.
-    pub(crate) async fn wait_stable(&self, names: &[String], changes: &Changes, limit: Duration) -> Result<(), Error> {
+    pub async fn wait_stable(&self, names: &[String], changes: &Changes, limit: Duration) -> Result<(), Error> {
         let deadline = Instant::now() + limit;
         self.wait_ready(names, limit).await?;
         loop {

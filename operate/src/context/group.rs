@@ -140,6 +140,18 @@ impl ClusterContext {
         }
     }
 
+    /// Fails for a service that is not generated. It reads no retry topic, even if one is left from an earlier version.
+    pub(crate) fn require_retry_support(&self, name: &str) -> Result<(), Failure> {
+        let mut others = self.services().iter().filter(|service| service.command().is_some() || service.is_external());
+        if others.all(|service| service.name.as_str() != name) {
+            return Ok(());
+        }
+        Err(Failure::usage(format!(
+            "cannot replay single records for `{name}`: only generated services read a retry topic"
+        ))
+        .help(format!("rewind its offsets with `topology replay {name} --from POINT`, without `--to`")))
+    }
+
     /// Whether a group belongs to a stateful processor.
     pub fn is_stateful(&self, group: &Group) -> bool {
         let service =

@@ -72,6 +72,7 @@ impl DeadLetterQueue<'_> {
     fn check_replayable(&self) -> Result<(), Failure> {
         let name = self.owner.name();
         let refusal = |why: &str| Failure::usage(format!("cannot replay the dead letters of `{name}`: {why}"));
+        self.context.require_retry_support(name)?;
         if !self.mailbox.has_retry_topic {
             let why = format!("retry topic `{}` does not exist", self.owner.retry_topic());
             return Err(refusal(&why).help("run `topology apply` to create it"));

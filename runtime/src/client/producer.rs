@@ -33,6 +33,7 @@ use std::fmt;
 use std::future::poll_fn;
 use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicI32, Ordering};
 use std::time::Duration;
 
 use futures_core::Stream;
@@ -80,6 +81,8 @@ pub(crate) type Extension = Arc<dyn Any + Send + Sync>;
 pub(crate) struct Shared {
     pub(crate) client: Target,
     pub(crate) topics: Vec<TopicSchemas>,
+    /// The partition count of each topic, as the cluster reported it at startup. 1 in memory, unless it is set.
+    partition_counts: Vec<AtomicI32>,
     /// The largest `max.message.bytes` among the topics.
     max_message_bytes: usize,
     /// Whether records are buffered for transactions.
@@ -130,8 +133,15 @@ impl Producer {
     }
 
     fn of(client: Target, topics: &[TopicSchemas], max_message_bytes: usize, is_transactional: bool) -> Self {
-        let shared =
-            Shared { client, topics: topics.to_vec(), max_message_bytes, is_transactional, extensions: Vec::new() };
+        let partition_counts = topics.iter().map(|_| AtomicI32::new(1)).collect();
+        let shared = Shared {
+            client,
+            topics: topics.to_vec(),
+            partition_counts,
+            max_message_bytes,
+            is_transactional,
+            extensions: Vec::new(),
+        };
         Self { shared: Arc::new(shared) }
     }
 
@@ -338,11 +348,25 @@ impl Producer {
             Ok(count) => count,
             Err(reason) => return TopicState::Unknown(reason),
         };
+        self.set_partition_count(topic, count);
         let of_topic = self.shared.topics.iter().filter(|schemas| schemas.topic == topic);
         for schemas in of_topic.filter(|schemas| schemas.partitioning.is_pinned()) {
             schemas.partitioning.set_partitions(count);
         }
         TopicState::Exists
+    }
+
+    /// Records the partition count of a topic. A topic that this producer does not write is ignored.
+    pub(crate) fn set_partition_count(&self, topic: &str, count: i32) {
+        let topics = self.shared.topics.iter().zip(&self.shared.partition_counts);
+        for (_, known) in topics.filter(|(schemas, _)| schemas.topic == topic) {
+            known.store(count, Ordering::Relaxed);
+        }
+    }
+
+    /// The partition count of the topic with this index.
+    pub(crate) fn partition_count(&self, topic: usize) -> u32 {
+        self.shared.partition_counts[topic].load(Ordering::Relaxed).unsigned_abs()
     }
 
     /// The offset after the last record that this producer has written to a partition since the last call.

@@ -192,6 +192,15 @@ impl Output {
         }
     }
 
+    /// Sets the partition of the last output record to `number` modulo the partition count that its topic had when the
+    /// service started.
+    pub fn select_partition(&mut self, number: impl TryInto<i128>) {
+        if let (Some(producer), Some(last)) = (&self.producer, self.records.last()) {
+            let count = producer.partition_count(last.topic);
+            self.partition(number, count);
+        }
+    }
+
     /// Takes the result of an [`enrich`](crate::Processor::enrich) for the current record. The `enrich` stages are
     /// numbered from 0.
     ///

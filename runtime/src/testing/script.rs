@@ -65,7 +65,9 @@ fn play(processor: Processor, input: impl BufRead, mut output: impl Write) -> io
     let mut harness = Harness::of_processor(processor, &ids);
     let counts = first["partitions"].as_object().into_iter().flatten();
     let count = |(topic, count): (&String, &Value)| Some((topic.clone(), i32::try_from(count.as_i64()?).ok()?));
-    harness.topics.counts = counts.filter_map(count).collect();
+    for (topic, count) in counts.filter_map(count) {
+        harness.set_partition_count(&topic, count);
+    }
     let mut is_backlog = false;
     for line in lines {
         let line: Value = serde_json::from_str(&line?)?;

@@ -191,3 +191,29 @@ fn what_a_batch_leads_to_says_which_record_it_follows_from() {
         receipts.iter().map(|one| (one.timestamp, one.headers.get_str("trace"), one.headers.len())).collect();
     assert_eq!(told, [(Some(70), Some("7"), 3), (Some(80), Some("8"), 3), (None, None, 0)]);
 }
+
+/// Writes each order to the partition that its amount selects.
+struct Lanes;
+
+impl Handler<Utf8, Long> for Lanes {
+    async fn handle(
+        &self,
+        message: Message<String, i64>,
+        _: &Context,
+        output: &mut Output,
+    ) -> Result<(), HandlerError> {
+        output.send(&RECEIPTS, &message.key, "")?;
+        output.select_partition(message.value);
+        Ok(())
+    }
+}
+
+#[test]
+fn a_selected_partition_depends_on_the_actual_partition_count() {
+    for (count, expected) in [(3, 2), (48, 23), (20, 3)] {
+        let mut harness = Harness::from(Consumer::new(SERVICE, "billing").handler(ORDERS, Lanes).sink(RECEIPTS));
+        harness.set_partition_count(RECEIPTS.name(), count);
+        assert_eq!(harness.send(&ORDERS, "o1", &23), Outcome::Done);
+        assert_eq!(harness.written(&RECEIPTS)[0].partition, expected);
+    }
+}

@@ -1,4 +1,5 @@
-//! Rules that this crate cannot check, because they need the Rust compiler, serialized values or a test run.
+//! Rules that this crate cannot check, because they need the Rust compiler, serialized values, a test run or
+//! the installed programs.
 //!
 //! The commands that build a project or run its tests report them at their locations in the manifest. This crate
 //! therefore cannot verify their examples.
@@ -86,6 +87,19 @@ pub(super) const RULES: &[Rule] = &[
               built.",
         example: filter!("customer.size() > 20"),
         fix: filter!("customer.len() > 20"),
+    },
+    Rule {
+        code: "service::command-not-found",
+        severity: Severity::Error,
+        summary: "A service whose `command` names a program that is not installed.",
+        why: "`up` looks for the program in PATH, or relative to the declaring file if its name contains `/`. It checks \
+              every program before it starts or changes anything.",
+        example: "topics: { orders: { key: string, value: string } }\n\
+                  producers: { checkout: { topics: [orders] } }\n\
+                  consumers: { fraud: { topics: [orders], command: [pyhton3, fraud.py] } }\n",
+        fix: "topics: { orders: { key: string, value: string } }\n\
+              producers: { checkout: { topics: [orders] } }\n\
+              consumers: { fraud: { topics: [orders], command: [python3, fraud.py] } }\n",
     },
     Rule {
         code: ir::MISFIT,

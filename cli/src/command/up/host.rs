@@ -9,6 +9,7 @@ use launch::supervisor::{Others, Settings, Supervisor, Urgency};
 use topology::ir::Cluster;
 
 use super::Job;
+use super::startup::Startup;
 use crate::cargo;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
@@ -16,9 +17,8 @@ use crate::interrupt::Signals;
 use crate::local::lines::{Lines, seconds};
 use crate::local::{Endpoints, REGISTRY, cluster, console, failed};
 
-/// How long the cluster, and then the services, may take until they are ready.
+/// How long the cluster may take until it is ready.
 const CLUSTER_LIMIT: Duration = Duration::from_mins(2);
-const SERVICES_LIMIT: Duration = Duration::from_mins(1);
 
 pub(super) async fn run(job: Job<'_>, folder: &StateFolder, mut signals: Signals) -> Result<ExitStatus, Failure> {
     let terminal = job.terminal;
@@ -34,7 +34,10 @@ pub(super) async fn run(job: Job<'_>, folder: &StateFolder, mut signals: Signals
     }
     let supervisor = Supervisor::new(run, Settings::default());
     let shown = job.instances.iter().map(|instance| instance.name.clone()).chain([REGISTRY.to_owned()]);
+    // The output of a detached supervisor is a file that is not rotated, so it omits the logs of the processes.
+    let shown = shown.filter(|_| !job.is_detached);
     let lines = tokio::spawn(Lines::new(terminal, shown.collect()).follow(supervisor.events()));
+    Startup::InProgress.record(folder)?;
 
     // The control socket stays open until the last process exits, so that `down` can report progress.
     let _server = control::serve(supervisor.clone(), std::sync::Arc::new(cluster::rebuild_probe)).map_err(cannot)?;
@@ -91,15 +94,23 @@ async fn serve(job: Job<'_>, supervisor: &Supervisor) -> Result<Option<&'static 
     let services_began = Instant::now();
     let specs = job.services(&built, &infrastructure, &ports)?;
     let changes = supervisor.reconcile(specs.clone(), Others::Keep).await.map_err(cannot)?;
-    match supervisor.wait_ready(&changes.started, SERVICES_LIMIT).await {
+    let readiness = if job.is_detached {
+        supervisor.wait_stable(&changes.started, &changes, job.ready_timeout).await
+    } else {
+        supervisor.wait_ready(&changes.started, job.ready_timeout).await
+    };
+    match &readiness {
         Ok(()) if specs.is_empty() => {
             terminal.step("Services", "none: there is nothing to launch");
         }
         Ok(()) => terminal.step("Services", &format!("ready after {}", seconds(services_began.elapsed()))),
         // Healthy processes keep running; the next `up` restarts only the fixed service.
-        Err(error) => terminal.report(&unready(&error).render(terminal.color)),
+        Err(error) => terminal.report(&unready(error).render(terminal.color)),
     }
-    announce(job, &infrastructure.endpoints, ports.get(console::PROCESS), &specs, began.elapsed());
+    if readiness.is_ok() || !job.is_detached {
+        announce(job, &infrastructure.endpoints, ports.get(console::PROCESS), &specs, began.elapsed());
+    }
+    readiness.map_or(Startup::Unready, |()| Startup::Ready).record(supervisor.project())?;
     std::future::pending().await
 }
 
@@ -125,12 +136,17 @@ fn announce(
     if let Some(port) = console {
         terminal.say(&format!("{:>12} http://127.0.0.1:{port}", "console"));
     }
-    for service in services {
+    for (service, instance) in services.iter().zip(job.instances) {
+        let path = if instance.has_metrics() { "/metrics" } else { instance.ready_path().unwrap_or_default() };
         for port in &service.ports {
-            terminal.say(&format!("{:>12} http://127.0.0.1:{}/metrics", service.name, port.number));
+            terminal.say(&format!("{:>12} http://127.0.0.1:{}{path}", service.name, port.number));
         }
     }
-    terminal.say("             `topology status` in another terminal shows more; Ctrl-C stops\n");
+    if job.is_detached {
+        terminal.say("             `topology status` shows more; `topology down` stops");
+    } else {
+        terminal.say("             `topology status` in another terminal shows more; Ctrl-C stops\n");
+    }
 }
 
 /// Stops in reverse order; another signal kills what is left.

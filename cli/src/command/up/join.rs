@@ -21,7 +21,7 @@ use crate::local::progress;
 use crate::local::{Endpoints, cluster, failed, running};
 use crate::terminal::Terminal;
 
-/// How long restarted processes may take until they are ready.
+/// How long a processor may take to stop, and the cluster to start again.
 const LIMIT: Duration = Duration::from_mins(1);
 
 pub(super) async fn run(job: Job<'_>, client: Client, mut signals: Signals) -> Result<ExitStatus, Failure> {
@@ -31,7 +31,7 @@ pub(super) async fn run(job: Job<'_>, client: Client, mut signals: Signals) -> R
     }
 }
 
-async fn reconcile(job: Job<'_>, client: Client) -> Result<ExitStatus, Failure> {
+pub(super) async fn reconcile(job: Job<'_>, client: Client) -> Result<ExitStatus, Failure> {
     let began = Instant::now();
     let terminal = job.terminal;
     let cannot = |error: launch::Error| failed("the running environment could not be changed", &error);
@@ -70,7 +70,8 @@ async fn reconcile(job: Job<'_>, client: Client) -> Result<ExitStatus, Failure> 
     specs.extend(console);
 
     let unready = |error: launch::Error| failed("not all processes are ready", &error);
-    let changes = client.reconcile(specs, Others::Stop, LIMIT, progress::notices(terminal)).await.map_err(unready)?;
+    let changes =
+        client.reconcile(specs, Others::Stop, job.ready_timeout, progress::notices(terminal)).await.map_err(unready)?;
     progress::report_changes(&changes, terminal);
     terminal.step("Unchanged", &format!("{} processes", changes.unchanged.len()));
     terminal.step("Up", &format!("to date after {}", seconds(began.elapsed())));

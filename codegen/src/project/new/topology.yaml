@@ -9,9 +9,11 @@ environments: # the clusters to run on; the first is the default
   # prod:
   #   cluster:
   #     provider: external
-  #     bootstrap_servers: [broker-1.example.com:9093]
+  #     bootstrap_servers: "${KAFKA_BROKERS}"
   #     security: { protocol: sasl_ssl, mechanism: scram-sha-512, username: "${KAFKA_USER}", password: "${KAFKA_PASSWORD}" }
   #   registry: { url: "https://registry.example.com", username: "${REGISTRY_USER}", password: "${REGISTRY_PASSWORD}" }
+  #   topics: { orders: { partitions: 24, retention: 30d } } # overrides; the same build runs in every environment
+  #   services: { billing: { instances: 3 } }
 
 defaults: # apply to every topic unless the topic overrides them
   topics: { partitions: 6, replication_factor: 3, config: { min.insync.replicas: 2 } }

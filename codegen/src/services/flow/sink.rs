@@ -1,6 +1,6 @@
 //! Sinks: which topic and partition a record goes to, and the ways to write it there.
 
-use proc_macro2::{Ident, Literal, TokenStream};
+use proc_macro2::{Ident, TokenStream};
 use quote::quote;
 use topology::ir::{ChoiceId, Payload, Sink, Stage, StageId, TopicId};
 
@@ -57,9 +57,8 @@ impl Flow<'_> {
             (true, true) => send.value_or_tombstone(),
         };
         let partition = sink.partition.as_ref().map(|_| {
-            let (function, count) =
-                (self.stages.partition(index), Literal::u32_unsuffixed(node.partitions.value.get()));
-            quote!(output.partition(expressions::#function(#arguments), #count);)
+            let function = self.stages.partition(index);
+            quote!(output.select_partition(expressions::#function(#arguments));)
         });
         let headers = self.processor.flow[index].headers.iter().enumerate().map(|(position, header)| {
             let (name, function) = (header.field.value.as_str(), self.stages.field(index, position));

@@ -78,6 +78,9 @@ impl Flow {
         partitions: HashMap<String, i32>,
         spill: SpillConfig,
     ) -> Self {
+        for (topic, count) in &partitions {
+            offline.application.producer.set_partition_count(topic, *count);
+        }
         let input = |route: &Arc<dyn Route>| {
             let (topic, co_partitioned) = (route.schemas().topic, route.co_partitioned_topics());
             let index = co_partitioned.iter().position(|other| *other == topic).unwrap_or_default();

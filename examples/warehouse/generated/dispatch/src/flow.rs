@@ -294,12 +294,12 @@ fn stage_ramps(
     match expressions::stage_ramps(key, event).as_ref() {
         "vans" => {
             output.send(&topics::VANS, key, event)?;
-            output.partition(expressions::stage_ramps_partition(key, event), 3);
+            output.select_partition(expressions::stage_ramps_partition(key, event));
             Ok(())
         }
         "trucks" => {
             output.send(&topics::TRUCKS, key, event)?;
-            output.partition(expressions::stage_ramps_partition(key, event), 3);
+            output.select_partition(expressions::stage_ramps_partition(key, event));
             Ok(())
         }
         other => {

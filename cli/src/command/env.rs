@@ -1,0 +1,100 @@
+//! `env`: prints the Kafka client settings of a service, for the selected or the running environment.
+
+use export::client::{ClientSettings, Role};
+use topology::Topology;
+use topology::ir::{Cluster, Environment, ExternalCluster, Registry, Service};
+use topology::template::Template;
+
+use crate::args::{ClientKind, EnvArgs, EnvFormat};
+use crate::command::Scope;
+use crate::exit::ExitStatus;
+use crate::failure::Failure;
+use crate::local::{Endpoints, running};
+use crate::project::{self, Project};
+
+pub(crate) fn run(args: &EnvArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
+    let project = Project::load(&scope.global)?;
+    let topology = project.checked(scope.terminal)?;
+    let state = running::state(&project)?;
+    let mut global = scope.global.clone();
+    global.env = global.env.or_else(|| state.as_ref().map(|state| state.environment.clone()));
+    let environment = project::environment(topology, &global)?;
+    let topology = &*topology.with_environment(Some(environment.name.as_str()));
+    let service = service(topology, &args.service)?;
+    let role = role(args, service)?;
+    let state = state.filter(|state| state.environment == environment.name.as_str());
+    let running = state.and_then(|state| Endpoints::from_record(&state.endpoints));
+    let (bootstrap_servers, registry_url) = addresses(environment, running.as_ref())?;
+    let (bootstrap_servers, registry_url) = (bootstrap_servers.as_str(), registry_url.as_deref());
+    let settings = ClientSettings { topology, environment, service, bootstrap_servers, registry_url, role };
+    scope.terminal.result(&match args.format {
+        EnvFormat::Librdkafka => settings.librdkafka(),
+        EnvFormat::Java => settings.java(),
+        EnvFormat::Dotenv => settings.dotenv(),
+        EnvFormat::Json => settings.json(),
+    });
+    Ok(ExitStatus::Clean)
+}
+
+fn service<'t>(topology: &'t Topology, name: &str) -> Result<&'t Service, Failure> {
+    topology.services.iter().find(|service| service.name.as_str() == name).ok_or_else(|| {
+        let names: Vec<&str> = topology.services.iter().map(|service| service.name.as_str()).collect();
+        let failure = Failure::usage(format!("the manifest has no service `{name}`"));
+        if names.is_empty() { failure } else { failure.help(format!("choose one of: {}", names.join(", "))) }
+    })
+}
+
+fn role(args: &EnvArgs, service: &Service) -> Result<Option<Role>, Failure> {
+    let (role, verb) = match args.client {
+        None => return Ok(None),
+        Some(ClientKind::Producer) => (Role::Producer, "writes"),
+        Some(ClientKind::Consumer) => (Role::Consumer, "reads"),
+    };
+    if args.format == EnvFormat::Dotenv {
+        return Err(Failure::usage("the dotenv format always has the settings of all clients").help("omit `--client`"));
+    }
+    if !role.is_needed_by(service) {
+        return Err(Failure::usage(format!("`{}` {verb} no topics", service.name)).help("omit `--client`"));
+    }
+    Ok(Some(role))
+}
+
+/// The bootstrap servers and the registry URL. Those that `up` provides are known only while it runs.
+fn addresses(environment: &Environment, running: Option<&Endpoints>) -> Result<(String, Option<String>), Failure> {
+    let running = || {
+        running.ok_or_else(|| {
+            Failure::world(format!("environment `{}` is not running, so its addresses are not known", environment.name))
+                .help("start it with `topology up --detach --wait`, or select another one with `--env`")
+        })
+    };
+    let servers = match &environment.cluster {
+        Cluster::External(cluster) => {
+            let is_list = |text: &str| text.split(',').all(|address| ExternalCluster::is_address(address.trim()));
+            filled(&cluster.servers(), "bootstrap_servers", "a list of `host:port`", is_list)?
+        }
+        Cluster::Embedded(_) | Cluster::Kafka(_) => running()?.bootstrap_servers.join(","),
+    };
+    let registry = match &environment.registry {
+        Registry::External { url, .. } => {
+            let template = Template::new(url.value.as_str(), url.location);
+            let is_url = |text: &str| Registry::is_url(text) && !text.contains('@');
+            Some(filled(&template, "url", "an HTTP or HTTPS URL without credentials", is_url)?)
+        }
+        Registry::Local => running()?.registry_url.clone(),
+        Registry::Absent => None,
+    };
+    Ok((servers, registry))
+}
+
+/// An address with the values of its variables.
+fn filled(template: &Template, key: &str, expected: &str, is_valid: impl Fn(&str) -> bool) -> Result<String, Failure> {
+    let text = template.fill(|name| std::env::var(name).ok()).map_err(|missing| {
+        Failure::usage(format!("`{key}` of the environment cannot be determined: {missing}"))
+            .help(format!("set `{}` to its value", missing.name))
+    })?;
+    if !is_valid(&text) || text.contains(char::is_control) {
+        return Err(Failure::usage(format!("`{key}` of the environment is not {expected}"))
+            .help("check it in the manifest, and the variables that it refers to"));
+    }
+    Ok(text)
+}

@@ -1,0 +1,209 @@
+//! Derives the Kafka client settings with which a service in any language interoperates with the others.
+//!
+//! The defaults of clients differ in ways that cause no error: librdkafka hashes keys with CRC32, and Java reads aborted
+//! transactions. Credentials are only referenced, by the variables that `up` and the exports set.
+//!
+//! * `properties`: the librdkafka and Java formats.
+//! * `dotenv`: the service's environment variables.
+
+mod dotenv;
+mod properties;
+
+use std::collections::BTreeSet;
+
+use serde_json::{Map, Value, json};
+use topology::Topology;
+use topology::ir::{
+    Cluster, Environment, Guarantee, Registry, Security, SecurityProtocol, Service, Side, Start, SubjectNameStrategy,
+    Topic, TopicId,
+};
+use topology::source::Spanned;
+
+use crate::service;
+
+/// A client property and its value.
+type Property = (&'static str, String);
+
+/// The client settings of a service in one environment.
+#[derive(Clone, Copy, Debug)]
+pub struct ClientSettings<'a> {
+    /// The topology.
+    pub topology: &'a Topology,
+    /// The environment.
+    pub environment: &'a Environment,
+    /// The service.
+    pub service: &'a Service,
+    /// The comma-separated bootstrap servers, without variables.
+    pub bootstrap_servers: &'a str,
+    /// The URL of the schema registry, without variables.
+    pub registry_url: Option<&'a str>,
+    /// The kind of client to configure. Default: all that the service needs.
+    pub role: Option<Role>,
+}
+
+/// A kind of Kafka client.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Role {
+    /// A producer.
+    Producer,
+    /// A consumer.
+    Consumer,
+}
+
+impl Role {
+    /// Whether a service needs a client of this kind.
+    pub fn is_needed_by(self, service: &Service) -> bool {
+        match self {
+            Self::Producer => service.writes().next().is_some(),
+            Self::Consumer => service.reading().is_some(),
+        }
+    }
+}
+
+/// The variables that tell a service without generated code its group, its topics and its librdkafka properties.
+pub fn service_variables(topology: &Topology, service: &Service) -> Vec<(String, String)> {
+    let config = |properties: Vec<Property>| object(properties).to_string();
+    let mut variables = vec![("SERVICE", service.name.to_string())];
+    if let Some(group) = service.group() {
+        variables.push(("GROUP_ID", group.to_string()));
+        variables.push(("INPUT_TOPICS", topic_names(topology, service.reads()).join(",")));
+        variables.push(("CONSUMER_CONFIG", config(consumer(service))));
+    }
+    if Role::Producer.is_needed_by(service) {
+        variables.push(("OUTPUT_TOPICS", topic_names(topology, service.writes()).join(",")));
+        variables.push(("PRODUCER_CONFIG", config(librdkafka_producer())));
+    }
+    variables.extend(transactional_id_prefix(service).map(|prefix| ("TRANSACTIONAL_ID_PREFIX", prefix)));
+    variables.into_iter().map(|(name, value)| (format!("TOPOLOGY_{name}"), value)).collect()
+}
+
+impl ClientSettings<'_> {
+    /// Renders one JSON document, with the librdkafka properties of each client.
+    pub fn json(&self) -> String {
+        let client = |role, own: Vec<Property>| {
+            self.has(role).then(|| object(self.librdkafka_connection().into_iter().chain(own).collect()))
+        };
+        let registry = self.registry_url.map(|url| json!({ "url": url, "auto.register.schemas": false }));
+        let document = json!({
+            "format_version": 1,
+            "service": self.service.name,
+            "environment": self.environment.name.as_str(),
+            "consumer": client(Role::Consumer, consumer(self.service)),
+            "producer": client(Role::Producer, librdkafka_producer()),
+            "transactional_id_prefix": transactional_id_prefix(self.service),
+            "schema_registry": registry,
+            "secret_variables": object(self.secret_variables()),
+            "input_topics": topic_names(self.topology, self.service.reads()),
+            "output_topics": topic_names(self.topology, self.service.writes()),
+            "subjects": self.topics().map(|topic| {
+                let subjects = json!({ "key": self.subjects(topic, Side::Key), "value": self.subjects(topic, Side::Value) });
+                (topic.name.to_string(), subjects)
+            }).collect::<Value>(),
+        });
+        format!("{document:#}\n")
+    }
+
+    fn has(&self, role: Role) -> bool {
+        self.role.is_none_or(|wanted| wanted == role) && role.is_needed_by(self.service)
+    }
+
+    fn security(&self) -> Option<&Security> {
+        match &self.environment.cluster {
+            Cluster::External(cluster) => Some(&cluster.security),
+            Cluster::Embedded(_) | Cluster::Kafka(_) => None,
+        }
+    }
+
+    /// The connection properties that all clients name alike.
+    fn connection(&self) -> Vec<Property> {
+        let protocol = match self.security().map(|security| security.protocol) {
+            None | Some(SecurityProtocol::Plaintext) => "PLAINTEXT",
+            Some(SecurityProtocol::Ssl) => "SSL",
+            Some(SecurityProtocol::SaslPlaintext) => "SASL_PLAINTEXT",
+            Some(SecurityProtocol::SaslSsl) => "SASL_SSL",
+        };
+        let mut properties = owned(&[("bootstrap.servers", self.bootstrap_servers), ("security.protocol", protocol)]);
+        let sasl = self.security().and_then(|security| security.sasl.as_ref());
+        properties.extend(sasl.map(|sasl| ("sasl.mechanism", service::mechanism(sasl.mechanism).to_owned())));
+        properties
+    }
+
+    fn librdkafka_connection(&self) -> Vec<Property> {
+        let mut properties = self.connection();
+        properties.extend(service::ca_file(self.environment).map(|file| ("ssl.ca.location", file.to_owned())));
+        properties
+    }
+
+    fn has_registry_login(&self) -> bool {
+        matches!(self.environment.registry, Registry::External { credentials: Some(_), .. })
+    }
+
+    /// The secret settings, each with the variable that holds it.
+    fn secret_variables(&self) -> Vec<Property> {
+        let mut secrets = Vec::new();
+        if self.security().is_some_and(|security| security.sasl.is_some()) {
+            secrets.extend([("sasl.username", "TOPOLOGY_SASL_USERNAME"), ("sasl.password", "TOPOLOGY_SASL_PASSWORD")]);
+        }
+        if self.has_registry_login() {
+            secrets.push(("schema.registry.username", "TOPOLOGY_SCHEMA_REGISTRY_USERNAME"));
+            secrets.push(("schema.registry.password", "TOPOLOGY_SCHEMA_REGISTRY_PASSWORD"));
+        }
+        owned(&secrets)
+    }
+
+    /// The topics that the service reads or writes.
+    fn topics(&self) -> impl Iterator<Item = &Topic> {
+        let ids: BTreeSet<TopicId> = self.service.reads().chain(self.service.writes()).map(|id| id.value).collect();
+        ids.into_iter().map(|id| &self.topology[id])
+    }
+
+    fn subjects(&self, topic: &Topic, side: Side) -> BTreeSet<String> {
+        let schemas = self.topology.schemas_of(topic.payload(side).value).into_iter();
+        schemas.filter_map(|schema| self.topology.subject_name(topic, side, schema)).collect()
+    }
+
+    /// The subject name strategies of the topics that the service writes with a schema.
+    fn strategies(&self, side: Side) -> Vec<SubjectNameStrategy> {
+        let written = self.service.writes().map(|id| &self.topology[id.value]);
+        let mut strategies: Vec<_> =
+            written.filter(|topic| !self.subjects(topic, side).is_empty()).map(|topic| topic.strategy(side)).collect();
+        strategies.dedup();
+        strategies
+    }
+}
+
+/// The consumer properties, which librdkafka and Java name alike. Empty for a producer.
+fn consumer(service: &Service) -> Vec<Property> {
+    let Some(reading) = service.reading() else { return Vec::new() };
+    owned(&[
+        ("group.id", reading.group.as_str()),
+        ("auto.offset.reset", if reading.start == Start::Latest { "latest" } else { "earliest" }),
+        ("isolation.level", "read_committed"),
+        // An automatic commit can include records that are not processed yet.
+        ("enable.auto.commit", "false"),
+        ("allow.auto.create.topics", "false"),
+    ])
+}
+
+fn librdkafka_producer() -> Vec<Property> {
+    owned(&[("partitioner", "murmur2_random"), ("enable.idempotence", "true"), ("acks", "all")])
+}
+
+/// The prefix of the transactional ids that the service's ACLs allow.
+fn transactional_id_prefix(service: &Service) -> Option<String> {
+    let reading = service.reading().filter(|reading| reading.guarantee == Guarantee::ExactlyOnce)?;
+    Role::Producer.is_needed_by(service).then(|| format!("{}-", reading.group))
+}
+
+fn topic_names<'t>(topology: &'t Topology, topics: impl Iterator<Item = &'t Spanned<TopicId>>) -> Vec<&'t str> {
+    let mut seen = BTreeSet::new();
+    topics.filter(|id| seen.insert(id.value)).map(|id| topology[id.value].name.as_str()).collect()
+}
+
+fn owned(properties: &[(&'static str, &str)]) -> Vec<Property> {
+    properties.iter().map(|(name, value)| (*name, (*value).to_owned())).collect()
+}
+
+fn object(properties: Vec<Property>) -> Value {
+    properties.into_iter().map(|(name, value)| (name.to_owned(), value.into())).collect::<Map<String, Value>>().into()
+}

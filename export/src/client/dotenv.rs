@@ -1,0 +1,71 @@
+//! Renders the environment variables of a service as a dotenv file, which a POSIX shell can also source.
+
+use topology::ir::Registry;
+use topology::template::Template;
+
+use super::{ClientSettings, service_variables};
+use crate::service::{self, SecretScope, Value, Variable};
+
+impl ClientSettings<'_> {
+    /// Renders the variables that a service with `command` receives. A secret refers to the variable that holds it.
+    pub fn dotenv(&self) -> String {
+        let Self { topology, environment, service, .. } = *self;
+        let registry = self.registry_url.unwrap_or_default();
+        let mut variables = service::variables(topology, environment, service, (self.bootstrap_servers, registry));
+        variables.retain(|variable| variable.name != "TOPOLOGY_SCHEMA_REGISTRY_URL");
+        variables.extend(self.registry_url.map(|url| Variable::text("SCHEMA_REGISTRY_URL", url)));
+        variables.extend(service::ca_file(environment).map(|file| Variable::text("SSL_CA_FILE", file)));
+        if service::is_generated(service) {
+            let described = service_variables(topology, service).into_iter();
+            variables.extend(described.map(|(name, text)| Variable { name, value: Value::Literal(text) }));
+        }
+        variables.iter().map(|variable| self.line(variable)).collect()
+    }
+
+    fn line(&self, Variable { name, value }: &Variable) -> String {
+        let template = match value {
+            Value::Literal(text) => return format!("{name}={}\n", quoted(text)),
+            Value::Address(template, _) => Some(template),
+            Value::External(scope, key) => self.source(*scope, key),
+        };
+        match template.and_then(only_variable) {
+            Some(variable) => format!("{name}=\"${{{variable}}}\"\n"),
+            None => format!("# Set {name} yourself: its value is not printed.\n"),
+        }
+    }
+
+    /// What the manifest gives as an external value.
+    fn source(&self, scope: SecretScope, key: &str) -> Option<&Template> {
+        let (username, password) = match (scope, &self.environment.registry) {
+            (SecretScope::Cluster, _) => self.security()?.sasl.as_ref().map(|sasl| (&sasl.username, &sasl.password))?,
+            (SecretScope::Registry, Registry::External { credentials: Some((username, password)), .. }) => {
+                (username, password)
+            }
+            (SecretScope::Registry, _) => return None,
+            (SecretScope::Service, _) => {
+                let mut settings = self.environment.settings.iter();
+                let found = settings.find(|known| known.service == self.service.name.as_str() && known.setting == key);
+                return found.map(|known| &known.value);
+            }
+        };
+        Some(if key == "username" { username } else { password })
+    }
+}
+
+/// The variable of a template that consists of nothing else. Any other text may be part of a secret.
+fn only_variable(template: &Template) -> Option<&str> {
+    let mut variables = template.variables();
+    let first = variables.next()?;
+    (variables.next().is_none() && service::substituted(template, |_| String::new()).is_empty()).then_some(first)
+}
+
+/// Quotes a value. Dotenv parsers do not join adjacent quoted strings as a shell does.
+fn quoted(text: &str) -> String {
+    if !text.contains(['\'', '\\']) {
+        return crate::shell::quoted(text);
+    }
+    let escaped = ['\\', '"', '$', '`']
+        .iter()
+        .fold(text.to_owned(), |text, special| text.replace(*special, &format!("\\{special}")));
+    format!("\"{escaped}\"")
+}

@@ -1,0 +1,123 @@
+//! Renders client settings as librdkafka or Java properties.
+
+use topology::ir::{SaslMechanism, Side, SubjectNameStrategy};
+
+use super::{ClientSettings, Property, Role, consumer, librdkafka_producer, owned, transactional_id_prefix};
+use crate::service;
+
+const ENV_PROVIDER: &str = "org.apache.kafka.common.config.provider.EnvVarConfigProvider";
+
+impl ClientSettings<'_> {
+    /// Renders librdkafka properties. What librdkafka does not accept, such as the registry, is in comments.
+    pub fn librdkafka(&self) -> String {
+        let mut notes = self.notes();
+        let secrets = self.secret_variables().into_iter();
+        notes.extend(secrets.map(|(name, variable)| format!("Set {name} from the environment variable {variable}.")));
+        notes.extend(self.registry_url.map(|url| {
+            format!("The schema registry is at {url}. Set auto.register.schemas to false on every serializer.")
+        }));
+        let mut properties = self.librdkafka_connection();
+        if self.has(Role::Consumer) {
+            properties.extend(consumer(self.service));
+        }
+        if self.has(Role::Producer) {
+            properties.extend(librdkafka_producer());
+        }
+        // The format has no escapes: a value is the rest of its line.
+        render(&notes, &properties, one_line)
+    }
+
+    /// Renders properties for the Java clients and Confluent's serializers.
+    pub fn java(&self) -> String {
+        let mut notes = self.notes();
+        let mut properties = self.connection();
+        properties.extend(self.java_security());
+        if self.has(Role::Consumer) {
+            properties.extend(consumer(self.service));
+        }
+        if self.has(Role::Producer) {
+            // The default partitioner hashes keys with murmur2.
+            let producer = [("partitioner.ignore.keys", "false"), ("enable.idempotence", "true"), ("acks", "all")];
+            properties.extend(owned(&producer));
+        }
+        if let Some(url) = self.registry_url {
+            properties.extend(owned(&[("schema.registry.url", url), ("auto.register.schemas", "false")]));
+            for (side, name) in [(Side::Key, "key.subject.name.strategy"), (Side::Value, "value.subject.name.strategy")]
+            {
+                match self.strategies(side)[..] {
+                    [] => {}
+                    [only] => properties.push((name, strategy_class(only))),
+                    _ => notes.push(format!("The output topics differ in {name}; set it on each serializer.")),
+                }
+            }
+        }
+        render(&notes, &properties, java_escaped)
+    }
+
+    fn java_security(&self) -> Vec<Property> {
+        let mut properties = Vec::new();
+        if let Some(file) = service::ca_file(self.environment) {
+            properties.extend([("ssl.truststore.type", "PEM"), ("ssl.truststore.location", file)]);
+        }
+        if !self.secret_variables().is_empty() {
+            properties.extend([("config.providers", "env"), ("config.providers.env.class", ENV_PROVIDER)]);
+        }
+        if self.has_registry_login() {
+            let login = "${env:TOPOLOGY_SCHEMA_REGISTRY_USERNAME}:${env:TOPOLOGY_SCHEMA_REGISTRY_PASSWORD}";
+            properties.extend([("basic.auth.credentials.source", "USER_INFO"), ("basic.auth.user.info", login)]);
+        }
+        let mut properties = owned(&properties);
+        if let Some(sasl) = self.security().and_then(|security| security.sasl.as_ref()) {
+            let module = if sasl.mechanism == SaslMechanism::Plain {
+                "plain.PlainLoginModule"
+            } else {
+                "scram.ScramLoginModule"
+            };
+            let login = r#"username="${env:TOPOLOGY_SASL_USERNAME}" password="${env:TOPOLOGY_SASL_PASSWORD}""#;
+            let config = format!("org.apache.kafka.common.security.{module} required {login};");
+            properties.push(("sasl.jaas.config", config));
+        }
+        properties
+    }
+
+    /// What the application must know, but no property expresses.
+    fn notes(&self) -> Vec<String> {
+        let mut notes = vec![format!("Service {} in environment {}.", self.service.name, self.environment.name)];
+        if self.has(Role::Consumer) {
+            notes.push("Commit offsets after the records are processed and their output is acknowledged.".to_owned());
+        }
+        if let Some(prefix) = transactional_id_prefix(self.service) {
+            notes.push(format!("Give each instance its own transactional.id that starts with {prefix}"));
+        }
+        for topic in self.topics() {
+            for side in [Side::Key, Side::Value] {
+                let subjects = self.subjects(topic, side).into_iter();
+                notes.extend(subjects.map(|name| format!("A {} of {} has subject {name}.", side.as_str(), topic.name)));
+            }
+        }
+        notes
+    }
+}
+
+fn strategy_class(strategy: SubjectNameStrategy) -> String {
+    format!("io.confluent.kafka.serializers.subject.{}", crate::asyncapi::strategy(strategy))
+}
+
+fn render(notes: &[String], properties: &[Property], escaped: fn(&str) -> String) -> String {
+    let notes = notes.iter().map(|note| format!("# {}\n", one_line(note)));
+    notes.chain(properties.iter().map(|(name, value)| format!("{name}={}\n", escaped(value)))).collect()
+}
+
+fn one_line(text: &str) -> String {
+    text.replace(['\n', '\r'], " ")
+}
+
+/// Escapes a value for `java.util.Properties`, which reads ISO 8859-1.
+fn java_escaped(value: &str) -> String {
+    let unit = |(position, unit): (usize, u16)| match u8::try_from(unit) {
+        Ok(b'\\') => r"\\".to_owned(),
+        Ok(byte) if byte.is_ascii_graphic() || byte == b' ' && position > 0 => char::from(byte).to_string(),
+        _ => format!("\\u{unit:04x}"),
+    };
+    value.encode_utf16().enumerate().map(unit).collect()
+}
