@@ -48,7 +48,9 @@ threading.Thread(target=HTTPServer((host, int(port)), Readiness).serve_forever, 
 signal.signal(signal.SIGTERM, lambda *_: stopping.set())
 
 producer = Producer(config("TOPOLOGY_PRODUCER_CONFIG"))
-consumer = Consumer(config("TOPOLOGY_CONSUMER_CONFIG"))
+# By this client id, `topology replay --restart` recognizes the instances that `up` runs.
+client_id = f"{os.environ['TOPOLOGY_SERVICE']}-{os.environ.get('TOPOLOGY_INSTANCE', 0)}"
+consumer = Consumer(config("TOPOLOGY_CONSUMER_CONFIG") | {"client.id": client_id})
 consumer.subscribe(os.environ["TOPOLOGY_INPUT_TOPICS"].split(","), on_assign=lambda *_: joined.set())
 print(f"reviewing payments above {LIMIT}")
 
