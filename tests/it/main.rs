@@ -15,6 +15,7 @@ mod formats;
 mod generate;
 mod hostile;
 mod import;
+mod languages;
 mod lint;
 mod manifest_schema;
 mod manual;
