@@ -43,8 +43,8 @@ pub(crate) use self::processors::{
     FlowFormat, ProcessorsArgs, ProcessorsCommand, ProcessorsDescribeArgs, ProcessorsResetArgs,
 };
 pub(crate) use self::provisioning::{
-    AdoptArgs, ApplyArgs, DestroyArgs, DriftArgs, Execution, Pace, PlanArgs, ReleaseArgs, RunsArgs, RunsCommand,
-    RunsListing, UndoArgs,
+    AdoptArgs, ApplyArgs, DestroyArgs, DriftArgs, Execution, Pace, PlanArgs, PlanFormat, ReleaseArgs, RunsArgs,
+    RunsCommand, RunsListing, UndoArgs,
 };
 pub(crate) use self::query::QueryArgs;
 pub(crate) use self::registry::{HttpArgs, RegistryArgs, RegistryCommand, ServeArgs, UserArgs, UserRole};

@@ -4,7 +4,7 @@ use std::path::Path;
 
 pub(crate) use operate::program::service_variables;
 use provision::Connection;
-use provision::connection::{RegistryEndpoint, Timeouts};
+use provision::connection::{RegistryEndpoint, Timeouts, bootstrap_servers, registry_url};
 use provision::registry::Client;
 use topology::ir::{Cluster, Environment, Registry};
 
@@ -27,17 +27,28 @@ pub(crate) fn target(
     if overrides.bootstrap_servers.is_none() && overrides.registry_url.is_none() {
         return Ok((chosen, target));
     }
-    let own = connection(project, environment, &Overrides { bootstrap_servers: None, registry_url: None });
-    let declared = own.map(|own| Declared {
-        bootstrap_servers: own.bootstrap_servers,
-        registry_url: own.registry.map(|registry| registry.url),
-    });
-    let declared = declared.unwrap_or_default();
+    let declared = declared(project, environment);
     let target = target.noting_override(&declared, overrides);
     if scope.global.env.is_none() {
         return Ok((chosen, target));
     }
     Ok((chosen, target.checked_against(&declared, overrides, scope.terminal)))
+}
+
+/// The environment's own addresses. One whose variable is not set stays as written, and so differs from any override.
+fn declared(project: &Project, environment: &Environment) -> Declared {
+    let Cluster::External(cluster) = &environment.cluster else {
+        let running = running_endpoints(project, environment);
+        let declared =
+            |own: Endpoints| Declared { bootstrap_servers: own.bootstrap_servers, registry_url: own.registry_url };
+        return running.map(declared).unwrap_or_default();
+    };
+    let registry_url = match &environment.registry {
+        Registry::External { url, .. } => Some(registry_url(url, lookup).unwrap_or_else(|_| url.value.clone())),
+        Registry::Local | Registry::Absent => None,
+    };
+    let servers = bootstrap_servers(cluster, lookup).unwrap_or_else(|_| cluster.bootstrap_servers.value.clone());
+    Declared { bootstrap_servers: servers, registry_url }
 }
 
 /// The connection from the command line, or else from the environment, or else of the running `up`.
@@ -48,10 +59,11 @@ pub(crate) fn connection(
 ) -> Result<Connection, Failure> {
     let mut connection = match (&environment.cluster, &overrides.bootstrap_servers) {
         (Cluster::External(cluster), _) => {
-            let external = Connection::external(cluster, &environment.registry, lookup)?;
+            // An address that is overridden needs none of its variables.
+            let registry = if overrides.registry_url.is_some() { &Registry::Absent } else { &environment.registry };
             match &overrides.bootstrap_servers {
-                Some(servers) => Connection { bootstrap_servers: split(servers), ..external },
-                None => external,
+                Some(servers) => Connection::external_at(split(servers), cluster, registry, lookup)?,
+                None => Connection::external(cluster, registry, lookup)?,
             }
         }
         (Cluster::Embedded(_) | Cluster::Kafka(_), Some(servers)) => Connection::local(split(servers), None),
@@ -74,7 +86,9 @@ pub(crate) fn named(servers: &str, overrides: &Overrides) -> Connection {
 
 /// A client for the registry of the environment, or of the running `up`.
 pub(crate) fn registry(project: &Project, environment: &Environment) -> Result<Client, Failure> {
-    let overrides = Overrides { bootstrap_servers: None, registry_url: None };
+    // No broker is contacted, so the variables of their addresses are not needed.
+    let bootstrap_servers = matches!(environment.cluster, Cluster::External(_)).then(String::new);
+    let overrides = Overrides { bootstrap_servers, registry_url: None };
     let connection = connection(project, environment, &overrides)?;
     let endpoint = connection.registry.as_ref().ok_or_else(|| {
         Failure::usage(format!("environment `{}` has no schema registry", environment.name))
@@ -131,6 +145,7 @@ fn split(servers: &str) -> Vec<String> {
     servers.split(',').map(|server| server.trim().to_owned()).filter(|server| !server.is_empty()).collect()
 }
 
-fn lookup(name: &str) -> Option<String> {
+/// The value of an environment variable.
+pub(crate) fn lookup(name: &str) -> Option<String> {
     std::env::var(name).ok()
 }

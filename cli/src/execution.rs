@@ -11,7 +11,7 @@ use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::interrupt;
 use crate::patience;
-use crate::planning;
+use crate::planning::{self, Recipe};
 use crate::target::Target;
 use crate::terminal::Terminal;
 
@@ -20,8 +20,8 @@ use crate::terminal::Terminal;
 pub(crate) struct Work<'a> {
     pub(crate) plan: &'a Plan,
     pub(crate) connection: &'a Connection,
-    /// `None` if the run is not recorded on the cluster.
-    pub(crate) errand: Option<Errand>,
+    /// The author and the inputs of the plan; `None` if the run is not recorded on the cluster.
+    pub(crate) run: Option<(Errand, Recipe<'a>)>,
 }
 
 /// Whether the user has already confirmed a plan.
@@ -40,7 +40,7 @@ pub(crate) fn carry_out(
     execution: &Execution,
     terminal: Terminal,
 ) -> Result<ExitStatus, Failure> {
-    let Work { plan, errand, .. } = work;
+    let (plan, errand) = (work.plan, work.run.as_ref().map(|(errand, _)| errand));
     if execution.format == Format::Human {
         planning::show(plan, Format::Human, terminal);
     } else {
@@ -54,12 +54,13 @@ pub(crate) fn carry_out(
         return Err(planning::blocked(plan));
     }
     target.permit(plan)?;
+    let is_release = errand.is_some_and(|errand| errand.purpose == Purpose::Release);
     if let Consent::Asked(question, command) = consent
-        && !plan.steps.is_empty()
+        && (!plan.steps.is_empty() || (is_release && !plan.external_uses.is_empty()))
         && !execution.yes
         && !terminal.confirm(
             &format!("Target: {}\n{question}", target.describe(&plan.cluster_id)),
-            &format!("review the plan above, then run `{} --yes`", errand.as_ref().map_or(command.to_owned(), again)),
+            &format!("review the plan above, then run `{} --yes`", errand.map_or(command.to_owned(), again)),
         )?
     {
         terminal.report("nothing was changed");
@@ -75,7 +76,7 @@ pub(crate) fn carry_out(
     }
     let status = outcome(&report, terminal)?;
     // Giving up ownership does not depend on the state of a resource.
-    if plan.skips_resources() && errand.as_ref().is_none_or(|errand| errand.purpose != Purpose::Release) {
+    if plan.skips_resources() && !is_release {
         if execution.format == Format::Json {
             plan.notices.iter().for_each(|notice| terminal.report(&notice.to_string()));
         }
@@ -103,10 +104,13 @@ pub(crate) async fn execute(work: &Work<'_>, parallelism: Parallelism, terminal:
         }
         _ => {}
     };
-    let Work { plan, connection, errand } = work;
+    let Work { plan, connection, run } = work;
     let applied = async {
-        match errand {
-            Some(errand) => provision::apply_as(errand, connection, plan, parallelism, progress).await,
+        match run {
+            Some((errand, recipe)) => {
+                let replan = Box::pin(recipe.plan(connection));
+                Box::pin(provision::apply_in_turn(errand, connection, (plan, replan), parallelism, progress)).await
+            }
             None => provision::apply(connection, plan, parallelism, progress).await,
         }
     };

@@ -5,19 +5,23 @@
 //! * [`partitioning`]: join inputs that are not co-partitioned.
 //! * [`abandoned`]: unread records in internal topics that a flow no longer uses.
 //! * [`latest`]: the sample of recent records that the first two inspect.
+//!
+//! [`recipe`] computes a plan again after a run has queued, and [`origin`] identifies the project.
 
 mod abandoned;
 mod latest;
+mod origin;
 mod partitioning;
+mod recipe;
 mod state;
 
 use provision::claims::Deletion;
-use provision::plan::Origin;
 use provision::runs::{Run, Runs};
 use provision::{Connection, Desired, Observed, Plan};
 use topology::Topology;
 use topology::ir::Environment;
 
+pub(crate) use self::recipe::Recipe;
 use crate::args::Format;
 use crate::failure::Failure;
 use crate::patience;
@@ -38,7 +42,7 @@ pub(crate) fn goal(
     deletion: Option<Deletion>,
 ) -> Desired {
     let declared = || desired(project, topology, environment).claimed_by(topology);
-    let origin = origin(project);
+    let origin = origin::of(&project.root);
     let (goal, origin) = match deletion {
         None => (declared(), origin),
         Some(Deletion { accepted, everything: false }) => (declared().deleting(accepted), origin),
@@ -49,14 +53,9 @@ pub(crate) fn goal(
     Desired { origin: Some(origin), ..goal }
 }
 
-/// The host and the directory of a project.
-fn origin(project: &Project) -> Origin {
-    Origin::at(&format!("{}:{}", rustix::system::uname().nodename().to_string_lossy(), project.root.display()))
-}
-
 /// The two states behind a plan, for showing schema incompatibilities.
 pub(crate) struct Compared {
-    desired: Desired,
+    pub(crate) desired: Desired,
     pub(crate) observed: Observed,
 }
 
@@ -66,17 +65,27 @@ pub(crate) async fn compare(
     desired: Desired,
     connection: &Connection,
 ) -> Result<(Plan, Compared), Failure> {
-    let (observed, claims) = provision::observe_with_claims(connection, &desired).await?;
-    let mut plan = provision::plan_with_claims(&desired, &observed, &claims);
+    let (plan, observed) = observe_and_plan(topology, &desired, connection).await?;
+    Ok((plan, Compared { desired, observed }))
+}
+
+async fn observe_and_plan(
+    topology: &Topology,
+    desired: &Desired,
+    connection: &Connection,
+) -> Result<(Plan, Observed), provision::Error> {
+    let (observed, claims) = provision::observe_with_claims(connection, desired).await?;
+    let mut plan = provision::plan_with_claims(desired, &observed, &claims);
+    drop(claims);
     Box::pin(provision::validate(connection, &mut plan)).await?;
     if !plan.destroys {
         plan.notices.extend(state::outdated(topology, &observed, connection).await);
         plan.notices.extend(partitioning::misplaced(topology, &observed, connection).await);
-        Box::pin(abandoned::check(topology, (&desired, &observed), connection, &mut plan)).await;
+        Box::pin(abandoned::check(topology, (desired, &observed), connection, &mut plan)).await;
     }
     provision::measure(connection, &mut plan).await?;
     plan.target = Some(provision::Target::new(None, connection));
-    Ok((plan, Compared { desired, observed }))
+    Ok((plan, observed))
 }
 
 /// Completes a plan before it is shown: adds its target and the existing throttles that it would replace.

@@ -132,7 +132,8 @@ fn add_undeclared(graph: &mut Graph, topology: &Topology, seen: &Seen) {
 
 fn other_topics(seen: &Seen) -> Vec<Node> {
     let Ok(found) = &seen.comparison else { return Vec::new() };
-    let declared: BTreeSet<&str> = found.desired.topics.keys().map(TopicName::as_str).collect();
+    let declared: BTreeSet<&str> =
+        found.desired.topics.keys().chain(found.desired.external.topics.keys()).map(TopicName::as_str).collect();
     let others = found.observed.topics.iter().filter(|(name, topic)| {
         !topic.internal && !provision::plan::is_internal(name) && !declared.contains(name.as_str())
     });

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use provision::{Connection, Outcome, Parallelism, Plan, Report, observe, plan};
+use provision::{Connection, Observed, Outcome, Parallelism, Plan, Report, observe, plan};
 use serde::Serialize;
+use topology::Topology;
 
 use crate::FORMAT_VERSION;
 use crate::failure::Failure;
@@ -31,13 +32,31 @@ pub enum ReplicaOperation {
 impl ReplicaOperation {
     /// Plans the operation for the given topics, or for all if there are none.
     pub fn plan(&self, connection: &Connection, topics: &BTreeSet<String>) -> Result<Plan, Failure> {
+        self.plan_for(None, connection, topics)
+    }
+
+    /// Like [`ReplicaOperation::plan`], but the external topics of a manifest are included only by name.
+    pub fn plan_for(
+        &self,
+        topology: Option<&Topology>,
+        connection: &Connection,
+        topics: &BTreeSet<String>,
+    ) -> Result<Plan, Failure> {
+        let managed = |mut observed: Observed| {
+            let declared = topology.into_iter().flat_map(|topology| &topology.topics);
+            for topic in declared.filter(|topic| topics.is_empty() && topic.external.is_some()) {
+                observed.placement.topics.remove(topic.name.as_str());
+            }
+            observed
+        };
         interrupt::block_on(async {
             Ok(match self {
-                Self::Elect => plan::elect(&observe::replicas(connection).await?, topics),
+                Self::Elect => plan::elect(&managed(observe::replicas(connection).await?), topics),
                 Self::Reassign { brokers, throttle } => {
-                    plan::reassign(&observe::placement(connection, topics).await?, topics, brokers).throttled(*throttle)
+                    let observed = managed(observe::placement(connection, topics).await?);
+                    plan::reassign(&observed, topics, brokers).throttled(*throttle)
                 }
-                Self::Cancel => plan::cancel(&observe::replicas(connection).await?, topics),
+                Self::Cancel => plan::cancel(&managed(observe::replicas(connection).await?), topics),
             })
         })
     }

@@ -6,7 +6,7 @@
 //! decisions; see `plan`.
 //!
 //! * `run`: the order of steps; `journal`: their outcomes; `batch`: request sizes.
-//! * `recorder`: stores the run record; `lease`: excludes concurrent runs.
+//! * `recorder`: stores the run record; `lease`: excludes concurrent runs; `queue`: plans again after other runs.
 //! * `topics`, `partitions`, `configs`, `access`, `users`, `quotas`: controller requests; `replicas`: reassignments;
 //!   `throttle`: replication throttles.
 //! * `recheck`: stops a step whose risk has grown since the review; `preexisting`: resources that other clients have
@@ -27,6 +27,7 @@ mod run;
 mod journal;
 mod recorder;
 mod lease;
+mod queue;
 mod batch;
 mod validation;
 mod recheck;
@@ -52,6 +53,8 @@ mod tests;
 use run::Manner;
 pub use validation::validate;
 
+const NO_REPLAN: Option<std::future::Pending<Result<Plan, Error>>> = None;
+
 /// The maximum number of registry requests in flight. Default: 8. Range: 1 to 64.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Parallelism(usize);
@@ -76,7 +79,7 @@ pub enum Event<'a> {
         /// The number of steps in the plan.
         total: usize,
     },
-    /// Another run may be changing the cluster. This run proceeds if the other one does not renew its lease.
+    /// Another run may be changing the cluster. This run proceeds when that one ends or its lease expires.
     Queued {
         /// The run id.
         run: &'a RunId,
@@ -146,7 +149,7 @@ pub async fn apply(
     parallelism: Parallelism,
     progress: impl Fn(Event<'_>) + Send + Sync,
 ) -> Result<Report, Error> {
-    run::run(connection, plan, Manner { parallelism, errand: None }, &progress).await
+    run::run(connection, plan, (Manner { parallelism, errand: None }, NO_REPLAN), &progress).await
 }
 
 /// Like [`apply`], but as a recorded run, which excludes concurrent runs and can be undone.
@@ -163,7 +166,26 @@ pub async fn apply_as(
     parallelism: Parallelism,
     progress: impl Fn(Event<'_>) + Send + Sync,
 ) -> Result<Report, Error> {
-    run::run(connection, plan, Manner { parallelism, errand: Some(errand) }, &progress).await
+    run::run(connection, plan, (Manner { parallelism, errand: Some(errand) }, NO_REPLAN), &progress).await
+}
+
+/// Like [`apply_as`], but runs of other manifests do not make it fail.
+///
+/// It queues behind them. `replan` must compute the plan in the same way as `plan` was computed; it is awaited under the
+/// lease if the last run was another manifest's. The report omits steps that are no longer needed.
+///
+/// # Errors
+///
+/// As for [`apply`], if another run of this manifest is in progress or has run since the plan was created, and if the new
+/// plan has a problem or a step that `plan` does not have.
+pub async fn apply_in_turn(
+    errand: &Errand,
+    connection: &Connection,
+    (plan, replan): (&Plan, impl Future<Output = Result<Plan, Error>>),
+    parallelism: Parallelism,
+    progress: impl Fn(Event<'_>) + Send + Sync,
+) -> Result<Report, Error> {
+    run::run(connection, plan, (Manner { parallelism, errand: Some(errand) }, Some(replan)), &progress).await
 }
 
 impl From<Answer> for Outcome {

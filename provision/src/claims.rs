@@ -19,8 +19,10 @@ use crate::runs::{Run, RunId};
 use crate::setting::same_config;
 
 mod applied;
+mod external;
 
 pub use applied::Applied;
+pub use external::ExternalUse;
 
 /// The topic of the ownership records. Earlier releases treat this name as internal to Kafka, and ignore it.
 pub const CLAIMS_TOPIC: &str = "__topology_claims";
@@ -93,6 +95,8 @@ pub struct Claims {
     pub log: ClaimLog,
     /// The resources whose ownership record cannot be read.
     pub damaged: BTreeSet<Claimed>,
+    /// The topics that manifests declare as external.
+    pub external: BTreeSet<ExternalUse>,
     /// The records and consumers of topics that may be deleted, if requested.
     pub uses: BTreeMap<String, TopicUse>,
     /// The removed subjects that the registry still has.
@@ -244,10 +248,9 @@ impl ClaimLog {
     pub(crate) fn left<'l>(&'l self, desired: &'l Desired) -> impl Iterator<Item = (&'l Claimed, &'l Claim)> {
         let manifest = desired.claimant.as_ref().map(|claimant| claimant.manifest.as_str());
         let is_ours = move |claim: &Claim| manifest == Some(claim.manifest.as_str());
-        self.told()
-            .into_iter()
-            .flatten()
-            .filter(move |(claimed, claim)| is_ours(claim) && !claimed.is_declared(desired))
+        self.told().into_iter().flatten().filter(move |(claimed, claim)| {
+            is_ours(claim) && !claimed.is_declared(desired) && !desired.is_external(claimed)
+        })
     }
 }
 

@@ -8,6 +8,7 @@ use std::fmt;
 use std::time::Duration;
 
 use topology::ir::{ExternalCluster, Registry, Sasl, SaslMechanism, SecurityProtocol};
+use topology::source::Spanned;
 use topology::template::Template;
 
 use crate::error::Error;
@@ -99,10 +100,20 @@ impl Connection {
         registry: &Registry,
         lookup: impl Fn(&str) -> Option<String>,
     ) -> Result<Self, Error> {
+        Self::external_at(bootstrap_servers(cluster, &lookup)?, cluster, registry, lookup)
+    }
+
+    /// Like [`Connection::external`], with other bootstrap servers than those of the environment.
+    pub fn external_at(
+        bootstrap_servers: Vec<String>,
+        cluster: &ExternalCluster,
+        registry: &Registry,
+        lookup: impl Fn(&str) -> Option<String>,
+    ) -> Result<Self, Error> {
         let security = &cluster.security;
         let encrypted = matches!(security.protocol, SecurityProtocol::Ssl | SecurityProtocol::SaslSsl);
         Ok(Self {
-            bootstrap_servers: cluster.bootstrap_servers.value.clone(),
+            bootstrap_servers,
             security: Security {
                 tls: encrypted.then(|| Tls { ca_file: security.ca_file.clone() }),
                 sasl: security.sasl.as_ref().map(|sasl| SaslLogin::fill(sasl, &lookup)).transpose()?,
@@ -150,7 +161,7 @@ impl RegistryEndpoint {
             }
             None => None,
         };
-        Ok(Some(Self::new(&url.value, credentials)))
+        Ok(Some(Self::new(&registry_url(url, lookup)?, credentials)))
     }
 }
 
@@ -162,6 +173,39 @@ impl SaslLogin {
             password: fill(&sasl.password, "cluster.security.password", lookup)?,
         })
     }
+}
+
+/// The bootstrap servers of an external cluster, with their variables substituted. A variable may hold several.
+pub fn bootstrap_servers(
+    cluster: &ExternalCluster,
+    lookup: impl Fn(&str) -> Option<String>,
+) -> Result<Vec<String>, Error> {
+    let setting = "cluster.bootstrap_servers";
+    let filled = fill_address(&cluster.servers(), setting, lookup)?;
+    let servers: Vec<&str> = filled.split(',').map(str::trim).filter(|server| !server.is_empty()).collect();
+    if servers.is_empty() || !servers.iter().all(|server| ExternalCluster::is_address(server)) {
+        let written = cluster.bootstrap_servers.value.join(",");
+        return Err(Error::Address { setting, written, expected: "a comma-separated list of `host:port`" });
+    }
+    Ok(servers.into_iter().map(str::to_owned).collect())
+}
+
+/// The URL of an external registry, with its variables substituted.
+pub fn registry_url(url: &Spanned<String>, lookup: impl Fn(&str) -> Option<String>) -> Result<String, Error> {
+    let setting = "registry.url";
+    let filled = fill_address(&Template::new(url.value.clone(), url.location), setting, lookup)?;
+    if !Registry::is_url(filled.trim()) {
+        return Err(Error::Address { setting, written: url.value.clone(), expected: "an `http://` or `https://` URL" });
+    }
+    Ok(filled.trim().to_owned())
+}
+
+fn fill_address(
+    template: &Template,
+    setting: &'static str,
+    lookup: impl Fn(&str) -> Option<String>,
+) -> Result<String, Error> {
+    template.fill(lookup).map_err(|missing| Error::AddressVariable { setting, variable: missing.name })
 }
 
 fn fill(template: &Template, setting: &'static str, lookup: &impl Fn(&str) -> Option<String>) -> Result<String, Error> {

@@ -161,7 +161,7 @@ pub(crate) fn declared(desired: &Desired, wanted: &DesiredSubject) -> Option<Doc
     let mut work: Vec<(&str, &Subject, bool)> =
         wanted.references.iter().rev().map(|to| (to.name.as_str(), &to.subject, false)).collect();
     while let Some((name, subject, is_expanded)) = work.pop() {
-        let target = desired.subjects.get(subject)?;
+        let target = desired.schema(subject)?;
         if is_expanded {
             references.push(Referenced {
                 name: name.into(),

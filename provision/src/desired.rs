@@ -26,10 +26,12 @@ use crate::claims::{Claimant, Deletion};
 
 mod access;
 mod clients;
+mod external;
 mod partitioning;
 
 pub use access::{DesiredAccess, DesiredRight};
 pub use clients::DesiredUser;
+pub use external::{External, ExternalSubject, ExternalTopic};
 pub use partitioning::{KeyedSource, Partitioning};
 
 /// Everything that the manifest declares for a cluster and a registry.
@@ -55,6 +57,9 @@ pub struct Desired {
     /// The key schemas by whose ids state is partitioned. They follow from the flows, and are no part of the digest.
     #[serde(skip)]
     pub partitioning: Partitioning,
+    /// The topics and subjects that other teams manage. Nothing is applied for them, so they are not part of the digest.
+    #[serde(skip)]
+    pub external: External,
     /// The owning manifest, if ownership is recorded. Not part of the digest.
     #[serde(skip)]
     pub claimant: Option<Claimant>,
@@ -155,7 +160,8 @@ impl Desired {
     ///
     /// Each key or value with a schema has a subject, and so does each referenced schema.
     pub fn of(topology: &Topology) -> Self {
-        let mut desired = Self { partitioning: Partitioning::of(topology), ..Self::default() };
+        let mut desired =
+            Self { partitioning: Partitioning::of(topology), external: External::of(topology), ..Self::default() };
         for topic in topology.managed_topics() {
             desired.topics.insert(topic.name.clone(), DesiredTopic::of(topic));
             desired.renamed.extend(topic.was.as_ref().map(|was| (topic.name.clone(), was.value.clone())));
@@ -170,6 +176,7 @@ impl Desired {
             let declared = DesiredSubject::of(topology, &subject);
             desired.subjects.insert(Subject(subject.name.into()), declared);
         }
+        desired.leave_external_subjects();
         for (service, _) in topology.processors().filter(|(service, _)| service.is_aggregate()) {
             let topics = service.reads().chain(service.writes());
             let topics = topics.map(|topic| (topology[topic.value].name.clone(), service.name.to_string()));
@@ -223,7 +230,7 @@ impl Desired {
     /// The empty desired state, which deletes all resources that the manifest owns. Data loss is accepted for the
     /// topics in `accepted`.
     pub fn nothing_of(topology: &Topology, accepted: BTreeSet<String>) -> Self {
-        let mut nothing = Self::default().claimed_by(topology);
+        let mut nothing = Self { external: External::of(topology), ..Self::default() }.claimed_by(topology);
         if let Some(claimant) = &mut nothing.claimant {
             claimant.deletion = Some(Deletion { accepted, everything: true });
         }

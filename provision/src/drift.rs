@@ -91,7 +91,8 @@ pub enum Fate {
 /// If the cluster cannot be reached, or its ownership records cannot be read.
 pub async fn drift(connection: &Connection, desired: &Desired) -> Result<Drift, Error> {
     // Nothing is declared here, so that everything is looked for.
-    let nothing = Desired { claimant: desired.claimant.clone(), ..Desired::default() };
+    let nothing =
+        Desired { claimant: desired.claimant.clone(), external: desired.external.clone(), ..Desired::default() };
     let (_, claims) = observe_with_claims(connection, &nothing).await?;
     if let Some(why) = claims.log.why_unknown() {
         return Err(Error::ClaimsNotKnown { why: why.to_owned() });

@@ -26,6 +26,24 @@ pub enum Error {
         #[source]
         source: MissingVariable,
     },
+    /// An address refers to an environment variable that is not set.
+    #[error("`{setting}` needs the environment variable `{variable}`, which is not set")]
+    AddressVariable {
+        /// The setting of the environment in the manifest.
+        setting: &'static str,
+        /// The missing variable.
+        variable: String,
+    },
+    /// An address is malformed once its variables are substituted.
+    #[error("`{setting}` is `{written}`, which does not expand to {expected}")]
+    Address {
+        /// The setting of the environment in the manifest.
+        setting: &'static str,
+        /// The value as written, because a variable may hold a secret.
+        written: String,
+        /// The required form: a phrase.
+        expected: &'static str,
+    },
     /// No broker could be reached.
     #[error("cannot connect to any Kafka broker: {}", join(attempts))]
     Unreachable {
@@ -238,6 +256,10 @@ impl Error {
     pub fn help(&self) -> String {
         match self {
             Self::Credentials { source, .. } => format!("set the environment variable `{}` and try again", source.name),
+            Self::AddressVariable { variable, .. } => {
+                format!("set `{variable}`, or select another environment with `--env`")
+            }
+            Self::Address { .. } => "correct the value of the environment variable and try again".into(),
             Self::Unreachable { attempts } => attempts
                 .first()
                 .map_or("add a broker to `bootstrap_servers`", |attempt| attempt.reason.help(Server::Broker))

@@ -48,7 +48,7 @@ pub mod follower;
 pub mod pulse;
 pub mod error;
 
-pub use apply::{Event, Parallelism, Report, apply, apply_as, validate};
+pub use apply::{Event, Parallelism, Report, apply, apply_as, apply_in_turn, validate};
 pub use claims::Claims;
 pub use connection::{Connection, Timeouts};
 pub use desired::Desired;

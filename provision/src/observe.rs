@@ -52,7 +52,7 @@ async fn observe_cluster(connection: &Connection, desired: &Desired) -> Result<(
 
 pub(crate) async fn observe_connected(cluster: &Cluster, desired: &Desired) -> Result<(Observed, Claims), Error> {
     let mut observed = cluster.overview();
-    let declared = desired.topics.keys().map(TopicName::to_string);
+    let declared = desired.topics.keys().chain(desired.external.topics.keys()).map(TopicName::to_string);
     let present: Vec<String> = declared.filter(|name| observed.topics.contains_key(name)).collect();
     let names = present.iter().map(String::as_str).collect();
     let clients = cluster.clients(desired.access.as_ref());
@@ -133,6 +133,9 @@ async fn observe_authorization(
     }
     let missing: Vec<&str> = topics.into_iter().filter(|name| !observed.topics.contains_key(*name)).collect();
     observed.hidden_topics = cluster.hidden_topics(&missing).await?;
+    let external = desired.external.topics.keys().map(TopicName::as_str);
+    let missing: Vec<&str> = external.filter(|name| !observed.topics.contains_key(*name)).collect();
+    observed.hidden_external_topics = cluster.hidden_topics(&missing).await?;
     if desired.access.is_some() || !principals.is_empty() {
         observed.access = Some(cluster.access_naming(|principal| principals.contains(principal)).await?);
         observed.authorizer = cluster.authorizer(observed.access.as_ref()).await;
@@ -190,11 +193,13 @@ pub(crate) async fn observe_registry(
     let Some(endpoint) = &connection.registry else {
         return Ok(None);
     };
-    if desired.subjects.is_empty() {
+    // Without subjects of its own, a manifest needs the registry only to verify those of its external topics.
+    let verifies = !desired.external.subjects.is_empty() && !desired.destroys();
+    if desired.subjects.is_empty() && !verifies {
         return Ok(None);
     }
     let client = Client::of(endpoint, connection)?;
-    let mut registry = client.observe_allowed(&desired.subjects).await?;
+    let mut registry = client.observe_declared(desired).await?;
     // A pin matters only when the id that it pins is about to change.
     let gets_new_id = |subject| registry.subjects.get(subject).is_some_and(|seen| seen.outgoing().is_some());
     let pins = desired.partitioning.pins.iter().filter(|(_, subjects)| subjects.iter().any(gets_new_id));

@@ -54,6 +54,9 @@ pub struct Observed {
     /// The topics of the manifest that this principal may not describe. They may or may not exist.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub hidden_topics: BTreeSet<String>,
+    /// The external topics that this principal may not describe.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub hidden_external_topics: BTreeSet<String>,
     /// The registry, unless the environment has none.
     pub registry: Option<ObservedRegistry>,
     /// The consumer groups that follow this topology's naming pattern; empty if the cluster refuses to list them.

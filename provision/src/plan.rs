@@ -30,14 +30,17 @@
 //! * `access`: ACLs; `users`: SCRAM users; `quotas`: client quotas.
 //! * `lockout`: the risks of ACL changes; `visibility`: resources that could not be read.
 //! * `claims`: removed resources, and those of other manifests; `handover`: adopting and releasing resources.
+//! * `external`: verifies the topics of other teams; `teams`: who depends on which topic.
 //! * `sharing`: resources that several manifests declare; `origin`: manifests that share a name.
 //! * `mending`: repairs ownership records after an interrupted run.
 //! * `progress`: services that would lose their committed offsets; `interrupted`: unfinished runs.
 //! * `reversal`: the inverse of each kind of change; `undo`: the steps that revert a run.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
-use crate::claims::{Claims, Deletion};
+use crate::claims::{Claimed, Claims, Deletion};
 use crate::desired::Desired;
 use crate::error::Error;
 use crate::observed::Observed;
@@ -68,6 +71,8 @@ mod visibility;
 mod users;
 mod quotas;
 mod claims;
+mod external;
+mod teams;
 mod sharing;
 mod origin;
 mod mending;
@@ -91,8 +96,9 @@ pub use configs::KEPT_CONFIG;
 pub(crate) use configs::overrides;
 pub use differences::Difference;
 pub(crate) use differences::title;
+pub use external::check_external_schemas;
 pub use findings::{Notice, Problem, Step};
-pub use handover::{Adoption, adopt, release};
+pub use handover::{Adoption, adopt, release, release_external};
 pub use leaders::{ElectLeaders, ElectedLeader, elect};
 pub(crate) use lockout::{AclIndex, AclTransition};
 pub use mending::MendedClaim;
@@ -103,6 +109,8 @@ pub(crate) use replicas::{MIN_IN_SYNC, held_back};
 pub(crate) use risks::Assessor;
 pub(crate) use stakes::{Measurement, Scope};
 pub use stakes::{Stake, Unreviewed};
+pub(crate) use teams::EXTERNAL;
+pub use teams::ExternalUses;
 pub use topics::is_internal;
 pub use undo::undo;
 
@@ -144,13 +152,16 @@ pub struct Plan {
     /// Corrections to the ownership records of resources that no step changes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub mended: Vec<MendedClaim>,
+    /// The changes to the records of which manifest declares which topic as external.
+    #[serde(default, skip_serializing_if = "ExternalUses::is_empty")]
+    pub external_uses: ExternalUses,
     /// Whether the plan deletes all resources that the manifest owns.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub destroys: bool,
     /// The run that it undoes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undoes: Option<RunId>,
-    /// The last run that changed the cluster. If another run follows it, `apply_as` refuses the plan.
+    /// The last run that changed the cluster. If another run follows it, the plan may be out of date.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after_run: Option<RunId>,
     /// What the steps put at stake. Absent in the plans of releases that did not record it.
@@ -177,6 +188,7 @@ pub fn plan_with_claims(desired: &Desired, observed: &Observed, claims: &Claims)
     topics::compare(desired, observed, &mut findings);
     renames::compare(desired, observed, &mut findings);
     subjects::compare(desired, observed, &mut findings);
+    external::compare(desired, observed, &mut findings);
     partitioning::compare(desired, observed, &mut findings);
     access::compare(desired, observed, &claims.log, &mut findings);
     users::compare(desired, observed, claims, &mut findings);
@@ -195,12 +207,20 @@ impl Plan {
     /// Whether there is something to do or to remember, or a run to come to its end.
     pub(crate) fn has_work(&self) -> bool {
         let is_open = |notice: &Notice| matches!(notice, Notice::RunInterrupted { .. } | Notice::RunUnderWay { .. });
-        !self.steps.is_empty() || !self.mended.is_empty() || self.notices.iter().any(is_open)
+        !self.steps.is_empty()
+            || !self.mended.is_empty()
+            || !self.external_uses.is_empty()
+            || self.notices.iter().any(is_open)
     }
 
     /// Whether the plan has problems, so that `apply` refuses it.
     pub fn is_blocked(&self) -> bool {
         !self.problems.is_empty()
+    }
+
+    /// The resources that the steps create, change or delete, apart from changes to their ownership records.
+    pub fn changed_resources(&self) -> BTreeSet<Claimed> {
+        self.steps.iter().filter(|step| !step.change.is_note()).map(|step| step.change.subject_matter()).collect()
     }
 
     /// Counts the additions, changes and deletions.
@@ -218,8 +238,8 @@ impl Plan {
         };
         let accepted = self.steps.iter().filter_map(accepted).collect();
         // What another manifest declares is handed to it instead of being deleted.
-        let deletes =
-            self.steps.iter().any(|step| step.change.destroys() || matches!(step.change, Change::HandOver(_)));
+        let is_handed_on = |step: &Step| matches!(step.change, Change::HandOver(_)) && step.reason != EXTERNAL;
+        let deletes = self.steps.iter().any(|step| step.change.destroys() || is_handed_on(step));
         (self.destroys || deletes).then_some(Deletion { accepted, everything: self.destroys })
     }
 

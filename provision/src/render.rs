@@ -10,12 +10,13 @@ use crate::drift::{Drift, Drifted, Fate, Unreadable};
 use crate::observed::Registered;
 use crate::plan::{
     AddPartitions, AlterConfig, Change, ConfigureSubject, Contract, CopyRecords, CreateTopic, DeleteSubject,
-    DeleteTopic, DeleteVersion, Difference, HandOver, Notice, Override, Plan, Problem, ProtectTopic, RegisterSchema,
-    SetCompatibility, SetMode, Step, title,
+    DeleteTopic, DeleteVersion, Difference, EXTERNAL, HandOver, Notice, Override, Plan, Problem, ProtectTopic,
+    RegisterSchema, SetCompatibility, SetMode, Step, title,
 };
 use crate::runs::{Errand, Outcome, RunId};
 
 mod clients;
+mod markdown;
 mod paint;
 mod runs;
 mod replicas;
@@ -23,6 +24,7 @@ mod replicas;
 #[cfg(test)]
 mod tests;
 
+pub use markdown::Review;
 use paint::Paint;
 pub use replicas::{ids, size};
 
@@ -46,6 +48,9 @@ impl Plan {
         for notice in &self.notices {
             line(&mut text, 0, notice);
         }
+        for change in self.external_use_changes() {
+            line(&mut text, 0, change);
+        }
         if !text.is_empty() {
             text.push('\n');
         }
@@ -54,6 +59,16 @@ impl Plan {
         }
         line(&mut text, 0, self.summary(paint));
         text
+    }
+
+    /// A line for the records of external topics that are written, and one for those that are deleted.
+    fn external_use_changes(&self) -> impl Iterator<Item = String> {
+        let uses = [("now", &self.external_uses.added), ("no longer", &self.external_uses.removed)];
+        uses.into_iter().filter_map(|(when, uses)| {
+            let topics: Vec<String> = uses.iter().map(|used| used.topic.clone()).collect();
+            let manifest = &uses.first()?.manifest;
+            Some(format!("To record on the cluster: manifest {manifest} {when} depends on {}", in_line(&topics)))
+        })
     }
 
     fn summary(&self, paint: Paint) -> String {
@@ -235,7 +250,7 @@ fn write_step(text: &mut String, step: &Step, paint: Paint) {
             line(text, 0, format!("{} {claimed}", paint.change("~")));
             let shown = |manifest: &Option<String>| manifest.clone().unwrap_or_else(|| "(none)".into());
             attributes(text, [("manifest", arrow(&shown(before), &shown(after)))]);
-            if before.is_some() && after.is_some() {
+            if before.is_some() && (after.is_some() || step.reason == EXTERNAL) {
                 line(text, 4, &step.reason);
             }
         }
@@ -461,6 +476,18 @@ impl Display for Notice {
         Notice::AbandonedTopicNotChecked { processor, topic, why, help } => format!(
             "Processor {processor} no longer reads topic {topic}, which could not be checked for unread records ({why}). To lose none, {help}"
         ),
+        Notice::ExternalNotVerified { things, why } => format!("External, and not verified ({why}): {}", in_line(things)),
+        Notice::ExternalNotCompacted { topic } => format!(
+            "External topic {topic} is declared as compacted, but is not: retention can delete the latest record of a key"
+        ),
+        Notice::ExternalVersionsUnreadable { subject, versions } => format!(
+            "External subject {subject}: the declared schema cannot read older versions ({}). Consumers fail on any \
+             record of them that the topic still has",
+            in_line(&versions.iter().map(ToString::to_string).collect::<Vec<_>>())
+        ),
+        Notice::DeclaredByOther { manifest, topics } => {
+            format!("Changed by this plan, and also declared by manifest {manifest}: {}", in_line(topics))
+        }
         Notice::NotKept { subject, what } => {
             format!("Subject {subject}: the registry has the schema without its {what}, which this registry does not \
                  store")

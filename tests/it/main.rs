@@ -9,6 +9,7 @@ mod cluster;
 mod commands;
 mod cost;
 mod export;
+mod external;
 mod formats;
 mod generate;
 mod hostile;

@@ -151,3 +151,8 @@ fn lint_checks_internal_topics_against_the_platform() {
     assert!(found.contains("internal topics of processor `sift` need `message.timestamp.after.max.ms`"), "{found}");
     assert!(!lint_on("confluent-cloud", "", sections).contains("platform::"));
 }
+
+#[test]
+fn teams_share_a_cluster() {
+    on_cluster(&[], topology_tests::teams::teams_share_a_cluster);
+}

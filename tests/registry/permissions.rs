@@ -11,6 +11,7 @@ fn listeners(kafka: &Kafka) -> Listeners<'_> {
 fn limited_principals_on_apache_kafka() {
     let kafka = Kafka::single(&[("allow.everyone.if.no.acl.found", "false")]);
     permissions::the_documented_acls_suffice(listeners(&kafka));
+    topology_tests::teams::teams_share_a_cluster(listeners(&kafka));
     permissions::unreadable_resources_are_not_reported_as_unchanged(listeners(&kafka));
     permissions::a_principal_does_not_lock_itself_out(listeners(&kafka));
 }

@@ -10,6 +10,7 @@
 //! * [`owners`]: what becomes of what manifests make, on any cluster.
 //! * [`permissions`]: what `plan`, `apply` and `drift` do with limited ACLs, on any cluster.
 //! * [`acls`]: every kind of ACL, on any cluster.
+//! * [`teams`]: teams that apply concurrently and read each other's topics, on any cluster.
 //! * [`renames`]: what becomes of a topic that gets another name, on any cluster.
 //! * [`stakes`]: steps that can delete records or replace a throttle, on any cluster.
 //! * [`fields`]: the fields of JSON documents, compared with released ones.
@@ -29,5 +30,6 @@ pub mod ports;
 pub mod project;
 pub mod renames;
 pub mod stakes;
+pub mod teams;
 pub mod up;
 pub mod users;

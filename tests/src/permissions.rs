@@ -75,7 +75,7 @@ impl<'a> Manifest<'a> {
     }
 
     /// Polls for what brokers learn shortly after the controller.
-    fn comes_to_say(&self, principal: &str, command: &str, expected: &str) {
+    pub(crate) fn comes_to_say(&self, principal: &str, command: &str, expected: &str) {
         poll::until(expected, 20, || {
             let said = self.run(principal, command).transcript();
             if said.contains(expected) { Ok(()) } else { Err(said) }

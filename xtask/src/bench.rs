@@ -15,6 +15,7 @@
 mod lint;
 mod against;
 mod measure;
+mod plan;
 mod up;
 
 use crate::shell;
@@ -36,7 +37,10 @@ pub(crate) fn run(names: &[&str]) -> Result<(), String> {
     shell::step("release build", shell::cargo().args(cli))?;
     for name in names {
         match *name {
-            "lint" => lint::run()?,
+            "lint" => {
+                lint::run()?;
+                plan::run()?;
+            }
             "codec" | "broker" | "services" | "streams" | "registry" | "console" | "provision" => program(name, &[])?,
             "aggregates" => program("streams", &["--", "aggregates"])?,
             "schema" => {

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use clap::{Args, Subcommand};
+use clap::{Args, Subcommand, ValueEnum};
 
 use super::{Endpoints, Format, size};
 
@@ -32,13 +32,23 @@ impl Pace {
     }
 }
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(crate) enum PlanFormat {
+    /// Human-readable text.
+    Human,
+    /// One JSON document on stdout.
+    Json,
+    /// A comment for a pull request.
+    Markdown,
+}
+
 #[derive(Debug, Args)]
 pub(crate) struct PlanArgs {
     #[command(flatten)]
     pub(crate) endpoints: Endpoints,
     /// Output format.
-    #[arg(long, value_enum, default_value_t = Format::Human)]
-    pub(crate) format: Format,
+    #[arg(long, value_enum, default_value_t = PlanFormat::Human)]
+    pub(crate) format: PlanFormat,
     /// Save the plan to a file for `apply FILE`.
     #[arg(short, long, value_name = "FILE")]
     pub(crate) output: Option<PathBuf>,
@@ -113,6 +123,9 @@ pub(crate) struct ReleaseArgs {
     /// Release all resources that the manifest owns, including ACLs.
     #[arg(long, conflicts_with = "names")]
     pub(crate) all: bool,
+    /// Instead of ownership, remove the record that this manifest declares the topics as external, so that they can be deleted.
+    #[arg(long, value_name = "MANIFEST")]
+    pub(crate) declared_by: Option<String>,
     #[command(flatten)]
     pub(crate) execution: Execution,
 }

@@ -16,7 +16,7 @@ use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::passwords;
 use crate::patience;
-use crate::planning;
+use crate::planning::{self, Recipe};
 use crate::project::{self, Project};
 
 pub(crate) fn run(args: &ApplyArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
@@ -54,7 +54,8 @@ pub(crate) fn run(args: &ApplyArgs, scope: &Scope) -> Result<ExitStatus, Failure
     let consent =
         if args.plan.is_some() { Consent::Given } else { Consent::Asked("Apply this plan?", "topology apply") };
     let purpose = if plan.destroys { Purpose::Destroy } else { Purpose::Apply };
-    let work = Work { plan: &plan, connection: &connection, errand: Some(errand(topology, purpose)) };
+    let run = Some((errand(topology, purpose), Recipe::Compare(topology, &compared.desired)));
+    let work = Work { plan: &plan, connection: &connection, run };
     carry_out(&work, &target, consent, &args.execution, terminal)
 }
 

@@ -11,7 +11,7 @@ use crate::execution::{self, Consent, Work};
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::patience;
-use crate::planning;
+use crate::planning::{self, Recipe};
 use crate::project::{self, Project};
 
 pub(crate) fn run(args: &DestroyArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
@@ -21,9 +21,11 @@ pub(crate) fn run(args: &DestroyArgs, scope: &Scope) -> Result<ExitStatus, Failu
     let (connection, target) = connect::target(&project, environment, &args.execution.endpoints, scope)?;
     let deletion = Deletion { accepted: args.accept_loss.iter().cloned().collect(), everything: true };
     let desired = planning::goal(&project, topology, environment, Some(deletion));
-    let (plan, _) = patience::block_on(&connection, scope.terminal, planning::compare(topology, desired, &connection))?;
+    let (plan, compared) =
+        patience::block_on(&connection, scope.terminal, planning::compare(topology, desired, &connection))?;
     let plan = target.label(plan);
     let consent = Consent::Asked("Delete these resources?", "topology destroy");
-    let work = Work { plan: &plan, connection: &connection, errand: Some(errand(topology, Purpose::Destroy)) };
+    let run = Some((errand(topology, Purpose::Destroy), Recipe::Compare(topology, &compared.desired)));
+    let work = Work { plan: &plan, connection: &connection, run };
     execution::carry_out(&work, &target, consent, &args.execution, scope.terminal)
 }

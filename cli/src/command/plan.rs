@@ -1,10 +1,12 @@
 //! `plan`: the difference between the manifest and a cluster with its registry.
 
+mod affected;
 mod price;
 
 use provision::claims::Deletion;
+use provision::render::Review;
 
-use crate::args::{Format, PlanArgs};
+use crate::args::{Format, PlanArgs, PlanFormat};
 use crate::command::Scope;
 use crate::connect;
 use crate::disk;
@@ -26,13 +28,19 @@ pub(crate) fn run(args: &PlanArgs, scope: &Scope) -> Result<ExitStatus, Failure>
         patience::block_on(&connection, scope.terminal, planning::compare(topology, desired, &connection))?;
     let plan = planning::finish(plan.throttled(args.pace.rate()), &connection, &target, scope.terminal)?;
     planning::show_broken(&project, &compared, scope.terminal);
-    planning::show(&plan, args.format, scope.terminal);
-    if args.format == Format::Human
-        && !plan.steps.is_empty()
-        && !plan.destroys
-        && let Some(line) = price::line(topology, &compared.observed)
-    {
-        scope.terminal.result(&line);
+    let cost =
+        || (!plan.steps.is_empty() && !plan.destroys).then(|| price::line(topology, &compared.observed)).flatten();
+    match args.format {
+        PlanFormat::Human => {
+            planning::show(&plan, Format::Human, scope.terminal);
+            scope.terminal.result(&cost().unwrap_or_default());
+        }
+        PlanFormat::Json => planning::show(&plan, Format::Json, scope.terminal),
+        PlanFormat::Markdown => {
+            let (affected, cost) = (affected::list(topology, &plan), cost());
+            let review = Review { manifest: topology.name.value.as_str(), affected: &affected, cost: cost.as_deref() };
+            scope.terminal.result(&plan.to_markdown(review));
+        }
     }
     if let Some(path) = &args.output {
         disk::replace(path, &plan.to_json()).map_err(|error| {

@@ -10,7 +10,7 @@ use crate::execution::{self, Consent, Work};
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::patience;
-use crate::planning;
+use crate::planning::{self, Recipe};
 use crate::project::{self, Project};
 
 pub(crate) fn run(args: &UndoArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
@@ -19,8 +19,9 @@ pub(crate) fn run(args: &UndoArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     let environment = project::environment(topology, &scope.global)?;
     let (connection, target) = connect::target(&project, environment, &args.execution.endpoints, scope)?;
     let accepted = args.accept_loss.iter().cloned().collect();
-    let desired = Desired::default().claimed_by(topology).deleting(accepted);
-    let plan = patience::block_on(&connection, scope.terminal, async {
+    let external = Desired::of(topology).external;
+    let desired = Desired { external, ..Desired::default() }.claimed_by(topology).deleting(accepted);
+    let (plan, run) = patience::block_on(&connection, scope.terminal, async {
         let remembered = provision::runs(&connection).await?;
         let run = planning::find_run(&remembered, &args.run)?;
         let manifest = &run.errand.manifest;
@@ -28,14 +29,11 @@ pub(crate) fn run(args: &UndoArgs, scope: &Scope) -> Result<ExitStatus, Failure>
             return Err(Failure::usage(format!("run {} belongs to manifest `{manifest}`, not to this one", run.id))
                 .help("run `topology undo` in the project of that manifest"));
         }
-        let (observed, claims) = provision::observe_run(&connection, run).await?;
-        let mut plan = provision::plan::undo(run, &desired, &observed, &claims);
-        provision::measure(&connection, &mut plan).await?;
-        Ok(plan)
+        Ok((Box::pin(Recipe::Undo(&desired, run).plan(&connection)).await?, run.clone()))
     })?;
     let plan = planning::finish(plan.throttled(args.pace.rate()), &connection, &target, scope.terminal)?;
     let errand = Errand { undoes: plan.undoes.clone(), ..errand(topology, Purpose::Undo) };
-    let work = Work { plan: &plan, connection: &connection, errand: Some(errand) };
+    let work = Work { plan: &plan, connection: &connection, run: Some((errand, Recipe::Undo(&desired, &run))) };
     execution::carry_out(
         &work,
         &target,

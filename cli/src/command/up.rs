@@ -54,6 +54,7 @@ struct Job<'a> {
 struct Planned {
     connection: Connection,
     plan: Plan,
+    desired: provision::Desired,
 }
 
 pub(crate) fn run(args: &UpArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
@@ -115,14 +116,15 @@ impl Job<'_> {
     async fn plan(&self, endpoints: &Endpoints) -> Result<Planned, Failure> {
         let external = connect::external(self.environment, endpoints)?;
         let connection = external.unwrap_or_else(|| connect::local(endpoints));
-        let desired = planning::goal(self.project, self.topology, self.environment, None);
+        let mut desired = planning::goal(self.project, self.topology, self.environment, None);
         let is_external = matches!(self.environment.cluster, Cluster::External(_));
         let (mut plan, _) = planning::compare(self.topology, desired.clone(), &connection).await?;
         let passwords = match passwords::read(self.project, &plan) {
             // A local cluster does not need users, and a new developer has no passwords yet.
             Err(missing) if !is_external => {
                 self.terminal.say(&format!("     attention: no users are created: {}", missing.sentence()));
-                (plan, _) = planning::compare(self.topology, desired.without_users(), &connection).await?;
+                desired = desired.without_users();
+                (plan, _) = planning::compare(self.topology, desired.clone(), &connection).await?;
                 Passwords::default()
             }
             passwords => passwords?,
@@ -157,18 +159,19 @@ impl Job<'_> {
             )
             .help("review the plan above and run `topology apply` first"));
         }
-        Ok(Planned { connection: connection.with_passwords(passwords), plan })
+        Ok(Planned { connection: connection.with_passwords(passwords), plan, desired })
     }
 
     /// Applies the plan. This follows the build, because a registered schema constrains all later versions, and one
     /// that does not compile may still be changed.
     async fn apply(&self, planned: &Planned) -> Result<(), Failure> {
-        let Planned { connection, plan } = planned;
+        let Planned { connection, plan, desired } = planned;
         if plan.steps.is_empty() {
             self.terminal.step("Applied", "nothing: topics and schemas already match the manifest");
             return Ok(());
         }
-        let work = execution::Work { plan, connection, errand: Some(errand(self.topology, Purpose::Apply)) };
+        let run = Some((errand(self.topology, Purpose::Apply), planning::Recipe::Compare(self.topology, desired)));
+        let work = execution::Work { plan, connection, run };
         let report = execution::execute(&work, provision::Parallelism::default(), self.terminal).await?;
         execution::outcome(&report, self.terminal).map(|_| ())
     }

@@ -10,7 +10,7 @@ use launch::ports::PortPlan;
 use launch::proc::identity::RunId;
 use launch::supervisor::{Check, Port, Probe};
 use launch::{Kind, ProcessSpec};
-use provision::Connection;
+use provision::{Connection, connection};
 use topology::Topology;
 use topology::ir::{Cluster, Coordination, Environment, Registry};
 
@@ -82,9 +82,9 @@ pub(crate) async fn prepare(
             processes.push(embedded::process(cluster, folder, ports)?);
         }
         Cluster::Kafka(_) => {}
-        Cluster::External(cluster) => bootstrap_servers.clone_from(&cluster.bootstrap_servers.value),
+        Cluster::External(cluster) => bootstrap_servers = connection::bootstrap_servers(cluster, connect::lookup)?,
     }
-    let registry_url = registry_url(environment, ports);
+    let registry_url = registry_url(environment, ports)?;
     let endpoints = Endpoints { bootstrap_servers, registry_url };
     if let (Registry::Local, Some(port)) = (&environment.registry, ports.get(REGISTRY)) {
         let brokers = processes.iter().filter(|process| process.kind == Kind::Broker);
@@ -130,12 +130,12 @@ pub(crate) fn rebuild_probe(label: &str) -> Option<Check> {
     }
 }
 
-fn registry_url(environment: &Environment, ports: &PortPlan) -> Option<String> {
-    match &environment.registry {
+fn registry_url(environment: &Environment, ports: &PortPlan) -> Result<Option<String>, Failure> {
+    Ok(match &environment.registry {
         Registry::Local => ports.get(REGISTRY).map(|port| format!("http://127.0.0.1:{port}")),
-        Registry::External { url, .. } => Some(url.value.clone()),
+        Registry::External { url, .. } => Some(connection::registry_url(url, connect::lookup)?),
         Registry::Absent => None,
-    }
+    })
 }
 
 /// The path of this program, which serves the registry and the embedded cluster too.

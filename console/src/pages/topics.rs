@@ -57,7 +57,7 @@ fn differences(plan: &str) -> Markup {
 
 fn list(topology: Option<&Topology>, comparison: &Comparison, layout: Option<&Layout>, part: &Part) -> Markup {
     let Comparison { desired, observed, .. } = comparison;
-    let declared = desired.topics.keys().map(TopicName::as_str);
+    let declared = desired.topics.keys().chain(desired.external.topics.keys()).map(TopicName::as_str);
     let names: BTreeSet<&str> = observed.topics.keys().map(String::as_str).chain(declared).collect();
     let found: Vec<&str> = names.into_iter().filter(|name| part.has(name)).collect();
     let users = topology.map(users).unwrap_or_default();
@@ -100,7 +100,13 @@ fn bytes(layout: &Layout, topic: &str) -> Option<u64> {
 /// What the manifest says of a topic.
 pub(super) fn standing(comparison: &Comparison, name: &str) -> Markup {
     let is_declared = name.parse().is_ok_and(|name: TopicName| comparison.desired.topics.contains_key(&name));
+    let is_external = comparison.desired.external.has_topic(name);
     match comparison.observed.topics.get(name) {
+        Some(_) if is_external => html! { "external" },
+        None if comparison.observed.hidden_external_topics.contains(name) => {
+            html! { "external; not visible to this principal" }
+        }
+        None if is_external => html! { span .bad { "external, but missing from the cluster" } },
         Some(_) if is_declared => html! { "declared" },
         Some(topic) if topic.internal || provision::plan::is_internal(name) => {
             html! { "internal to Kafka or the registry" }

@@ -4,10 +4,8 @@ use std::collections::{HashMap, HashSet};
 
 use super::recorder::Recorder;
 use super::{Event, Outcome, Report, StepReport};
-use crate::cluster::{Answer, Cluster};
-use crate::error::{Error, Reason};
+use crate::cluster::Answer;
 use crate::plan::{Plan, Step};
-use crate::runs::Errand;
 
 const LOST: &str = "this run has lost its lease on the cluster: the lease could not be renewed in time";
 
@@ -22,9 +20,9 @@ pub(super) struct Journal<'a> {
     in_doubt: HashSet<&'a str>,
     progress: &'a (dyn Fn(Event<'_>) + Send + Sync),
     /// Who writes it down on the cluster, if anybody does.
-    recorder: Option<Recorder>,
+    pub(super) recorder: Option<Recorder>,
     /// Why the cluster does not remember the run, if it should: a phrase.
-    not_recorded: Option<String>,
+    pub(super) not_recorded: Option<String>,
     /// Why the cluster does not remember what the plan has made, if that is so: a phrase.
     pub(super) not_claimed: Option<String>,
 }
@@ -42,18 +40,6 @@ impl<'a> Journal<'a> {
             not_recorded: None,
             not_claimed: None,
         }
-    }
-
-    /// Lets the cluster remember this run. One that does not let this principal write that down is changed all the same.
-    pub(super) async fn record(&mut self, cluster: &Cluster, errand: &Errand) -> Result<(), Error> {
-        match Recorder::begin(cluster, self.plan, errand, self.progress).await {
-            Ok(recorder) => self.recorder = Some(recorder),
-            Err(error @ Error::Cluster { reason: Reason::Authorization(_), .. }) => {
-                self.not_recorded = Some(error.to_string());
-            }
-            Err(error) => return Err(error),
-        }
-        Ok(())
     }
 
     /// Resolves when the lease is lost.

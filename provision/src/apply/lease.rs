@@ -19,6 +19,8 @@ const PAUSE: Duration = Duration::from_millis(100);
 /// The right to change a cluster, for as long as it is renewed.
 pub(super) struct Hold {
     pub(super) run: RunId,
+    /// Whether it has waited for another run.
+    pub(super) has_queued: bool,
     writer: Writer,
     lease: Lease,
     until: Deadline,
@@ -51,7 +53,7 @@ impl From<Lost> for Error {
 }
 
 impl Hold {
-    /// Takes the lease, and reads what has been done to the cluster until then. Waits for a holder that does not stir.
+    /// Takes the lease, and reads what has been done to the cluster until then. Waits for earlier runs.
     pub(super) async fn take(
         cluster: &Cluster,
         errand: &Errand,
@@ -62,7 +64,8 @@ impl Hold {
         let lease = Lease::new(errand.clone(), timeouts.longest_request());
         let writer = cluster.writer(timeouts.request * 2).await;
         let writer = writer.map_err(|error| failed("store the run record", error))?;
-        let mut hold = Self { run: RunId::random(), writer, until: Deadline::after(lease.lasts()), lease };
+        let mut hold =
+            Self { run: RunId::random(), has_queued: false, writer, until: Deadline::after(lease.lasts()), lease };
         match hold.wait(cluster, tell).await {
             Ok(book) => Ok((hold, book)),
             Err(error) => {
@@ -87,7 +90,8 @@ impl Hold {
             let book = reader.book();
             if let Some(rivals) = rivals(&book, &self.run) {
                 let known = seen.len();
-                let Some(rival) = first_alive(&rivals, &mut seen)? else { break book };
+                let Some(rival) = first_alive(&rivals, &self.lease.errand, &mut seen)? else { break book };
+                self.has_queued = true;
                 if seen.len() > known {
                     tell(Event::Queued { run: &rival.run, errand: &rival.errand });
                 }
@@ -100,6 +104,19 @@ impl Hold {
         };
         reader.close().await;
         if self.until.is_over() { Err(Lost.into()) } else { Ok(book) }
+    }
+
+    /// Keeps renewing the lease while `work` runs.
+    pub(super) async fn during<T>(&mut self, work: impl Future<Output = T>) -> Result<T, Lost> {
+        let renewing = async {
+            while self.renew().await.is_ok() {
+                sleep(self.pace()).await;
+            }
+        };
+        tokio::select! {
+            done = work => Ok(done),
+            () = renewing => Err(Lost),
+        }
     }
 
     /// How often the lease is renewed.
@@ -145,15 +162,18 @@ impl Hold {
     }
 }
 
-/// The first rival that may be alive. One that has renewed its lease since it was first seen is, and then nobody waits.
+/// The first rival that may be alive. Fails if a run of the same manifest has renewed its lease, and so is alive.
 fn first_alive<'r>(
     rivals: &'r [Rival],
+    own: &Errand,
     seen: &mut BTreeMap<RunId, (i64, Instant)>,
 ) -> Result<Option<&'r Rival>, Error> {
     let mut first = None;
     for rival in rivals {
         let (offset, since) = seen.entry(rival.run.clone()).or_insert_with(|| (rival.offset, Instant::now()));
-        if *offset != rival.offset {
+        if *offset != rival.offset && rival.errand.manifest != own.manifest {
+            (*offset, *since) = (rival.offset, Instant::now());
+        } else if *offset != rival.offset {
             let Rival { run, errand, lasts, .. } = rival.clone();
             return Err(Error::UnderWay { run, errand, lasts });
         }

@@ -9,9 +9,9 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep_until};
 
+use super::Outcome;
 use super::lease::{Hold, Lost};
-use super::{Event, Outcome};
-use crate::cluster::{Cluster, Line, now};
+use crate::cluster::{Line, now};
 use crate::error::Error;
 use crate::plan::{Change, Plan, PlannedClaim, RegisterSchema};
 use crate::runs::lease::earlier;
@@ -46,20 +46,10 @@ struct Scribe {
 }
 
 impl Recorder {
-    /// Takes the lease and writes down what the plan is about to do.
-    pub(super) async fn begin(
-        cluster: &Cluster,
-        plan: &Plan,
-        errand: &Errand,
-        tell: &(dyn Fn(Event<'_>) + Send + Sync),
-    ) -> Result<Self, Error> {
-        let (hold, book) = Hold::take(cluster, errand, tell).await?;
+    /// Records what the plan is about to do.
+    pub(super) async fn begin((hold, book): (Hold, &Book), plan: &Plan, errand: &Errand) -> Result<Self, Error> {
         let mut scribe = Scribe { hold, entries: 0 };
-        if let Some(run) = book.last().filter(|last| plan.after_run.as_ref() != Some(last)) {
-            drop(scribe.hold.release(Vec::new()).await);
-            return Err(Error::Overtaken { run: run.clone() });
-        }
-        let lines = scribe.beginning(plan, errand, &book);
+        let lines = scribe.beginning(plan, errand, book);
         scribe.hold.write(lines).await?;
         let (pages, written) = mpsc::unbounded_channel();
         let (lose, is_lost) = watch::channel(false);

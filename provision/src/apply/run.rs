@@ -2,17 +2,19 @@
 
 use super::claims::Memory;
 use super::journal::Journal;
+use super::lease::Hold;
 use super::recheck::admit;
+use super::recorder::Recorder;
 use super::removal::Gone;
 use super::subjects::SubjectChange;
 use super::throttle::Throttler;
 use super::topics::Controller;
 use super::{
-    Event, Parallelism, Report, access, configs, partitions, quotas, removal, renames, replicas, subjects, users,
+    Event, Parallelism, Report, access, configs, partitions, queue, quotas, removal, renames, replicas, subjects, users,
 };
 use crate::cluster::Cluster;
 use crate::connection::Connection;
-use crate::error::Error;
+use crate::error::{Error, Reason};
 use crate::observed::ObservedRight;
 use crate::passwords::Passwords;
 use crate::plan::{
@@ -36,7 +38,7 @@ pub(super) struct Manner<'a> {
 pub(super) async fn run(
     connection: &Connection,
     plan: &Plan,
-    manner: Manner<'_>,
+    (manner, replan): (Manner<'_>, Option<impl Future<Output = Result<Plan, Error>>>),
     progress: &(dyn Fn(Event<'_>) + Send + Sync),
 ) -> Result<Report, Error> {
     if plan.is_blocked() {
@@ -48,10 +50,28 @@ pub(super) async fn run(
     if cluster.id() != plan.cluster_id {
         return Err(Error::OtherCluster { planned: plan.cluster_id.clone(), actual: cluster.id() });
     }
-    let mut journal = Journal::new(plan, progress);
+    let (mut updated, mut recorder, mut not_recorded) = (None, None, None);
     if let Some(errand) = manner.errand.filter(|_| plan.has_work()) {
-        journal.record(&cluster, errand).await?;
+        match Hold::take(&cluster, errand, progress).await {
+            Ok((mut hold, book)) => {
+                updated = match queue::update((&mut hold, &book), plan, errand, replan).await {
+                    Ok(updated) => updated,
+                    Err(error) => {
+                        drop(hold.release(Vec::new()).await);
+                        return Err(error);
+                    }
+                };
+                recorder = Some(Recorder::begin((hold, &book), updated.as_ref().unwrap_or(plan), errand).await?);
+            }
+            // A principal that may not record the run still applies the plan.
+            Err(error @ Error::Cluster { reason: Reason::Authorization(_), .. }) => {
+                not_recorded = Some(error.to_string())
+            }
+            Err(error) => return Err(error),
+        }
     }
+    let mut journal = Journal::new(updated.as_ref().unwrap_or(plan), progress);
+    (journal.recorder, journal.not_recorded) = (recorder, not_recorded);
     let lost = journal.lost();
     tokio::select! {
         () = carry_out((&cluster, registry.as_ref()), manner.parallelism, &connection.passwords, &mut journal) => {}
@@ -98,6 +118,11 @@ async fn carry_out(
     memory.settle(cluster, work.notes, journal).await;
     Box::pin(replicas::finish(cluster, &mut throttler, reassigned, journal)).await;
     memory.settle(cluster, Vec::new(), journal).await;
+    if !plan.external_uses.is_empty()
+        && let Err(error) = cluster.write_external_uses(&plan.external_uses).await
+    {
+        journal.not_claimed.get_or_insert_with(|| error.to_string());
+    }
 }
 
 async fn remove<'a>(

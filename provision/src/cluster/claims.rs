@@ -6,8 +6,9 @@ use krafka::consumer::CompactedTable;
 
 use super::memory::{Line, is_refusal};
 use super::{Cluster, failed};
-use crate::claims::{CLAIMS_TOPIC, Claim, ClaimLog, Claimed, Claims, Entry};
+use crate::claims::{CLAIMS_TOPIC, Claim, ClaimLog, Claimed, Claims, Entry, ExternalUse};
 use crate::error::Error;
+use crate::plan::ExternalUses;
 
 impl Cluster {
     /// Every claim, and the open runs of this manifest.
@@ -20,10 +21,10 @@ impl Cluster {
         match self.reader().await {
             Ok(reader) => {
                 let book = reader.book();
-                let (log, damaged) = told(reader.table());
+                let claims = told(reader.table());
                 reader.close().await;
                 let (unfinished, last_run) = (book.unfinished(manifest), book.last().cloned());
-                Ok(Claims { log, damaged, unfinished, last_run, ..Claims::default() })
+                Ok(Claims { unfinished, last_run, ..claims })
             }
             Err(error) if is_refusal(&error) => Ok(Claims { log: withheld(), ..Claims::default() }),
             Err(error) => Err(failed("return the ownership records", error)),
@@ -35,6 +36,13 @@ impl Cluster {
         self.make_memory().await?;
         let lines = claims.iter().map(|(claimed, claim)| (claimed.to_bytes(), claim.map(Claim::to_bytes)));
         self.write_once(lines.collect()).await
+    }
+
+    /// Writes and deletes the records of external topics.
+    pub(crate) async fn write_external_uses(&self, uses: &ExternalUses) -> Result<(), Error> {
+        self.make_memory().await?;
+        let added = uses.added.iter().map(|added| (added.key(), Some(added.value())));
+        self.write_once(added.chain(uses.removed.iter().map(|removed| (removed.key(), None))).collect()).await
     }
 
     async fn write_once(&self, lines: Vec<Line>) -> Result<(), Error> {
@@ -52,15 +60,15 @@ fn withheld() -> ClaimLog {
 }
 
 /// The claims, and what is claimed by records that cannot be read.
-fn told(table: &CompactedTable) -> (ClaimLog, BTreeSet<Claimed>) {
-    let (mut claims, mut damaged) = (BTreeMap::new(), BTreeSet::new());
+fn told(table: &CompactedTable) -> Claims {
+    let (mut claims, mut damaged, mut external) = (BTreeMap::new(), BTreeSet::new(), BTreeSet::new());
     for (key, entry) in table.iter() {
         match Entry::read(key, &entry.value) {
             Entry::Claim(claimed, claim) => drop(claims.insert(claimed, claim)),
-            Entry::Later => return (ClaimLog::Later, BTreeSet::new()),
+            Entry::Later => return Claims { log: ClaimLog::Later, ..Claims::default() },
             Entry::Damaged(claimed) => drop(damaged.insert(claimed)),
-            Entry::Foreign => {}
+            Entry::Foreign => external.extend(ExternalUse::read(key, &entry.value)),
         }
     }
-    (ClaimLog::Told(claims), damaged)
+    Claims { log: ClaimLog::Told(claims), damaged, external, ..Claims::default() }
 }

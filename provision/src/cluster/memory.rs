@@ -127,10 +127,11 @@ impl Cluster {
                     return Err(fail(Reason::Other(format!("cannot create topic {CLAIMS_TOPIC}: {why}"))));
                 }
             }
-            // The topic is hidden from this principal, or another client has just created it. The write will show
-            // which.
-            Some(Answer::Exists) | None => {}
-            Some(Answer::Done) => {
+            // The write shows whether a topic that is hidden from this principal can be used.
+            Some(Answer::Exists) if !self.hidden_topics(&[CLAIMS_TOPIC]).await?.is_empty() => {}
+            None => {}
+            // If a concurrent run has just created it, it has no leader yet either.
+            Some(Answer::Done | Answer::Exists) => {
                 let topic = BTreeMap::from([(CLAIMS_TOPIC.to_owned(), 1)]);
                 self.wait_until_usable(topic, PATIENCE, |_| {}).await;
             }

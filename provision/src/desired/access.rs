@@ -7,7 +7,7 @@ use topology::Topology;
 use topology::access::{Acl, DeclaredAcl, Need, Right, listed, needs};
 use topology::ir::{Access, Quota};
 use topology::name::{PrincipalName, UserName};
-use topology::source::Sources;
+use topology::source::{Location, Sources};
 
 use super::{Desired, DesiredUser};
 
@@ -97,7 +97,14 @@ impl DesiredAccess {
     }
 
     fn of(topology: &Topology, access: &Access, sources: &Sources) -> Self {
-        let with_line = |reason: &str, place| format!("{reason} (line {})", sources.line_column(place).line);
+        let with_line = |reason: &str, place: Location| {
+            let line = sources.line_column(place).line;
+            if place.file == topology.name.location.file {
+                format!("{reason} (line {line})")
+            } else {
+                format!("{reason} ({}, line {line})", sources.get(place.file).path())
+            }
+        };
         let mut reasons: BTreeMap<(PrincipalName, Right), String> = BTreeMap::new();
         for Need { principal, right, reason, place, .. } in needs(topology) {
             reasons.entry((principal, right)).or_insert_with(|| with_line(&reason, place));

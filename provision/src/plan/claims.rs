@@ -11,7 +11,7 @@ use topology::name::TopicName;
 use super::change::{Change, DeleteSubject, DeleteTopic, ProtectTopic, RegisterSchema};
 use super::findings::{Findings, Notice, Problem, Step};
 use super::handover::not_known;
-use super::origin::{Lineage, name_shared};
+use super::origin::{Lineage, changes_namesake, name_shared};
 use super::{quotas, renames, users};
 use crate::claims::{Applied, Claim, ClaimLog, Claimant, Claimed, Claims, Deletion, TopicUse};
 use crate::desired::{Desired, DesiredAccess, DesiredTopic, Subject};
@@ -42,7 +42,7 @@ pub(super) struct View<'a> {
     pub(super) claims: &'a Claims,
     pub(super) claimant: &'a Claimant,
     pub(super) claimed: &'a BTreeMap<Claimed, Claim>,
-    lineage: Lineage,
+    pub(super) lineage: Lineage,
 }
 
 /// Adds what claims say to what was found without them.
@@ -68,6 +68,10 @@ pub(super) fn compare(
         findings.steps.iter_mut().for_each(|step| DESTROYED.clone_into(&mut step.reason));
     }
     view.hand_on(findings);
+    view.release_external(findings);
+    view.warn_of_ownership(findings);
+    view.name_dependents(findings);
+    findings.external_uses = view.external_uses();
     view.tell_unclaimed(findings);
     findings.mended = view.mended(findings);
     view.planned(&findings.steps)
@@ -125,6 +129,10 @@ impl View<'_> {
             findings.steps.iter().filter(|step| !step.change.adds()).map(|step| step.change.subject_matter()).collect();
         for claimed in &changed {
             findings.problems.extend(self.other(claimed).map(|manifest| not_ours(claimed, manifest)));
+            let is_namesakes = self.ours(claimed).is_some_and(|claim| self.lineage.is_foreign(claim));
+            if is_namesakes && claimed.is_declared(self.desired) {
+                findings.problems.push(changes_namesake(&self.claimant.manifest, claimed));
+            }
             findings.problems.extend(self.claims.damaged.get(claimed).map(damaged));
         }
         let topics = self.desired.topics.keys().map(|name| Claimed::Topic(name.to_string()));
@@ -278,6 +286,8 @@ impl View<'_> {
             } else if !claim.needed_by.is_empty() {
                 // `hand_on` turns this step into a change of owner, so nothing in the topic is at stake.
                 findings.steps.push(delete_topic(name, 0, None));
+            } else if let Some(problem) = self.still_declared(name) {
+                findings.problems.push(problem);
             } else if seen.reading().next().is_some() {
                 findings.problems.push(still_read(name, "deleted", &seen));
             } else if !seen.hidden_groups.is_empty() {
@@ -436,11 +446,15 @@ fn delete_subject(subject: Subject) -> Step {
 }
 
 fn not_ours(claimed: &Claimed, manifest: &str) -> Problem {
+    let external =
+        if claimed.name().is_some() { "declare the topic with `external: true` to only use it, " } else { "" };
     Problem {
         about: about(claimed),
         what: format!("{} is owned by manifest `{manifest}`, and this manifest would change it", quoted(claimed)),
         why: "Two manifests with different declarations would keep overwriting each other's changes.".into(),
-        help: format!("declare it here as `{manifest}` does, or take it over with `topology adopt --from {manifest}`"),
+        help: format!(
+            "{external}declare it here as `{manifest}` does, or take it over with `topology adopt --from {manifest}`"
+        ),
         details: Vec::new(),
     }
 }

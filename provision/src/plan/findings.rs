@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::change::Change;
 use super::differences::Difference;
-use super::{FORMAT_VERSION, MendedClaim, Plan, PlannedClaim};
+use super::{ExternalUses, FORMAT_VERSION, MendedClaim, Plan, PlannedClaim};
 use super::{interrupted, lockout, visibility};
 use crate::claims::Claims;
 use crate::desired::{Desired, Subject};
@@ -321,6 +321,32 @@ pub enum Notice {
         /// Each as its topic and its number, such as `orders:3`.
         partitions: Vec<String>,
     },
+    /// External topics or subjects could not be verified. That is normal for another team's resources.
+    ExternalNotVerified {
+        /// Each with its kind, such as `topic orders`.
+        things: Vec<String>,
+        /// Why: a phrase.
+        why: String,
+    },
+    /// An external topic is declared as compacted, but is not.
+    ExternalNotCompacted {
+        /// The topic.
+        topic: String,
+    },
+    /// The declared schema reads the latest version of an external subject, but not all older ones.
+    ExternalVersionsUnreadable {
+        /// The subject.
+        subject: Subject,
+        /// The versions that it cannot read.
+        versions: Vec<u32>,
+    },
+    /// Another manifest declares topics whose settings or schemas the plan changes.
+    DeclaredByOther {
+        /// The name of its topology.
+        manifest: String,
+        /// The topics, sorted.
+        topics: Vec<String>,
+    },
     /// A DENY ACL overrides an ACL that the manifest needs.
     RightDenied {
         /// The needed ACL, as a sentence without a period.
@@ -337,6 +363,7 @@ pub(super) struct Findings {
     pub(super) problems: Vec<Problem>,
     pub(super) notices: Vec<Notice>,
     pub(super) mended: Vec<MendedClaim>,
+    pub(super) external_uses: ExternalUses,
     pub(super) unchanged: usize,
     pub(super) unchanged_rights: usize,
     pub(super) unchanged_clients: usize,
@@ -372,6 +399,7 @@ impl Findings {
             unchanged_clients: self.unchanged_clients,
             claims: planned,
             mended: self.mended,
+            external_uses: self.external_uses,
             destroys: deletion.is_some_and(|deletion| deletion.everything),
             undoes: None,
             after_run: claims.last_run.clone(),

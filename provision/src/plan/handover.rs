@@ -66,6 +66,23 @@ pub fn release(desired: &Desired, observed: &Observed, claims: &Claims, names: &
     })
 }
 
+/// Plans to delete the records that `manifest` declares these topics as external, or any topic if `names` is empty. Their
+/// owners can then delete them. The next `apply` of that manifest writes the records again.
+pub fn release_external(
+    (desired, observed, claims): (&Desired, &Observed, &Claims),
+    manifest: &str,
+    names: &BTreeSet<String>,
+) -> Plan {
+    plan(desired, observed, claims, |_, findings| {
+        let uses = claims.external.iter().filter(|used| used.manifest == manifest);
+        let uses: Vec<_> = uses.filter(|used| names.is_empty() || names.contains(&used.topic)).cloned().collect();
+        let undeclared = names.iter().filter(|name| uses.iter().all(|used| used.topic != **name));
+        let why = format!("is not recorded as an external topic of manifest `{manifest}`");
+        findings.problems.extend(undeclared.map(|name| unknown(name, &why)));
+        findings.external_uses.removed = uses;
+    })
+}
+
 fn plan(desired: &Desired, observed: &Observed, claims: &Claims, find: impl FnOnce(&View<'_>, &mut Findings)) -> Plan {
     let mut findings = Findings::default();
     let planned = if let Some(view) = View::of(desired, observed, claims) {

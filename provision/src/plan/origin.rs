@@ -2,7 +2,8 @@
 //!
 //! Ownership goes by name, and two teams can choose the same one. Each claim therefore records an origin, which a manifest
 //! inherits from the resources that it still declares. A manifest that shares neither a topic nor its directory with earlier
-//! claims starts an origin of its own, and does not delete what belongs to the other.
+//! claims starts an origin of its own, and neither changes nor deletes what belongs to the other. One from elsewhere that
+//! declares no more than half of their topics may be either, so its steps carry a risk.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,6 +17,8 @@ use crate::desired::Desired;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Origin {
     id: String,
+    /// The id that claims of earlier releases have for the same location.
+    alias: Option<String>,
     /// The declarations of the manifest, if the plan destroys it.
     destroyed: Option<Box<Desired>>,
 }
@@ -26,13 +29,14 @@ pub(super) struct Lineage {
     /// The origin of new claims.
     pub(super) current: Option<String>,
     foreign: BTreeSet<String>,
+    doubtful: BTreeSet<String>,
 }
 
 /// What the claims of one origin have to do with a manifest.
 #[derive(Default)]
 struct Overlap {
-    has_topics: bool,
-    shares_topic: bool,
+    topics: usize,
+    shared_topics: usize,
     shares_any: bool,
 }
 
@@ -40,7 +44,18 @@ impl Origin {
     /// The origin of a location, such as a host and a directory. The cluster stores only a hash of it.
     pub fn at(location: &str) -> Self {
         let hash = Sha256::digest(location);
-        Self { id: hash[..8].iter().fold(String::new(), |hex, byte| hex + &format!("{byte:02x}")), destroyed: None }
+        let id = hash[..8].iter().fold(String::new(), |hex, byte| hex + &format!("{byte:02x}"));
+        Self { id, alias: None, destroyed: None }
+    }
+
+    /// Also recognises the claims that were made from another name of the same location.
+    #[must_use]
+    pub fn also_at(self, location: &str) -> Self {
+        Self { alias: Some(Self::at(location).id), ..self }
+    }
+
+    fn is(&self, id: &str) -> bool {
+        self.id == id || self.alias.as_deref() == Some(id)
     }
 
     /// Adds the declarations of the manifest, for a plan that destroys it.
@@ -63,22 +78,42 @@ impl Lineage {
             let is_declared = claimed.is_declared(declared);
             overlap.shares_any |= is_declared;
             if let Claimed::Topic(name) = claimed {
-                overlap.has_topics = true;
-                overlap.shares_topic |= is_declared || named.contains(name.as_str());
+                overlap.topics += 1;
+                overlap.shared_topics += usize::from(is_declared || named.contains(name.as_str()));
             }
         }
         // Unrelated manifests often grant the same ACL, so topics decide where there are any.
-        let is_own = |overlap: &Overlap| if overlap.has_topics { overlap.shares_topic } else { overlap.shares_any };
+        let is_own =
+            |overlap: &Overlap| if overlap.topics > 0 { overlap.shared_topics > 0 } else { overlap.shares_any };
         let (own, others): (Vec<_>, Vec<_>) = origins.into_iter().partition(|(_, overlap)| is_own(overlap));
+        let elsewhere = |(id, _): &(Option<&String>, Overlap)| id.filter(|id| !origin.is(id)).cloned();
+        let is_doubtful = |overlap: &Overlap| overlap.topics > 0 && overlap.shared_topics * 2 <= overlap.topics;
         Self {
+            doubtful: own.iter().filter(|(_, overlap)| is_doubtful(overlap)).filter_map(elsewhere).collect(),
             current: own.last().map_or_else(|| Some(origin.id.clone()), |(inherited, _)| inherited.cloned()),
-            foreign: others.into_iter().filter_map(|(id, _)| id.filter(|id| **id != origin.id).cloned()).collect(),
+            foreign: others.iter().filter_map(elsewhere).collect(),
         }
     }
 
     /// Whether a claim under this manifest's name is another manifest's. One without an origin never is.
     pub(super) fn is_foreign(&self, claim: &Claim) -> bool {
-        claim.origin.as_ref().is_some_and(|origin| self.foreign.contains(origin))
+        self.is_foreign_origin(claim.origin.as_ref())
+    }
+
+    pub(super) fn is_foreign_origin(&self, origin: Option<&String>) -> bool {
+        origin.is_some_and(|origin| self.foreign.contains(origin))
+    }
+
+    /// Whether a claim that counts as this manifest's could also be that of another with the same name.
+    pub(super) fn is_doubtful(&self, claim: &Claim) -> bool {
+        claim.origin.as_ref().is_some_and(|origin| self.doubtful.contains(origin))
+    }
+}
+
+pub(super) fn changes_namesake(manifest: &str, claimed: &Claimed) -> Problem {
+    Problem {
+        what: format!("another manifest appears to be named `{manifest}` too, and this plan would change what it owns"),
+        ..name_shared(manifest, vec![claimed.to_string()])
     }
 }
 

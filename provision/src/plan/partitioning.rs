@@ -15,7 +15,9 @@ use crate::observed::Observed;
 /// Adds to the steps that register schemas.
 pub(super) fn compare(desired: &Desired, observed: &Observed, findings: &mut Findings) {
     let Some(registry) = &observed.registry else { return };
-    let outgoing = |subject: &Subject| registry.subjects.get(subject)?.outgoing();
+    let outgoing = |subject: &Subject| {
+        registry.subjects.get(subject).filter(|_| !desired.external.subjects.contains_key(subject))?.outgoing()
+    };
     for (pin, subjects) in &desired.partitioning.pins {
         let is_pinned = registry.subjects.get(pin).is_some_and(|seen| seen.latest.is_some());
         if let Some(current) = subjects.iter().find_map(outgoing).filter(|_| !is_pinned) {

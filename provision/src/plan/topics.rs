@@ -29,6 +29,7 @@ pub(super) fn compare(desired: &Desired, observed: &Observed, findings: &mut Fin
         .topics
         .iter()
         .filter(|(name, topic)| !topic.internal && !is_internal(name) && desired.topic(name).is_none())
+        .filter(|(name, _)| !desired.external.has_topic(name))
         .map(|(name, _)| name.clone())
         .collect();
     if !topics.is_empty() {

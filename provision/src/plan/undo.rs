@@ -79,6 +79,10 @@ impl Undo<'_> {
             self.left.extend(reversal.lost.map(|lost| format!("{claimed}: {lost}")));
             return;
         };
+        if self.view.desired.is_external(&claimed) {
+            self.left.push(format!("{claimed}: it is declared as external"));
+            return;
+        }
         let is_handed_over = matches!(change, Change::HandOver(_));
         if let Some(manifest) = self.view.other(&claimed).filter(|_| !is_handed_over) {
             self.left.push(format!("{claimed}: manifest {manifest} owns it now"));

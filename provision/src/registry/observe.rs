@@ -12,9 +12,11 @@ use schema::{Document, Referenced, Source, Strictness};
 use topology::ir::{Metadata, RuleSet};
 
 use super::{Against, Client, Config, Listing, NewSchema, Refusal, SchemaReference, SchemaVersion, Scope};
-use crate::desired::{DesiredSubject, Subject};
+use crate::desired::{Desired, DesiredSubject, Subject};
 use crate::error::{Error, Reason};
 use crate::observed::{Earlier, EarlierReference, ObservedRegistry, ObservedSubject, Registered, Verdict};
+
+mod external;
 
 /// How many requests read side by side.
 const READERS: usize = 8;
@@ -63,28 +65,50 @@ impl Client {
     ///
     /// If the registry cannot be reached or refuses a request.
     pub async fn observe(&self, desired: &BTreeMap<Subject, DesiredSubject>) -> Result<ObservedRegistry, Error> {
-        let observed = self.observe_allowed(desired).await?;
-        let Some((subject, why)) =
-            observed.subjects.iter().find_map(|(name, seen)| Some((name, seen.withheld.clone()?)))
-        else {
-            return Ok(observed);
-        };
-        let action = format!("describe subject `{subject}`");
-        Err(Error::Registry { url: observed.url, action, reason: Reason::Authorization(why) })
+        let observed = self.observe_after(desired, BTreeMap::new()).await?;
+        self.require_readable(&observed, desired)?;
+        Ok(observed)
     }
 
-    /// The same, where subjects that this principal may not see are `withheld`.
-    pub(crate) async fn observe_allowed(
+    /// Checks that none of these subjects was withheld.
+    ///
+    /// # Errors
+    ///
+    /// With the registry's refusal of the first one.
+    pub fn require_readable(
+        &self,
+        observed: &ObservedRegistry,
+        subjects: &BTreeMap<Subject, DesiredSubject>,
+    ) -> Result<(), Error> {
+        let withheld = subjects.keys().find_map(|name| Some((name, observed.subjects.get(name)?.withheld.clone()?)));
+        let Some((subject, why)) = withheld else { return Ok(()) };
+        let action = format!("describe subject `{subject}`");
+        Err(Error::Registry { url: self.url().to_owned(), action, reason: Reason::Authorization(why) })
+    }
+
+    /// Reads the managed and the external subjects of a manifest. Those that this principal may not see are `withheld`.
+    ///
+    /// # Errors
+    ///
+    /// If the registry cannot be reached or refuses a request for another reason than authorization.
+    pub async fn observe_declared(&self, desired: &Desired) -> Result<ObservedRegistry, Error> {
+        // Managed subjects can reference external ones, so those are read first.
+        self.observe_after(&desired.subjects, self.external_subjects(&desired.external).await?).await
+    }
+
+    async fn observe_after(
         &self,
         desired: &BTreeMap<Subject, DesiredSubject>,
+        mut found: BTreeMap<Subject, ObservedSubject>,
     ) -> Result<ObservedRegistry, Error> {
         let wanted = desired.len();
         let overview = self.blocking(move |client| client.overview(wanted)).await;
         let (defaults, subjects) = match overview {
-            Ok(overview) => (overview.defaults, self.each_subject(desired, overview).await?),
+            Ok(overview) => (overview.defaults, self.each_subject(desired, overview, found).await?),
             Err(Refusal { reason: Reason::Authorization(why), .. }) => {
                 let unknown = Defaults { level: Level::Backward, policy: Policy::default() };
-                (unknown, desired.keys().map(|subject| (subject.clone(), withheld(why.clone()))).collect())
+                found.extend(desired.keys().map(|subject| (subject.clone(), withheld(why.clone()))));
+                (unknown, found)
             }
             Err(refusal) => return Err(self.error("list its subjects", refusal)),
         };
@@ -102,8 +126,8 @@ impl Client {
         &self,
         desired: &BTreeMap<Subject, DesiredSubject>,
         Overview { defaults, existing, mut latest }: Overview,
+        mut found: BTreeMap<Subject, ObservedSubject>,
     ) -> Result<BTreeMap<Subject, ObservedSubject>, Error> {
-        let mut found: BTreeMap<Subject, ObservedSubject> = BTreeMap::new();
         let waves = waves(desired);
         let batches: Vec<&[_]> = waves.iter().flat_map(|wave| wave.chunks(BATCH)).collect();
         for batch in batches {

@@ -7,8 +7,9 @@
 //! others from after they see it, so the holder always stops before another run takes over. A lease outlasts every
 //! request that its holder may have in flight.
 //!
-//! A run waits one lease period for a holder that does not renew, and fails immediately if the holder does renew. It
-//! does not wait for a holder that has long been silent, or whose process on this machine has exited.
+//! A run waits one lease period for a holder that does not renew, and queues behind one that does, in the order of
+//! the requests. It fails immediately if that is a run of its own manifest. It does not wait for a holder that has long
+//! been silent, or whose process on this machine has exited.
 
 use std::time::Duration;
 

@@ -162,6 +162,19 @@ impl Book {
         self.runs.iter().max_by_key(|(_, pieces)| began(pieces)).map(|(run, _)| run)
     }
 
+    /// The runs that began after `run`; all of them if it is absent or no longer stored.
+    pub(crate) fn after(&self, run: Option<&RunId>) -> impl Iterator<Item = &RunId> {
+        let began = |pieces: &Pieces| pieces.entries.get(&0).map(|(_, offset)| *offset);
+        let since = run.and_then(|run| began(self.runs.get(run)?));
+        self.runs.iter().filter(move |(_, pieces)| began(pieces) > since).map(|(run, _)| run)
+    }
+
+    /// The manifest of a run, if its first record can be read.
+    pub(crate) fn manifest(&self, run: &RunId) -> Option<String> {
+        let (first, _) = self.runs.get(run)?.entries.get(&0)?;
+        if let Ok(Entry::Began { errand, .. }) = read(first) { Some(errand.manifest) } else { None }
+    }
+
     /// Every run, the newest first.
     pub(crate) fn runs(&self) -> Runs {
         let mut runs = Runs::default();

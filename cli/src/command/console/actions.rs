@@ -128,7 +128,8 @@ impl Backend {
         if mode == Mode::Execute && !matches!(operation, ReplicaOperation::Elect) {
             *lock(&self.reassignment) = Reassignment::Idle;
         }
-        let mut plan = operation.plan(&connection, &topic.into_iter().cloned().collect())?;
+        let topology = loaded.session.context.topology.as_deref();
+        let mut plan = operation.plan_for(topology, &connection, &topic.into_iter().cloned().collect())?;
         if plan.is_empty() {
             let notices: String = plan.notices.iter().map(|notice| format!("{notice}\n")).collect();
             return Ok(notices + operation.nothing_to_do());

@@ -56,7 +56,8 @@ impl Request {
     fn run(self, scope: &Scope) -> Result<ExitStatus, Failure> {
         let Self { operation, topics, dry_run, execution } = self;
         let Session { context, target, .. } = Session::open(scope, &execution.endpoints)?;
-        let plan = operation.plan(&context.connection, &topics.into_iter().collect())?;
+        let plan =
+            operation.plan_for(context.topology.as_deref(), &context.connection, &topics.into_iter().collect())?;
         if plan.is_empty() && execution.format == Format::Human {
             for notice in &plan.notices {
                 scope.terminal.result(&format!("{notice}\n"));
@@ -74,7 +75,7 @@ impl Request {
             ReplicaOperation::Reassign { .. } => ("Reassign these partitions?", "topology topic reassign"),
             ReplicaOperation::Cancel => ("Cancel these reassignments?", "topology topic reassignments --cancel"),
         };
-        let work = Work { plan: &plan, connection: &context.connection, errand: None };
+        let work = Work { plan: &plan, connection: &context.connection, run: None };
         execution::carry_out(&work, &target, Consent::Asked(question, command), &execution, scope.terminal)
     }
 }

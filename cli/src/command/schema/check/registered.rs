@@ -31,8 +31,16 @@ pub(super) fn project(args: &SchemaCheckArgs, scope: &Scope) -> Result<Checked, 
         subject.compatibility = args.level.map(Level::from).or(subject.compatibility);
         subject.policy = args.policy.map(Policy::from).or(subject.policy);
     }
-    let observing = async { client.observe(&desired.subjects).await.map_err(Failure::from) };
+    let observing = async { client.observe_declared(&desired).await.map_err(Failure::from) };
     let registry = interrupt::block_on(observing)?;
+    client.require_readable(&registry, &desired.subjects)?;
+    let (problems, notices) = provision::plan::check_external_schemas(&desired, Some(&registry));
+    notices.iter().for_each(|notice| scope.terminal.report(&notice.to_string()));
+    if let Some(first) = problems.first() {
+        let all: Vec<String> =
+            problems.iter().map(|it| [&[it.what.clone()][..], &it.details].concat().join(": ")).collect();
+        return Err(Failure::findings(all.join("\n")).help(first.help.clone()));
+    }
     let mut sources = project.sources.clone();
     let diagnostics = provision::contracts::diagnostics(topology, &mut sources, &desired, &registry);
     Ok(Checked { sources, diagnostics, level: None })

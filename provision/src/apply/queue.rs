@@ -1,0 +1,48 @@
+//! Decides, once a run holds the lease, whether its plan is still current.
+//!
+//! Runs of other manifests may have changed the cluster since the plan was made, or while it was being made. The plan is
+//! therefore computed again under the lease. The run continues if no step is new, with the ownership records of the new
+//! plan, so that it cannot overwrite another run's update of a shared claim.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::lease::Hold;
+use crate::error::Error;
+use crate::plan::{Plan, Step};
+use crate::runs::Errand;
+use crate::runs::stored::Book;
+
+/// The plan that replaces `reviewed`; `None` if that is current.
+pub(super) async fn update(
+    (hold, book): (&mut Hold, &Book),
+    reviewed: &Plan,
+    errand: &Errand,
+    replan: Option<impl Future<Output = Result<Plan, Error>>>,
+) -> Result<Option<Plan>, Error> {
+    let Some(last) = book.last() else { return Ok(None) };
+    let is_own = |run| book.manifest(run).is_none_or(|manifest| manifest == errand.manifest);
+    if let Some(run) = book.after(reviewed.after_run.as_ref()).find(|run| is_own(run)) {
+        return Err(Error::Overtaken { run: run.clone() });
+    }
+    let overtaken = || Error::Overtaken { run: last.clone() };
+    match replan {
+        _ if is_own(last) => Ok(None),
+        Some(replan) => remainder(reviewed, hold.during(replan).await??).map(Some).ok_or_else(overtaken),
+        None if hold.has_queued || reviewed.after_run.as_ref() != Some(last) => Err(overtaken()),
+        None => Ok(None),
+    }
+}
+
+/// The reviewed steps that are still needed; `None` if the fresh plan has a problem, a step or a risk that is new.
+fn remainder(reviewed: &Plan, fresh: Plan) -> Option<Plan> {
+    let fresh = fresh.placed_as(reviewed).throttled(reviewed.throttle()).limited_to(reviewed).ok()?;
+    let known: BTreeMap<&str, &Step> = reviewed.steps.iter().map(|step| (step.id.as_str(), step)).collect();
+    let is_reviewed = |step: &Step| known.get(step.id.as_str()).is_some_and(|known| step.does_as_reviewed(known));
+    let sees_less = fresh.is_incomplete() && !reviewed.is_incomplete();
+    if fresh.is_blocked() || sees_less || !fresh.steps.iter().all(is_reviewed) {
+        return None;
+    }
+    let needed: BTreeSet<&str> = fresh.steps.iter().map(|step| step.id.as_str()).collect();
+    let steps = reviewed.steps.iter().filter(|step| needed.contains(step.id.as_str())).cloned().collect();
+    Some(Plan { steps, ..fresh })
+}

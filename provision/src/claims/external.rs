@@ -1,0 +1,53 @@
+//! Records which manifests declare a topic as external, so that its owner cannot delete it unawares.
+//!
+//! Each pair of a topic and a manifest has a record of its own beside the claims. It therefore needs no claim, never
+//! confers ownership, and cannot overwrite another manifest's record. Earlier releases skip its key.
+
+use serde::{Deserialize, Serialize};
+
+/// The version of the stored form. It is not called `format_version`: earlier releases take that for a claim's version.
+const EXTERNAL_FORMAT: u32 = 1;
+
+/// A manifest's declaration of a topic with `external: true`.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ExternalUse {
+    /// The topic.
+    pub topic: String,
+    /// The name of the topology that declares it.
+    pub manifest: String,
+    /// Tells manifests of the same name apart, as in a [`Claim`](super::Claim).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub origin: Option<String>,
+}
+
+/// The record key: a topic and a manifest. Its stored form never changes.
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Key {
+    External(String, String),
+}
+
+#[derive(Serialize, Deserialize)]
+struct Value {
+    external_format: u32,
+    origin: Option<String>,
+}
+
+impl ExternalUse {
+    /// Parses a record; `None` if it is of another kind. The key alone protects the topic if the value is damaged.
+    pub(crate) fn read(key: &[u8], value: &[u8]) -> Option<Self> {
+        let Key::External(topic, manifest) = serde_json::from_slice(key).ok()?;
+        let origin = serde_json::from_slice(value).ok().and_then(|value: Value| value.origin);
+        Some(Self { topic, manifest, origin })
+    }
+
+    pub(crate) fn key(&self) -> Vec<u8> {
+        serde_json::to_vec(&Key::External(self.topic.clone(), self.manifest.clone())).expect("strings serialize")
+    }
+
+    pub(crate) fn value(&self) -> Vec<u8> {
+        let value = Value { external_format: EXTERNAL_FORMAT, origin: self.origin.clone() };
+        serde_json::to_vec(&value).expect("strings and numbers serialize")
+    }
+}

@@ -1,0 +1,148 @@
+//! Protects the manifests that share a cluster from each other.
+//!
+//! It records the external topics of a manifest, releases what has become external, names the manifests that depend on a
+//! topic, and warns of changes to resources that the manifest may not own.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use super::change::Change;
+use super::claims::View;
+use super::findings::{Findings, Notice, Problem, Step};
+use super::handover::hand_over;
+use crate::claims::{Claimed, ExternalUse};
+
+/// The reason of a step that releases a resource, which unlike other changes of owner needs no `--delete`.
+pub(crate) const EXTERNAL: &str = "it is declared as external";
+
+/// The changes to the records of external topics. They accompany a plan and are not steps.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ExternalUses {
+    /// The records to write.
+    pub added: Vec<ExternalUse>,
+    /// The records to delete.
+    pub removed: Vec<ExternalUse>,
+}
+
+impl ExternalUses {
+    /// Whether no record changes.
+    pub fn is_empty(&self) -> bool {
+        self.added.is_empty() && self.removed.is_empty()
+    }
+}
+
+impl View<'_> {
+    /// The records that differ from the manifest's external topics.
+    pub(super) fn external_uses(&self) -> ExternalUses {
+        let (manifest, external) = (&self.claimant.manifest, &self.desired.external);
+        let recorded = self.claims.external.iter().filter(|used| used.manifest == *manifest);
+        let known: BTreeSet<&str> = recorded.clone().map(|used| used.topic.as_str()).collect();
+        let added = external.topics.keys().filter(|topic| !self.desired.destroys() && !known.contains(topic.as_str()));
+        let added = added.map(|topic| ExternalUse {
+            topic: topic.to_string(),
+            manifest: manifest.clone(),
+            origin: self.lineage.current.clone(),
+        });
+        let removed = recorded.filter(|used| self.is_own(used));
+        let removed = removed.filter(|used| self.desired.destroys() || !external.has_topic(&used.topic));
+        ExternalUses { added: added.collect(), removed: removed.cloned().collect() }
+    }
+
+    fn is_own(&self, used: &ExternalUse) -> bool {
+        used.manifest == self.claimant.manifest && !self.lineage.is_foreign_origin(used.origin.as_ref())
+    }
+
+    /// The other manifests that declare a topic as external.
+    fn external_users<'v>(&'v self, topic: &'v str) -> impl Iterator<Item = &'v String> {
+        let first = ExternalUse { topic: topic.to_owned(), manifest: String::new(), origin: None };
+        let uses = self.claims.external.range(first..).take_while(move |used| used.topic == topic);
+        uses.filter(|used| !self.is_own(used)).map(|used| &used.manifest)
+    }
+
+    /// Gives up the owned resources that are now declared as external.
+    pub(super) fn release_external(&self, findings: &mut Findings) {
+        let manifest = &self.claimant.manifest;
+        for (claimed, claim) in self.claimed {
+            if claim.manifest == *manifest && self.desired.is_external(claimed) && !self.lineage.is_foreign(claim) {
+                let step = hand_over(claimed.clone(), Some(manifest.clone()), self.heir(claimed).cloned());
+                findings.steps.push(Step { reason: EXTERNAL.into(), ..step });
+            }
+        }
+    }
+
+    /// Refuses to delete a topic that other manifests declare as external.
+    pub(super) fn still_declared(&self, topic: &str) -> Option<Problem> {
+        let users: Vec<&String> = self.external_users(topic).collect();
+        let first = users.first()?;
+        let names: Vec<String> = users.iter().map(|manifest| format!("`{manifest}`")).collect();
+        Some(Problem {
+            about: format!("topic/{topic}"),
+            what: format!("topic `{topic}` cannot be deleted: it is declared as external by {}", names.join(", ")),
+            why: "The services of these manifests read or write it.".into(),
+            help: format!(
+                "have these teams remove the topic from their manifests and apply; to override one, run `topology \
+                 release {topic} --declared-by {first}`"
+            ),
+            details: Vec::new(),
+        })
+    }
+
+    /// Names the other manifests that declare a topic whose settings or schemas change.
+    pub(super) fn name_dependents(&self, findings: &mut Findings) {
+        let mut affected: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+        for step in findings.steps.iter().filter(|step| modifies(&step.change)) {
+            let claimed = step.change.subject_matter();
+            let topic = match &claimed {
+                Claimed::Topic(name) => Some(name.as_str()),
+                Claimed::Subject(name) => name.rsplit_once('-').map(|(topic, _)| topic),
+                _ => None,
+            };
+            let Some(topic) = topic else { continue };
+            let sharing = self.ours(&Claimed::Topic(topic.to_owned())).into_iter().flat_map(|claim| &claim.needed_by);
+            for manifest in self.external_users(topic).chain(sharing) {
+                affected.entry(manifest.clone()).or_default().insert(topic.to_owned());
+            }
+        }
+        let notice = |(manifest, topics)| Notice::DeclaredByOther { manifest, topics: Vec::from_iter(topics) };
+        findings.notices.extend(affected.into_iter().map(notice));
+    }
+
+    /// Adds a risk to each step that changes what no manifest owns, or what a manifest of the same name may own.
+    pub(super) fn warn_of_ownership(&self, findings: &mut Findings) {
+        for step in findings.steps.iter_mut().filter(|step| modifies(&step.change) || step.change.destroys()) {
+            let claimed = step.change.subject_matter();
+            if self.ours(&claimed).is_some_and(|claim| self.lineage.is_doubtful(claim)) {
+                step.risks.push(format!(
+                    "Another manifest that is also named `{}` may own this: it was applied from elsewhere, with \
+                     different topics. If so, rename this manifest, and declare the other team's topics with \
+                     `external: true`.",
+                    self.claimant.manifest
+                ));
+            } else if self.manifest(&claimed).is_none() && self.exists(&claimed) {
+                step.risks.push(format!(
+                    "This manifest does not own {claimed}. If another team manages it, declare the topic with \
+                     `external: true`, and it is left unchanged."
+                ));
+            }
+        }
+    }
+
+    /// Whether a resource is an existing topic or subject.
+    fn exists(&self, claimed: &Claimed) -> bool {
+        match claimed {
+            Claimed::Topic(name) => self.observed.topics.contains_key(name),
+            Claimed::Subject(name) => {
+                let seen = self.observed.registry.as_ref().and_then(|registry| registry.subjects.get(name.as_str()));
+                seen.is_some_and(|seen| seen.latest.is_some())
+            }
+            _ => false,
+        }
+    }
+}
+
+/// Whether a step changes a resource that stays.
+fn modifies(change: &Change) -> bool {
+    !change.adds() && !change.destroys() && !change.is_note()
+}

@@ -1,0 +1,79 @@
+//! Reads the subjects of external topics. It asks only for versions, because their settings are the owner's concern.
+
+use std::collections::BTreeMap;
+
+use schema::compatibility::{Level, Policy};
+
+use super::{Defaults, READERS, Task, registered, registered_references, waves, withheld};
+use crate::desired::{External, Subject};
+use crate::error::{Error, Reason};
+use crate::observed::ObservedSubject;
+use crate::registry::{Client, Refusal};
+
+impl Client {
+    pub(super) async fn external_subjects(
+        &self,
+        external: &External,
+    ) -> Result<BTreeMap<Subject, ObservedSubject>, Error> {
+        let mut found: BTreeMap<Subject, ObservedSubject> = BTreeMap::new();
+        let schemas = external.subjects.iter().map(|(name, subject)| (name.clone(), subject.schema.clone())).collect();
+        for wave in waves(&schemas) {
+            let asked = wave.into_iter().map(|(subject, wanted)| {
+                let task = Task {
+                    subject: subject.clone(),
+                    wanted: wanted.clone(),
+                    exists: true,
+                    latest: None,
+                    references: registered_references(wanted, &found),
+                    defaults: Defaults { level: Level::None, policy: Policy::default() },
+                };
+                let is_read = external.subjects[subject].is_read;
+                let hidden = wanted.references.iter().find_map(|to| found.get(&to.subject)?.withheld.clone());
+                move |client: &Self| {
+                    let observed = hidden.map_or_else(
+                        || if is_read { client.with_all_versions(&task) } else { client.external_subject(&task) },
+                        |why| Ok(withheld(why)),
+                    );
+                    (task.subject, observed)
+                }
+            });
+            for (subject, observed) in self.side_by_side(READERS, asked.collect::<Vec<_>>()).await {
+                let observed = match observed {
+                    Ok(observed) => observed,
+                    Err(Refusal { reason: Reason::Authorization(why), .. }) => withheld(why),
+                    Err(refusal) => return Err(self.error(&format!("describe subject `{subject}`"), refusal)),
+                };
+                found.insert(subject, observed);
+            }
+        }
+        Ok(found)
+    }
+
+    fn external_subject(&self, task: &Task) -> Result<ObservedSubject, Refusal> {
+        let Some(latest) = self.latest(task.subject.as_str())? else { return Ok(ObservedSubject::default()) };
+        let format = latest.format();
+        let name = || format.map_or_else(|| latest.schema_type.clone().unwrap_or_default(), |it| it.to_string());
+        Ok(ObservedSubject {
+            other_format: (format != Some(task.wanted.format)).then(name),
+            declared_version: self.declared_version(task, &latest)?,
+            latest: Some(registered(latest)),
+            ..ObservedSubject::default()
+        })
+    }
+
+    /// Adds every version but the declared one: the topic can hold records of any of them.
+    fn with_all_versions(&self, task: &Task) -> Result<ObservedSubject, Refusal> {
+        let (name, mut observed) = (task.subject.as_str(), self.external_subject(task)?);
+        if observed.latest.is_none() {
+            return Ok(observed);
+        }
+        for number in self.versions(name, false)? {
+            if Some(number) != observed.declared_version
+                && let Some(version) = self.version(name, number, false)?
+            {
+                observed.earlier.extend(self.earlier(version)?);
+            }
+        }
+        Ok(observed)
+    }
+}

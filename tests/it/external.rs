@@ -1,0 +1,198 @@
+//! Provisioning on a cluster that teams share: external topics, concurrent runs, addresses from variables, and plans as comments.
+
+use std::net::TcpStream;
+use std::process::{Child, Stdio};
+use std::{fs, thread};
+
+use broker::Cluster;
+use topology_tests::owners::Team;
+use topology_tests::{binary, poll, ports, project};
+
+const ORDERS: &str = "topics: { orders: { key: string, value: string, partitions: 2, retention: 1d } }\n";
+const READER: &str = "topics: { orders: { external: true, key: string, value: string } }\n";
+const APPLY: &[&str] = &["apply", "--yes"];
+const DESTROY: &[&str] = &["destroy", "--yes"];
+
+/// A registry process, which stops when this is dropped.
+struct Registry(Child);
+
+impl Drop for Registry {
+    fn drop(&mut self) {
+        drop(self.0.kill().and_then(|()| self.0.wait()));
+    }
+}
+
+fn cluster() -> Cluster {
+    Cluster::builder().brokers(1).start().expect("a cluster starts")
+}
+
+#[test]
+fn plan_verifies_an_external_topic() {
+    let cluster = cluster();
+    let servers = cluster.bootstrap_servers();
+    let reader = Team::new("reports", &servers, READER);
+    reader.says(APPLY, 1, &["external topic `orders` does not exist"]);
+    let owner = Team::new("sales", &servers, ORDERS);
+    owner.says(APPLY, 0, &[]);
+    let expecting = |more: &str| reader.declare(&READER.replace("true,", &format!("true, {more},")));
+    expecting("partitions: 3");
+    reader.says(&["plan"], 1, &["has 2 partitions, but is declared with 3"]);
+    expecting("config: { max.message.bytes: 9000000 }");
+    reader.says(&["plan"], 1, &["but is declared with 9000000"]);
+    expecting("cleanup: compact");
+    reader.says(APPLY, 0, &["is declared as compacted, but is not", "reports now depends on orders"]);
+    owner.declare(&ORDERS.replace("retention: 1d", "cleanup: compact"));
+    owner.says(APPLY, 0, &["also declared by manifest reports: orders"]);
+    reader.says(&["plan", "--detailed-exitcode"], 0, &["No changes"]);
+    reader.declare(READER);
+    reader.says(&["plan"], 1, &["is compacted, but is not declared so"]);
+}
+
+#[test]
+fn an_owner_is_told_who_depends_on_its_topic() {
+    let cluster = cluster();
+    let servers = cluster.bootstrap_servers();
+    let (owner, reader) = (Team::new("sales", &servers, ORDERS), Team::new("reports", &servers, READER));
+    let other = Team::new("audit", &servers, READER);
+    owner.says(APPLY, 0, &[]);
+    owner.says(&["release", "--all", "--yes"], 0, &[]);
+    reader.says(APPLY, 0, &[]);
+    other.says(APPLY, 0, &[]);
+    reader.says(&["adopt", "--yes"], 0, &["No changes"]);
+    owner.says(&["adopt", "--yes"], 0, &["(none) -> sales"]);
+    owner.says(DESTROY, 1, &["declared as external by `audit`, `reports`"]);
+    reader.says(DESTROY, 0, &["reports no longer depends on orders"]);
+    owner.says(DESTROY, 1, &["declared as external by `audit`\n", "--declared-by audit"]);
+    owner.says(&["release", "orders", "--declared-by", "audit", "--yes"], 0, &["audit no longer depends"]);
+    owner.says(DESTROY, 0, &["- topic orders"]);
+}
+
+#[test]
+fn a_topic_that_becomes_external_is_released_and_never_deleted() {
+    let cluster = cluster();
+    let servers = cluster.bootstrap_servers();
+    let team = Team::new("sales", &servers, ORDERS);
+    team.says(APPLY, 0, &[]);
+    let runs = binary::run(team.folder(), &["runs", "--format", "json"]).expect_code(0).stdout;
+    let runs: serde_json::Value = serde_json::from_str(&runs).expect("it is JSON");
+    team.declare(READER);
+    team.says(&["undo", runs["runs"][0]["id"].as_str().expect("a run"), "--yes"], 0, &["it is declared as external"]);
+    team.says(&["drift"], 0, &["owns no resources"]);
+    team.says(&["plan", "--destroy"], 0, &["sales -> (none)", "0 to destroy"]);
+    team.says(&["apply", "--delete", "--yes"], 0, &["sales -> (none)", "0 to destroy"]);
+    team.says(DESTROY, 0, &["Nothing to destroy"]);
+    team.declare(&ORDERS.replace("1d", "2d"));
+    team.says(&["plan"], 0, &["risk: This manifest does not own topic orders", "`external: true`"]);
+}
+
+#[test]
+fn a_manifest_of_the_same_name_is_warned() {
+    let cluster = cluster();
+    let servers = cluster.bootstrap_servers();
+    Team::new("shop", &servers, &ORDERS.replace("topics: {", "topics: { carts: { value: string },")).says(
+        APPLY,
+        0,
+        &[],
+    );
+    Team::new("shop", &servers, &ORDERS.replace("1d", "2d")).says(&["plan"], 0, &["also named `shop` may own this"]);
+}
+
+#[test]
+fn six_teams_apply_at_once_to_a_new_cluster() {
+    let cluster = cluster();
+    let servers = cluster.bootstrap_servers();
+    thread::scope(|scope| {
+        for name in ["a", "b", "c", "d", "e", "f"] {
+            let team = Team::new(name, &servers, &ORDERS.replace("orders", &format!("{name}.orders")));
+            scope.spawn(move || {
+                team.says(APPLY, 0, &["1 of 1 steps done"]);
+                team.says(&["release", "--all", "--yes"], 0, &["1 of 1 steps done"]);
+                team.says(&["adopt", "--yes"], 0, &["1 of 1 steps done"]);
+                team.says(DESTROY, 0, &["1 of 1 steps done"]);
+            });
+        }
+    });
+}
+
+#[test]
+fn addresses_come_from_variables() {
+    let cluster = cluster();
+    let servers = cluster.bootstrap_servers();
+    let folder = project::manifest(
+        "topology: shop\nversion: 1\nenvironments:\n  prod:\n    cluster: { provider: external, bootstrap_servers: \"${SHOP_BROKERS}\" }\n    \
+         registry: none\ntopics: { orders: { value: string, replication_factor: 1 } }\n",
+    );
+    let says = |words: &[&str], variables: &[(&str, &str)], code, expected: &str| {
+        let said = binary::run_with(folder.path(), words, variables).expect_code(code).transcript();
+        assert!(said.contains(expected), "{said}");
+    };
+    says(&["plan"], &[], 3, "`cluster.bootstrap_servers` needs the environment variable `SHOP_BROKERS`");
+    says(&["plan"], &[("SHOP_BROKERS", "")], 3, "does not expand to");
+    says(&["plan", "--bootstrap-servers", &servers], &[], 0, "1 to add");
+    says(APPLY, &[("SHOP_BROKERS", &servers)], 0, "1 of 1 steps done");
+    says(&["destroy", "--yes", "--env", "prod"], &[("TOPOLOGY_BOOTSTRAP_SERVERS", &servers)], 2, "target is ambiguous");
+}
+
+#[test]
+fn a_plan_is_a_review_comment_of_limited_size() {
+    let cluster = cluster();
+    let servers = cluster.bootstrap_servers();
+    let owner = Team::new("sales", &servers, ORDERS);
+    owner.says(APPLY, 0, &[]);
+    Team::new("reports", &servers, READER).says(APPLY, 0, &[]);
+    owner.declare(&format!("{}consumers: {{ billing: {{ topics: [orders] }} }}\n", ORDERS.replace("1d", "1h")));
+    let words = ["plan", "--format", "markdown", "--detailed-exitcode"];
+    let comment = binary::run(owner.folder(), &words).expect_code(2).stdout;
+    assert!(comment.starts_with("<!-- topology-plan: sales one -->\n"), "{comment}");
+    let parts =
+        ["#### Risks", "manifest reports: orders", "Service `billing`: reads `orders`", "```diff\n~ topic orders"];
+    let places = parts.map(|part| comment.find(part));
+    assert!(places[0].is_some() && places.is_sorted(), "{comment}");
+
+    let topics: Vec<String> =
+        (0..400).map(|number| format!("{}-{number}: {{ value: string }}", "t".repeat(200))).collect();
+    owner.declare(&format!("topics: {{ {} }}\n", topics.join(", ")));
+    let comment = binary::run(owner.folder(), &words).expect_code(2).stdout;
+    assert!(comment.len() < 65_536 && comment.contains("more are not shown"), "{}", comment.len());
+}
+
+#[test]
+fn schemas_of_external_topics_are_checked_and_never_registered() {
+    let cluster = cluster();
+    let servers = cluster.bootstrap_servers();
+    let address = ports::free_address().to_string();
+    let mut command = binary::command();
+    command.args(["registry", "serve", "--bootstrap-servers", &servers, "--listen", &address]).stderr(Stdio::null());
+    let _registry = Registry(command.spawn().expect("the binary starts"));
+    poll::until("the registry listens", 60, || TcpStream::connect(&address).map_err(|error| error.to_string()));
+    let url = format!("http://{address}");
+    let folder = project::manifest("");
+    let says = |(name, rest): (&str, &str), fields: &str, code, expected: &str| {
+        let schema = format!(r#"{{"type":"record","name":"Order","fields":[{fields}]}}"#);
+        let manifest =
+            format!("topology: {name}\nversion: 1\ndefaults: {{ topics: {{ replication_factor: 1 }} }}\n{rest}");
+        fs::write(folder.path().join("order.avsc"), schema).expect("the folder is writable");
+        fs::write(folder.path().join("topology.yaml"), manifest).expect("the folder is writable");
+        let words = ["apply", "--delete", "--yes", "--bootstrap-servers", &servers, "--registry-url", &url];
+        let said = binary::run(folder.path(), &words).expect_code(code).transcript();
+        assert!(said.contains(expected), "{said}");
+    };
+    let owned = "schemas: { order: { file: order.avsc, compatibility: none } }\ntopics: { orders: { value: order } }\n";
+    let read = "schemas: { order: order.avsc }\ntopics: { orders: { external: true, value: order } }\n";
+    let written = format!("{read}producers: {{ till: {{ topics: [orders] }} }}\n");
+    let (id, total) = (r#"{"name":"id","type":"string"}"#, r#"{"name":"total","type":"long"}"#);
+    let both = format!("{id},{total}");
+    says(("sales", owned), id, 0, "+ subject orders-value");
+    says(("reports", read), total, 1, "has a latest version, 1, that the declared schema cannot read");
+    says(("sales", owned), &both, 0, "~ subject orders-value");
+    says(("reports", read), total, 0, "cannot read older versions (1)");
+    says(("reports", &written), total, 1, "does not have the declared schema");
+    says(("reports", &written), id, 0, "No changes");
+    says(
+        ("sales", "topics: { orders: { external: true, value: bytes } }\n"),
+        id,
+        0,
+        "0 to add, 2 to change, 0 to destroy",
+    );
+    says(("reports", &written), &both, 0, "No changes");
+}
