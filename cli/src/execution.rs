@@ -74,6 +74,10 @@ pub(crate) fn carry_out(
             .map_err(|error| Failure::world("the report could not be written").because(&error))?;
         terminal.result(&(document + "\n"));
     }
+    if let Some(why) = report.not_claimed.as_ref().filter(|_| is_release && !plan.external_uses.is_empty()) {
+        return Err(Failure::world(format!("the records of the external topics were not removed: {why}"))
+            .help(format!("check the Write ACL on topic {CLAIMS_TOPIC}, and run the command again")));
+    }
     let status = outcome(&report, terminal)?;
     // Giving up ownership does not depend on the state of a resource.
     if plan.skips_resources() && !is_release {

@@ -52,7 +52,11 @@ pub fn teams_share_a_cluster(listeners: Listeners<'_>) {
         team.declare(&sections(name, "2d", &[]));
     }
     at_once(&teams, "apply --yes");
-    at_once(&teams, "destroy --yes");
+    // The shared ACL passes from team to team and goes with the last, unless a concurrent run has lost a team's claim on it.
+    for (team, left) in teams.iter().zip([2, 1, 0]) {
+        let said = team.says("bob", "destroy --yes", 0, &[]);
+        assert_eq!(said.contains("- User:audit"), left == 0, "{said}");
+    }
     billing.comes_to_say("admin", "plan", "3 to add");
     platform.says("admin", "destroy --yes", 0, &[]);
 }

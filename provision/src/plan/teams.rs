@@ -61,7 +61,7 @@ impl View<'_> {
         uses.filter(|used| !self.is_own(used)).map(|used| &used.manifest)
     }
 
-    /// Gives up the owned resources that are now declared as external.
+    /// Releases the owned resources that are now declared as external.
     pub(super) fn release_external(&self, findings: &mut Findings) {
         let manifest = &self.claimant.manifest;
         for (claimed, claim) in self.claimed {
