@@ -11,6 +11,7 @@ mod composition;
 mod cost;
 mod editor;
 mod export;
+mod external;
 mod formats;
 mod generate;
 mod hostile;
