@@ -19,6 +19,7 @@ pub(crate) mod plan;
 pub(crate) mod progress;
 pub(crate) mod running;
 pub(crate) mod services;
+pub(crate) mod stand_ins;
 
 use std::collections::BTreeMap;
 

@@ -117,3 +117,41 @@ fn an_expired_exemption_stops_deployments_but_not_other_commands() {
     }
     binary::run(folder.path(), &["graph"]).expect_code(0);
 }
+
+#[test]
+fn against_follows_links_submodules_and_a_renamed_environment() {
+    for is_submodule in [false, true] {
+        let folder = company();
+        let root = folder.path();
+        if is_submodule {
+            commit(&root.join("teams/sales"));
+        } else {
+            fs::rename(root.join("teams/sales"), root.join("sales")).expect("the directory is writable");
+            std::os::unix::fs::symlink("../sales", root.join("teams/sales")).expect("the directory is writable");
+        }
+        commit(root);
+        write(root, "topology.yaml", &ROOT.replace("prod:", "production:"));
+        write(root, "teams/sales/team.yaml", &SALES.replace("prod:", "production:").replace("48", "96"));
+        write(root, "teams/sales/order.avsc", &ORDER.replace("string", "long"));
+        let found = binary::run(root, &["lint", "--against", "HEAD"]).expect_code(1).stderr;
+        assert!(found.contains("HEAD:teams/sales/order.avsc") && found.contains("`production`"), "{found}");
+    }
+}
+
+#[test]
+fn up_creates_stand_ins_for_external_topics_that_the_manifest_does_not_own() {
+    let folder = project::manifest(
+        "topology: shop\nversion: 1\nschemas: { order: order.avsc }
+topics: { orders: { external: true, key: string, value: order, partitions: 5 } }
+consumers: { board: { topics: [orders], external: true } }\n",
+    );
+    let root = folder.path();
+    write(root, "order.avsc", ORDER);
+    let up = binary::run(root, &["up", "--detach", "--wait", "--any-port", "--no-console"]);
+    let produced = binary::run(root, &["topic", "produce", "orders", "--key", "a", r#"{"id": "a"}"#]);
+    let destroy = binary::run(root, &["plan", "--destroy"]);
+    binary::run(root, &["down"]).expect_code(0);
+    assert!(up.expect_code(0).stderr.contains("stand-ins"));
+    produced.expect_code(0);
+    assert!(!destroy.expect_code(0).stdout.contains("- topic orders"));
+}

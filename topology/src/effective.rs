@@ -150,7 +150,9 @@ impl Builder<'_> {
         values.push(match registry {
             Registry::Local => self.setting("registry", "local", at(*declared)),
             Registry::Absent => self.setting("registry", "none", at(*declared)),
-            Registry::External { url, .. } => self.setting("registry", url.value.as_str(), at(url.location)),
+            Registry::External { url, .. } => {
+                self.setting("registry", without_credentials(&url.value), at(url.location))
+            }
         });
         values
     }
@@ -237,6 +239,12 @@ impl Builder<'_> {
         }
         Entry { name: service.name.to_string(), values }
     }
+}
+
+/// A URL without the user name and password that it may contain.
+fn without_credentials(url: &str) -> String {
+    let parts = url.split_once("://").and_then(|(scheme, rest)| Some((scheme, rest.rsplit_once('@')?.1)));
+    parts.map_or_else(|| url.to_owned(), |(scheme, host)| format!("{scheme}://<secret>@{host}"))
 }
 
 fn location<T>(value: Option<&Spanned<T>>) -> Option<Location> {

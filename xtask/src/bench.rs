@@ -1,6 +1,6 @@
 //! The figures of the README: each benchmark prints ours, and the peer's from the same run where there is one.
 //!
-//! * `lint`: a manifest of 10,000 topics, whole process: time and peak memory.
+//! * `lint`: `lint`, the language server and `plan` on 10,000 topics: time and peak memory.
 //! * `codec`: encode and decode of the example's order against `apache-avro`.
 //! * `broker`: the embedded cluster beside Apache Kafka.
 //! * `schema`: schemas read, written and compared, beside `apache-avro` and Java's Avro; `lint --against` of 5,000.

@@ -48,7 +48,7 @@ struct Row {
     /// Further fields of the row in the document.
     details: Map<String, Value>,
     /// Why the manifest needs the ACL, each reason with its line.
-    reasons: Vec<(String, usize)>,
+    reasons: Vec<Reason>,
     /// The decision of the cluster's ACLs, if they could be read.
     decision: Option<Decision>,
 }
@@ -153,10 +153,21 @@ fn denied(is_denied: bool) -> impl Iterator<Item = (String, Value)> {
     is_denied.then(|| ("denied".to_owned(), true.into())).into_iter()
 }
 
-fn reasons(acls: &[&DeclaredAcl], project: &Project) -> Vec<(String, usize)> {
+/// Why the manifest declares an ACL.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Reason {
+    text: String,
+    /// The included file; `None` for the root manifest.
+    file: Option<String>,
+    line: usize,
+}
+
+fn reasons(acls: &[&DeclaredAcl], project: &Project) -> Vec<Reason> {
     let reason = |DeclaredAcl { acl, reason, place }: &DeclaredAcl| {
         let from = if acl.host == Acl::ANY_HOST { String::new() } else { format!(" from {}", acl.host) };
-        (format!("{reason}{from}"), project.sources.line_column(*place).line)
+        let is_included = project.topology.as_ref().is_some_and(|topology| topology.includes.contains_key(&place.file));
+        let file = is_included.then(|| project.sources.get(place.file).path().to_owned());
+        Reason { text: format!("{reason}{from}"), file, line: project.sources.line_column(*place).line }
     };
     let each: BTreeSet<_> = acls.iter().copied().map(reason).collect();
     each.into_iter().collect()
@@ -173,7 +184,11 @@ impl Answer {
         let header: Vec<&str> = [title].into_iter().chain(cluster).chain(["REASON"]).collect();
         let mut table = Table::new(&header);
         for Row { what, reasons, decision, .. } in &self.rows {
-            let reasons: Vec<String> = reasons.iter().map(|(reason, line)| format!("{reason} (line {line})")).collect();
+            let reasons = reasons.iter().map(|Reason { text, file, line }| match file {
+                Some(file) => format!("{text} ({file}, line {line})"),
+                None => format!("{text} (line {line})"),
+            });
+            let reasons: Vec<String> = reasons.collect();
             let why = if reasons.is_empty() { "not in the manifest".to_owned() } else { reasons.join(", ") };
             let decision = decision.map(|decision| match decision {
                 Decision::Allowed => "allowed",
@@ -188,7 +203,10 @@ impl Answer {
     fn document(&self) -> Value {
         let [_, title] = self.titles;
         let rows = self.rows.iter().map(|row| {
-            let reasons = row.reasons.iter().map(|(reason, line)| json!({ "reason": reason, "line": line }));
+            let reasons = row.reasons.iter().map(|Reason { text, file, line }| match file {
+                Some(file) => json!({ "reason": text, "file": file, "line": line }),
+                None => json!({ "reason": text, "line": line }),
+            });
             let mut fields =
                 json!({ title: row.document, "reasons": reasons.collect::<Vec<_>>(), "cluster": row.decision });
             row.details.iter().for_each(|(key, value)| fields[key] = value.clone());

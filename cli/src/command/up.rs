@@ -148,6 +148,9 @@ impl Job<'_> {
         let connection = external.unwrap_or_else(|| connect::local(endpoints));
         let mut desired = planning::goal(self.project, self.topology, self.environment, None);
         let is_external = matches!(self.environment.cluster, Cluster::External(_));
+        if !is_external {
+            Box::pin(crate::local::stand_ins::create(self.topology, &connection, self.terminal)).await?;
+        }
         let (mut plan, _) = planning::compare(self.topology, desired.clone(), &connection).await?;
         let passwords = match passwords::read(self.project, &plan) {
             // A local cluster does not need users, and a new developer has no passwords yet.

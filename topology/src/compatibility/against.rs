@@ -43,7 +43,7 @@ pub fn against(
     promise: Promise,
     old_file: &mut dyn FnMut(FileId) -> FileId,
 ) -> Vec<Diagnostic> {
-    let (now, before) = (Declared::of(new), Declared::of(old));
+    let (now, before) = (Declared::of(new), Declared::with_external(old));
     let audiences = audiences(new);
     let mut found = Vec::new();
     for subject in now.iter() {
@@ -56,7 +56,7 @@ pub fn against(
         let audience = audiences.get(&subject.name).cloned().unwrap_or_default();
         found.extend(changed(&new, &old, promised, &audience, old_file));
     }
-    found.extend(removed(new, &now, &before));
+    found.extend(removed(new, &now, &Declared::of(old)));
     found.extend(left_behind(new, old));
     found.extend(state_changes(new, old));
     found.extend(super::abandoned::topics(new, old));
@@ -71,11 +71,13 @@ fn state_changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
     if !has_overrides(new) && !has_overrides(old) {
         return super::state::changes(new, old);
     }
+    let mut removed = old.environments.iter().filter(|known| new.environment(Some(known.name.as_str())).is_none());
     for environment in &new.environments {
-        // A new environment has no state yet.
+        // A new environment has no state yet, unless it is a removed one under another name.
         let name = Some(environment.name.as_str());
-        if old.environment(name).is_some() {
-            found.push((environment, super::state::changes(&new.with_environment(name), &old.with_environment(name))));
+        if let Some(earlier) = old.environment(name).or_else(|| removed.next()) {
+            let earlier = old.with_environment(Some(earlier.name.as_str()));
+            found.push((environment, super::state::changes(&new.with_environment(name), &earlier)));
         }
     }
     crate::lint::merged(new, found.into_iter().map(|(environment, found)| (vec![&environment.name], found)))
@@ -213,7 +215,7 @@ fn removed(new: &Topology, now: &Declared<'_>, before: &Declared<'_>) -> Vec<Dia
     let topics = before.topics();
     let finding = |subject: &Subject| {
         let topic_name = topics.get(&subject.name)?;
-        let topic = new.topics.iter().find(|topic| topic.name == **topic_name)?;
+        let topic = new.topics.iter().find(|topic| topic.name == **topic_name && topic.external.is_none())?;
         let message = format!("subject `{}` is no longer declared", subject.name);
         let finding = Diagnostic::warning(SUBJECT_REMOVED, message)
             .label(topic.declared, "the subject belonged to this topic")

@@ -7,11 +7,8 @@ use crate::diagnostic::Severity;
 use crate::ir::Required;
 use crate::resolve::word::Cleanup;
 
-const MATCHING: Key = key(
-    "matching",
-    Type::Text,
-    "A regular expression that selects the names to which these rules apply. Default: all.",
-);
+const MATCHING: Key =
+    key("matching", Type::Text, "A regular expression for the whole names to which these rules apply. Default: all.");
 const NAME: Key = key("name", Type::Text, "A regular expression that the whole name must match.");
 const REQUIRE: Key = key("require", Type::List(&word::<Required>()), "The keys that must be present.");
 const RANGE: Type = Type::Mapping(&BOUNDS);
@@ -38,7 +35,7 @@ pub(crate) const TOPICS: Shape = Shape {
     noun: "`topics` of policy",
     keys: &[
         MATCHING,
-        key("with_cleanup", word::<Cleanup>(), "Selects only compacted topics, or only those that are not compacted."),
+        key("with_cleanup", word::<Cleanup>(), "Selects only the topics whose `cleanup` includes this policy."),
         NAME,
         REQUIRE,
         key("partitions", RANGE, "Bounds on the number of partitions."),

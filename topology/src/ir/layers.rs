@@ -195,7 +195,9 @@ impl Service {
     /// Sets the effective values from layers in order of precedence.
     pub(crate) fn configure(&mut self, layers: &[&ServiceSettings]) {
         let layers = || layers.iter().rev();
-        self.instances = layers().find_map(|own| own.instances.as_ref()).map_or(NonZeroU32::MIN, |count| count.value);
+        let instances = layers().find_map(|own| own.instances.as_ref());
+        self.instances = instances.map_or(NonZeroU32::MIN, |count| count.value);
+        self.instances_location = instances.map_or(self.declared, |count| count.location);
         self.principal = layers().find_map(|own| own.principal.clone());
         self.image = layers().find_map(|own| own.image.clone());
     }

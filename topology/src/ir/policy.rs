@@ -36,8 +36,8 @@ pub struct Policy {
 pub struct PolicyRules {
     /// The names to which they apply; `None` for all.
     pub matching: Option<Spanned<Regex>>,
-    /// Whether they apply only to compacted topics, or only to the others; `None` for both.
-    pub compacted: Option<bool>,
+    /// The policy that a topic's `cleanup.policy` must include for them to apply; `None` for any.
+    pub cleanup: Option<&'static str>,
     /// What must hold.
     pub constraints: Vec<Spanned<Constraint>>,
 }

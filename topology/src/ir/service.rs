@@ -28,6 +28,8 @@ pub struct Service {
     pub principal: Option<Spanned<PrincipalName>>,
     /// The number of instances. Default: 1.
     pub instances: NonZeroU32,
+    /// The location of the number of instances; that of the name for the default.
+    pub instances_location: Location,
     /// Its application settings.
     pub settings: Vec<Setting>,
     /// How it is implemented.

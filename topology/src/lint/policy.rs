@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;
-use crate::ir::{Date, Declaration, Exemption, Policy, PolicyRules, SchemaId, Topology};
+use crate::ir::{Date, Declaration, Exemption, Policy, PolicyRules, SchemaId, Topic, Topology};
 use breach::Breach;
 
 /// The code of a policy violation.
@@ -57,7 +57,26 @@ consumers: { log: { topics: [clicks] } }
 ",
 };
 
-pub(super) const RULES: &[Rule] = &[VIOLATION, EXEMPTION];
+const NO_MATCH: Rule = Rule {
+    code: "policy::no-match",
+    severity: Severity::Warning,
+    summary: "A `matching` of a policy that selects nothing.",
+    why: "The rules have no effect. The expression must match a whole name, not only its beginning.",
+    example: "\
+policies: { owners: { reason: On-call needs a contact., topics: { matching: click, require: [owner] } } }
+topics: { clicks: { value: string, owner: web } }
+producers: { web: { topics: [clicks] } }
+consumers: { log: { topics: [clicks] } }
+",
+    fix: "\
+policies: { owners: { reason: On-call needs a contact., topics: { matching: click.*, require: [owner] } } }
+topics: { clicks: { value: string, owner: web } }
+producers: { web: { topics: [clicks] } }
+consumers: { log: { topics: [clicks] } }
+",
+};
+
+pub(super) const RULES: &[Rule] = &[VIOLATION, EXEMPTION, NO_MATCH];
 
 /// How many days before its expiry an exemption is reported.
 const NOTICE_DAYS: i64 = 14;
@@ -107,6 +126,7 @@ impl Policies {
     /// Reports the exemptions that no environment needs, and those that expire soon.
     pub(super) fn finish(self, topology: &Topology, findings: &mut Vec<Diagnostic>) {
         for (index, policy) in topology.policies.iter().enumerate() {
+            selects_nothing(topology, policy, findings);
             for Exemption { declaration, until, .. } in &policy.exemptions {
                 let (noun, name, _) = breach::describe(topology, declaration.value);
                 let subject = format!("the exemption of {noun} `{name}` from policy `{}`", policy.name);
@@ -142,7 +162,7 @@ fn selected<'t>(topology: &Topology, policy: &'t Policy) -> Vec<(Declaration, &'
     let mut selected = Vec::new();
     if let Some(rules) = &policy.topics {
         let topics = topology.topics().filter(|(_, topic)| topic.external.is_none());
-        let topics = topics.filter(|(_, topic)| rules.compacted.is_none_or(|compacted| compacted == topic.tombstones));
+        let topics = topics.filter(|(_, topic)| rules.cleanup.is_none_or(|wanted| cleanup(topic).contains(wanted)));
         selected.extend(topics.map(|(id, _)| (Declaration::Topic(id), rules)));
     }
     if let Some(rules) = &policy.services {
@@ -158,6 +178,27 @@ fn selected<'t>(topology: &Topology, policy: &'t Policy) -> Vec<(Declaration, &'
         rules.matching.as_ref().is_none_or(|names| names.value.is_match(breach::describe(topology, *declaration).1))
     });
     selected
+}
+
+fn cleanup(topic: &Topic) -> &str {
+    topic.config.get("cleanup.policy").map_or("delete", |policy| &policy.value)
+}
+
+/// Reports each `matching` of a policy that no name matches.
+fn selects_nothing(topology: &Topology, policy: &Policy, findings: &mut Vec<Diagnostic>) {
+    let kinds: [(&str, _, Vec<&str>); 3] = [
+        ("topic", &policy.topics, topology.topics.iter().map(|topic| topic.name.as_str()).collect()),
+        ("service", &policy.services, topology.services.iter().map(|service| service.name.as_str()).collect()),
+        ("schema", &policy.schemas, topology.schemas.iter().map(|schema| schema.name.as_str()).collect()),
+    ];
+    for (noun, rules, names) in kinds {
+        let Some(matching) = rules.as_ref().and_then(|rules| rules.matching.as_ref()) else { continue };
+        if !names.into_iter().any(|name| matching.value.is_match(name)) {
+            let finding = NO_MATCH.finding(format!("policy `{}` selects no {noun}", policy.name));
+            let finding = finding.label(matching.location, "no name matches this as a whole");
+            findings.push(finding.help("write an expression for the whole name, such as `pii\\..*` for a prefix"));
+        }
+    }
 }
 
 /// The schemas that only external topics have.

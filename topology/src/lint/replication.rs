@@ -83,20 +83,37 @@ consumers: { log: { topics: [clicks] } }
 pub(super) const RULES: &[Rule] = &[TOO_MANY_REPLICAS, MIN_ISR_ABOVE_REPLICAS, MIN_ISR_EQUALS_REPLICAS, SINGLE_REPLICA];
 
 pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
-    for (location, topics) in groups(places(topology)) {
+    let internal = internal_topics(topology);
+    let all: Vec<&Topic> = topology.managed_topics().chain(&internal).collect();
+    for (location, topics) in groups(places(&all)) {
         let replicas = topics[0].replication_factor.value.get();
         findings.extend(too_many(topology, location, replicas, &topics));
         if replicas == 1 {
             findings.extend(single(topology, location, &topics));
         }
     }
-    min_isr(topology, findings);
+    min_isr(&all, findings);
+}
+
+/// The internal topics that take their replication settings from the defaults, because they derive from an external topic. Each is
+/// represented by that topic under the internal name. All other internal topics are covered by the topic that they derive from.
+fn internal_topics(topology: &Topology) -> Vec<Topic> {
+    let mut found = Vec::new();
+    for service in &topology.services {
+        let topics = || service.reads().chain(service.writes()).map(|topic| &topology[topic.value]);
+        let Some(external) = topics().find(|topic| topic.external.is_some()) else { continue };
+        let failures = topology.failure_topics(service).into_iter().map(|topic| (topic.name, topic.replication_factor));
+        let flows = topology.flow_topics(service).into_iter().map(|topic| (topic.name, topic.replication_factor));
+        let derived = failures.chain(flows).filter(|(_, replicas)| *replicas == external.replication_factor.value);
+        found.extend(derived.map(|(name, _)| Topic { name, ..external.clone() }));
+    }
+    found
 }
 
 /// All topics, each with the place that gives it its replicas. Those that have as many as nobody asked for share the first one.
-fn places(topology: &Topology) -> impl Iterator<Item = (Location, &Topic)> {
-    let first = topology.managed_topics().find(|topic| is_default(topic)).map(|topic| topic.declared);
-    topology.managed_topics().map(move |topic| {
+fn places<'t>(all: &[&'t Topic]) -> impl Iterator<Item = (Location, &'t Topic)> {
+    let first = all.iter().find(|topic| is_default(topic)).map(|topic| topic.declared);
+    all.iter().map(move |&topic| {
         let shared = first.filter(|_| is_default(topic));
         (shared.unwrap_or(topic.replication_factor.location), topic)
     })
@@ -138,7 +155,7 @@ fn too_many(topology: &Topology, location: Location, replicas: u32, topics: &[&T
         finding.label(place, format!("and {count} here, in `{}`", environment.name))
     });
     let mut fewer = format!("replication_factor: {count}");
-    if topics.len() > 1 && is_default(topics[0]) {
+    if (topics.len() > 1 || topics[0].external.is_some()) && is_default(topics[0]) {
         fewer = format!("defaults: {{ topics: {{ {fewer} }} }}");
     }
     Some(
@@ -173,9 +190,9 @@ fn single(topology: &Topology, location: Location, topics: &[&Topic]) -> Option<
     )
 }
 
-fn min_isr(topology: &Topology, findings: &mut Vec<Diagnostic>) {
+fn min_isr(all: &[&Topic], findings: &mut Vec<Diagnostic>) {
     let mut groups: BTreeMap<(Location, Location), Vec<&Topic>> = BTreeMap::new();
-    for (place, topic) in places(topology) {
+    for (place, topic) in places(all) {
         if let Some(setting) = topic.config.get("min.insync.replicas") {
             groups.entry((setting.location, place)).or_default().push(topic);
         }

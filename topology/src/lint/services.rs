@@ -173,7 +173,7 @@ fn idle_instances(topology: &Topology, reader: &Reader<'_>) -> Option<Diagnostic
                 reader.service.noun(),
                 reader.service.name
             ))
-            .label(reader.service.declared, format!("{instances} instances"))
+            .label(reader.service.instances_location, format!("{instances} instances"))
             .label(widest.partitions.location, format!("topic `{}` has {partitions} {noun}", widest.name))
             .note("Kafka assigns each partition to one instance of a consumer group.")
             .help(format!("write `instances: {most}`, or give the topic more partitions")),

@@ -45,9 +45,18 @@ pub(super) fn resolve<'t>(
     // The first environment is the default, and an entry that only adds overrides must not change which one that is.
     entries.sort_by_cached_key(|name, _| defined.iter().position(|known| known == name));
     let mut environments = Vec::new();
-    for parts in entries.values() {
-        let Some((entry, fields)) = defining(parts, &defined, findings) else { continue };
+    for (name, parts) in &entries {
         let all: Vec<Fields<'t>> = parts.iter().map(|(_, fields)| *fields).collect();
+        let only_adds = |fields: &Fields<'t>| {
+            fields.place.file != place.file && DEFINING.iter().all(|key| fields.get(key).is_none())
+        };
+        if defined.is_empty() && *name == "local" && all.iter().all(only_adds) {
+            let (overrides, settings) = overrides::resolve(&all, None, targets, findings);
+            declared.declare_at("local", place, Some(0));
+            environments.push(Environment { settings, overrides: Arc::new(overrides), ..default(place) });
+            continue;
+        }
+        let Some((entry, fields)) = defining(parts, &defined, findings) else { continue };
         let (overrides, settings) = overrides::resolve(&all, fields.get("defaults"), targets, findings);
         if let Some(environment) = environment(entry, fields, findings) {
             declared.declare(entry.key, Some(environments.len()));

@@ -34,7 +34,8 @@ pub(super) fn resolve<'t>(
         let id = targets.topic_names.find_key(&entry, findings);
         let fields = Fields::of_named(&TOPIC_OVERRIDE, entry.key, entry.value, findings);
         let Some((id, fields)) = id.zip(fields) else { continue };
-        let settings = topic::own_settings(&fields, targets.topics[id.value.index()].external, findings);
+        let Topic { external, traffic, .. } = &targets.topics[id.value.index()];
+        let settings = topic::own_settings(&fields, *external, traffic.as_ref(), findings);
         overrides.topics.insert(id.value, Spanned::new(settings, whole(&entry)));
     }
     let mut values: Vec<(&str, Field<'t>)> = Vec::new();

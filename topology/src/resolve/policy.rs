@@ -15,6 +15,7 @@ use crate::grammar::policy::{BOUNDS, EXEMPTION, POLICY, SCHEMAS, SERVICES, TOPIC
 use crate::ir::{
     Bounds, Constraint, Date, Declaration, Exemption, Policy, PolicyRules, Required, SchemaId, ServiceId, TopicId,
 };
+use crate::lint::{config_keys, needs_external_cluster};
 use crate::source::Spanned;
 use crate::syntax::Kind;
 
@@ -82,6 +83,9 @@ fn words<W: Word>(field: &Field<'_>, findings: &mut Findings) -> Vec<Spanned<W>>
 /// The rules for one kind of declaration.
 fn rules(field: &Field<'_>, shape: &Shape, findings: &mut Findings) -> Option<PolicyRules> {
     let fields = Fields::read(shape, field.subject.name, field.key, field.value, findings)?;
+    if shape.names().filter(|key| !["matching", "with_cleanup"].contains(key)).all(|key| fields.get(key).is_none()) {
+        fields.require("require", "[doc]", findings);
+    }
     let mut rules = PolicyRules::default();
     for field in shape.names().filter_map(|key| fields.get(key)) {
         let mut add = |found: Option<Constraint>| {
@@ -89,7 +93,10 @@ fn rules(field: &Field<'_>, shape: &Shape, findings: &mut Findings) -> Option<Po
         };
         match field.key_name() {
             "matching" => rules.matching = Some(pattern(&field, findings)?),
-            "with_cleanup" => rules.compacted = Some(field.word::<Cleanup>(findings)?.value == Cleanup::Compact),
+            "with_cleanup" => {
+                let is_compact = field.word::<Cleanup>(findings)?.value == Cleanup::Compact;
+                rules.cleanup = Some(if is_compact { "compact" } else { "delete" });
+            }
             "name" => add(pattern(&field, findings).map(Constraint::Name)),
             "require" => {
                 for key in words::<Required>(&field, findings) {
@@ -110,12 +117,24 @@ fn rules(field: &Field<'_>, shape: &Shape, findings: &mut Findings) -> Option<Po
             _ => {
                 for entry in field.named_entries(findings).unwrap_or_default() {
                     let key = entry.key_name().to_owned();
+                    check_config_key(&entry, findings);
                     add(bounds(&entry, quantity, findings).map(|bounds| Constraint::Config(key, bounds)));
                 }
             }
         }
     }
     Some(rules)
+}
+
+fn check_config_key(entry: &Field<'_>, findings: &mut Findings) {
+    let key = entry.key_name();
+    if config_keys().any(|known| known == key) || needs_external_cluster(key, "") {
+        return;
+    }
+    let finding = Diagnostic::error("topic::unknown-config", format!("`{}` is not a topic setting", Shortened(key)));
+    let finding = finding.label(entry.key.location(), "no topic can have this setting");
+    let nearest = findings.nearest(key, config_keys().collect::<Vec<&str>>().into_iter());
+    findings.push(finding.help(nearest.map_or_else(|| "remove it".to_owned(), |key| format!("did you mean `{key}`?"))));
 }
 
 fn pattern(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<Regex>> {
@@ -190,7 +209,7 @@ fn exemption<'t>(item: &Field<'t>, names: &Names<'_, 't>, findings: &mut Finding
 }
 
 fn date(field: &Field<'_>, findings: &mut Findings) -> Option<Spanned<Date>> {
-    const EXPECTED: &str = "a date such as `2027-03-31`";
+    const EXPECTED: &str = "an existing date such as `2027-03-31`";
     let text = field.text(EXPECTED, findings)?;
     match unit::moment(&format!("{}T00:00:00Z", text.value)).and_then(|millis| Date::of_unix_time(millis / 1000)) {
         Some(date) => Some(Spanned::new(date, text.location)),

@@ -159,6 +159,7 @@ fn service<'t>(
         was,
         principal: None,
         instances: NonZeroU32::MIN,
+        instances_location: entry.key.location(),
         settings,
         implementation: implementation?,
         image: None,

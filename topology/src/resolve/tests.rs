@@ -350,7 +350,7 @@ fn snapshots_of_environments() {
         ),
         (
             "misplaced variable",
-            "environments: { prod: { cluster: { provider: external, bootstrap_servers: \"${BROKERS}\" } } }\n",
+            "environments: { prod: { cluster: { provider: external, bootstrap_servers: \"${BROKERS\" } } }\n",
         ),
         (
             "local registry over a cluster with security",

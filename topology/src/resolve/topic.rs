@@ -14,7 +14,7 @@ use super::word::{Cleanup, Word};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::topic::{DEFAULTS, TOPIC, TOPIC_DEFAULTS};
-use crate::ir::{Choice, Layer, Payload, Topic, TopicId, TopicSettings};
+use crate::ir::{Choice, Layer, Payload, Topic, TopicId, TopicSettings, Traffic};
 use crate::source::{Location, Spanned};
 use crate::syntax::{Kind, Value};
 
@@ -89,7 +89,7 @@ fn topic<'t>(
     let value = value.and_then(|field| payloads.read(&field, findings));
     let [key_strategy, value_strategy] = strategies(&fields, declared, findings);
     let external = fields.get("external").and_then(|field| field.flag(findings)?.then(|| field.key.location()));
-    let own = own_settings(&fields, external, findings);
+    let own = own_settings(&fields, external, None, findings);
     let doc = fields.get("doc").and_then(|field| field.prose(findings));
     let owner = fields.get("owner").and_then(|field| owner(&field, findings));
     let was = fields.get("was").and_then(|field| field.name("topic", findings));
@@ -115,12 +115,18 @@ fn topic<'t>(
     Some((topic, own))
 }
 
-/// The settings of a topic or of its override. `external` is where the topic is declared external.
-pub(super) fn own_settings(fields: &Fields<'_>, external: Option<Location>, findings: &mut Findings) -> TopicSettings {
+/// The settings of a topic or of its override. `external` is where the topic is declared external, and `base` is the
+/// traffic that an override changes.
+pub(super) fn own_settings(
+    fields: &Fields<'_>,
+    external: Option<Location>,
+    base: Option<&Traffic>,
+    findings: &mut Findings,
+) -> TopicSettings {
     let protected =
         fields.get("protected").and_then(|field| Some(Spanned::new(field.flag(findings)?, field.location())));
     let name = fields.subject.name.unwrap_or_default();
-    let traffic = fields.get("traffic").and_then(|field| traffic::resolve(name, &field, findings));
+    let traffic = fields.get("traffic").and_then(|field| traffic::resolve(name, &field, base, findings));
     let own = TopicSettings { protected, traffic, ..settings(fields, findings) };
     if let Some(external) = external {
         let keys = OF_OWNER.iter().filter_map(|key| fields.get(key));

@@ -74,9 +74,12 @@ impl Breach {
             (Constraint::Config(key, bounds), Declaration::Topic(id)) => {
                 bounded(key, config(&topology[id], key), *bounds, number)
             }
-            (Constraint::Instances(bounds), Declaration::Service(id)) => {
-                bounded("instances", Some((topology[id].instances.get().into(), declared)), *bounds, number)
-            }
+            (Constraint::Instances(bounds), Declaration::Service(id)) => bounded(
+                "instances",
+                Some((topology[id].instances.get().into(), topology[id].instances_location)),
+                *bounds,
+                number,
+            ),
             (Constraint::Compatibility(allowed), Declaration::Schema(id)) => {
                 let word = |level: &dyn ToString| level.to_string().to_lowercase();
                 let words: Vec<String> = allowed.iter().map(|level| format!("`{}`", word(level))).collect();

@@ -174,7 +174,11 @@ topics: {{ a: {{ key: string, {a} }}, b: {{ value: string, external: true }} }}\
     };
     let text = "value: string";
     assert_eq!(policy("environments: [prod], topics: { partitions: { min: 48, max: 48 } }", text), "");
-    assert_eq!(policy("topics: { matching: x.*, require: [owner] }", text), "");
+    assert!(policy("topics: { matching: x.*, require: [owner] }", text).starts_with("warning[policy::no-match]"));
+    let both = "value: string, cleanup: [compact, delete], retention: forever";
+    assert!(policy("topics: { with_cleanup: delete, retention: { max: 1d } }", both).contains("violation"));
+    assert!(policy("topics: { matching: a }", text).contains("manifest::missing-key"));
+    assert!(policy("topics: { config: { min.insync.replica: { min: 2 } } }", text).contains("topic::unknown-config"));
     assert_eq!(
         policy("topics: { with_cleanup: delete, retention: { max: 1d } }", "value: string, cleanup: compact"),
         ""
@@ -211,4 +215,29 @@ consumers: { log: { topics: [a, b] } }",
         found,
         ["error[policy::violation]: schema `order` has `compatibility: backward`, which violates policy `p`"]
     );
+}
+
+#[test]
+fn internal_topics_of_an_external_topic_have_their_replicas_checked() {
+    let found = messages(
+        "environments: { local: { cluster: { brokers: 1 } } }
+topics: { a: { value: string, external: true, partitions: 2 } }
+consumers: { log: { topics: [a], on_error: { retry_topics: [1m] } } }",
+    );
+    assert_eq!(
+        found,
+        [
+            "error[topic::too-many-replicas]: topic `shop-log-retry-1m` has 3 replicas but the cluster of `local` has 1 broker"
+        ]
+    );
+}
+
+#[test]
+fn an_override_of_traffic_keeps_the_other_keys() {
+    let loaded = load_section(
+        "environments: { prod: { cluster: {}, topics: { a: { traffic: { rate: 5000/s } } } } }
+topics: { a: { value: string, traffic: { rate: 1/s, size: 100kB, readers: 3 } } }",
+    );
+    let traffic = loaded.topology.unwrap().with_environment(Some("prod")).topics[0].traffic.clone().unwrap();
+    assert_eq!((traffic.rate.to_string(), traffic.size, traffic.readers), ("5000".to_owned(), Some(100_000), 3));
 }

@@ -11,11 +11,17 @@ use crate::ir::Traffic;
 const LARGEST_RECORD: u32 = i32::MAX.unsigned_abs();
 const MOST_READERS: u32 = 1000;
 
-/// Reads `traffic` of the topic of this name.
-pub(super) fn resolve<'t>(topic: &'t str, field: &Field<'t>, findings: &mut Findings) -> Option<Traffic> {
+/// Reads `traffic` of the topic of this name. An override takes the keys that it omits from `base`.
+pub(super) fn resolve<'t>(
+    topic: &'t str,
+    field: &Field<'t>,
+    base: Option<&Traffic>,
+    findings: &mut Findings,
+) -> Option<Traffic> {
     let fields = Fields::read(&TRAFFIC, Some(topic), field.key, field.value, findings)?;
-    let rate = fields.require("rate", "100/s", findings).and_then(|field| rate(&field, findings));
-    let size = fields.get("size").and_then(|field| size(&field, findings));
+    let inherited = base.filter(|_| fields.get("rate").is_none()).map(|base| base.rate);
+    let rate = inherited.or_else(|| fields.require("rate", "100/s", findings).and_then(|field| rate(&field, findings)));
+    let size = fields.get("size").and_then(|field| size(&field, findings)).or_else(|| base?.size);
     let factor = |name: &str, default: f64, findings: &mut Findings| {
         let field = fields.get(name);
         field.and_then(|field| field.decimal(1.0..=1000.0, findings)).unwrap_or(default)
@@ -26,11 +32,11 @@ pub(super) fn resolve<'t>(topic: &'t str, field: &Field<'t>, findings: &mut Find
     };
     Some(Traffic {
         declared: field.key.location(),
-        peak: factor("peak", 2.0, findings),
+        peak: factor("peak", base.map_or(2.0, |base| base.peak), findings),
         size,
-        compression: factor("compression", 1.0, findings),
-        readers: count("readers", 0..=MOST_READERS, findings).unwrap_or(0),
-        keys: count("keys", 1..=u32::MAX, findings),
+        compression: factor("compression", base.map_or(1.0, |base| base.compression), findings),
+        readers: count("readers", 0..=MOST_READERS, findings).unwrap_or(base.map_or(0, |base| base.readers)),
+        keys: count("keys", 1..=u32::MAX, findings).or_else(|| base?.keys),
         rate: rate?,
     })
 }
