@@ -118,7 +118,7 @@ pub(crate) async fn execute(work: &Work<'_>, parallelism: Parallelism, terminal:
             None => provision::apply(connection, plan, parallelism, progress).await,
         }
     };
-    patience::work(connection, terminal, applied).await.map_err(Failure::from)
+    Box::pin(patience::work(connection, terminal, applied)).await.map_err(Failure::from)
 }
 
 /// Reports the steps that failed or were not attempted.

@@ -8,7 +8,7 @@
 //! In reading order:
 //! * [`fields`]: reads keys by name and values by type.
 //! * [`word`], [`mod@unit`], [`mod@time`]: enumerated values; durations and sizes.
-//! * [`include`]: finds and parses included files; [`section`]: merges the sections of all files.
+//! * [`mod@include`]: finds and parses included files; [`section`]: merges the sections of all files.
 //! * [`declared`]: names and references to them.
 //! * [`allowance`]: `allow` entries.
 //! * [`setting`]: settings of services.

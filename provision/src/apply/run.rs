@@ -65,7 +65,7 @@ pub(super) async fn run(
             }
             // A principal that may not record the run still applies the plan.
             Err(error @ Error::Cluster { reason: Reason::Authorization(_), .. }) => {
-                not_recorded = Some(error.to_string())
+                not_recorded = Some(error.to_string());
             }
             Err(error) => return Err(error),
         }

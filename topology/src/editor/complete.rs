@@ -101,7 +101,9 @@ impl Completer<'_> {
             items
                 .extend(types.iter().flat_map(|of| self.keys(*of, owner)).filter(|key| !present.contains(&*key.label)));
             if !cursor.has_colon() {
-                items.iter_mut().for_each(|key| key.text += ": ");
+                for key in &mut items {
+                    key.text += ": ";
+                }
             }
         }
         if !cursor.is_key || !is_mapping {

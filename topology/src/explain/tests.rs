@@ -86,7 +86,7 @@ fn texts_are_sentences() {
 fn every_code_in_the_sources_is_explained() {
     let here = Path::new(env!("CARGO_MANIFEST_DIR"));
     let mut written: BTreeSet<_> = retired::RULES.iter().map(|rule| rule.code.to_owned()).collect();
-    for folder in ["src", "../schema/src", "../codegen/src"] {
+    for folder in ["src", "../schema/src", "../codegen/src", "../cli/src/local"] {
         collect(&here.join(folder), &mut written);
     }
     let explained: BTreeSet<_> = rules().map(|rule| rule.code.to_owned()).collect();

@@ -5,7 +5,7 @@
 //!
 //! * [`stage`]: the keys of a stage and its operation.
 //! * [`mapping`]: expressions and `map`.
-//! * [`aggregate`]: aggregate functions and windows.
+//! * [`mod@aggregate`]: aggregate functions and windows.
 //! * [`join`]: stream and table joins.
 //! * [`enrich`]: calls to external systems.
 //! * [`sink`]: output topics and partitions.

@@ -1,4 +1,4 @@
-//! Resolves `policies`. [`lint`](crate::lint) checks the declarations against them.
+//! Resolves `policies`. `lint` checks the declarations against them.
 
 use regex_lite::Regex;
 use schema::compatibility::Level;

@@ -35,7 +35,9 @@ pub(super) fn project(args: &SchemaCheckArgs, scope: &Scope) -> Result<Checked, 
     let registry = interrupt::block_on(observing)?;
     client.require_readable(&registry, &desired.subjects)?;
     let (problems, notices) = provision::plan::check_external_schemas(&desired, Some(&registry));
-    notices.iter().for_each(|notice| scope.terminal.report(&notice.to_string()));
+    for notice in &notices {
+        scope.terminal.report(&notice.to_string());
+    }
     if let Some(first) = problems.first() {
         let all: Vec<String> =
             problems.iter().map(|it| [&[it.what.clone()][..], &it.details].concat().join(": ")).collect();
