@@ -68,6 +68,17 @@ fn an_owner_is_told_who_depends_on_its_topic() {
 }
 
 #[test]
+fn a_reader_keeps_the_record_of_its_namesake() {
+    let cluster = cluster();
+    let servers = cluster.bootstrap_servers();
+    let owner = Team::new("sales", &servers, ORDERS);
+    owner.says(APPLY, 0, &[]);
+    Team::new("reports", &servers, READER).says(APPLY, 0, &["reports now depends on orders"]);
+    Team::new("reports", &servers, "").says(APPLY, 0, &[]);
+    owner.says(DESTROY, 1, &["declared as external by `reports`"]);
+}
+
+#[test]
 fn a_topic_that_becomes_external_is_released_and_never_deleted() {
     let cluster = cluster();
     let servers = cluster.bootstrap_servers();
@@ -186,6 +197,7 @@ fn schemas_of_external_topics_are_checked_and_never_registered() {
     says(("reports", read), total, 1, "has a latest version, 1, that the declared schema cannot read");
     says(("sales", owned), &both, 0, "~ subject orders-value");
     says(("reports", read), total, 0, "cannot read older versions (1)");
+    says(("sales", "topics: { orders: { value: string } }\n"), id, 1, "subject `orders-value` cannot be deleted");
     says(("reports", &written), total, 1, "does not have the declared schema");
     says(("reports", &written), id, 0, "No changes");
     says(

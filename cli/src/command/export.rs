@@ -5,6 +5,8 @@ mod resources;
 use std::path::Path;
 
 use export::{Deployment, File, asyncapi, compose, dockerfile, grafana, kubernetes, systemd};
+use topology::Topology;
+use topology::ir::{Cluster, Environment};
 
 use crate::args::{AsyncapiFormat, ExportCommand, ExportOutput};
 use crate::command::Scope;
@@ -25,6 +27,7 @@ pub(crate) fn run(command: &ExportCommand, scope: &Scope) -> Result<ExitStatus, 
             let resources = &resources::of(topology, environment);
             let deployment = Deployment { topology, environment, resources, image: image.name.as_ref() };
             put(&kubernetes::files(deployment).map_err(unsupported)?, output, scope)?;
+            warn_of_external_topics(topology, environment, scope);
             for what in kubernetes::skipped(topology, environment).map_err(unsupported)? {
                 scope.terminal.report(&format!("skipped: {what}"));
             }
@@ -44,6 +47,7 @@ pub(crate) fn run(command: &ExportCommand, scope: &Scope) -> Result<ExitStatus, 
             let resources = &resources::of(topology, environment);
             let deployment = Deployment { topology, environment, resources, image: image.name.as_ref() };
             put(&[compose::file(deployment, &dockerfile::context(topology, &project.root))], output, scope)?;
+            warn_of_external_topics(topology, environment, scope);
         }
         ExportCommand::Systemd { output } => put(&systemd::files(topology, environment()?), output, scope)?,
         ExportCommand::Asyncapi { api_version, format, output } => {
@@ -55,6 +59,17 @@ pub(crate) fn run(command: &ExportCommand, scope: &Scope) -> Result<ExitStatus, 
         }
     }
     Ok(ExitStatus::Clean)
+}
+
+/// Names the external topics that a newly created cluster lacks.
+fn warn_of_external_topics(topology: &Topology, environment: &Environment, scope: &Scope) {
+    let is_new_cluster = !matches!(environment.cluster, Cluster::External(_));
+    for topic in topology.topics.iter().filter(|topic| is_new_cluster && topic.external.is_some()) {
+        scope.terminal.report(&format!(
+            "skipped: external topic `{}`; create it and its schemas on the exported cluster, or its services will wait",
+            topic.name
+        ));
+    }
 }
 
 /// Writes the files to the output directory, or prints them one after the other.

@@ -164,6 +164,11 @@ impl Job<'_> {
         };
         if plan.is_blocked() {
             self.terminal.report(&plan.to_text(self.terminal.color));
+            if !is_external && self.topology.topics.iter().any(|topic| topic.external.is_some()) {
+                self.terminal.report(
+                    "note: external topics are local stand-ins here; after changing one, run `topology down --purge`",
+                );
+            }
             return Err(planning::blocked(&plan));
         }
         let is_urgent = |notice: &&Notice| {

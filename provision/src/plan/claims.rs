@@ -70,6 +70,7 @@ pub(super) fn compare(
     view.hand_on(findings);
     view.release_external(findings);
     view.warn_of_ownership(findings);
+    view.keep_declared_subjects(findings);
     view.name_dependents(findings);
     findings.external_uses = view.external_uses();
     view.tell_unclaimed(findings);

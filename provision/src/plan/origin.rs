@@ -54,7 +54,7 @@ impl Origin {
         Self { alias: Some(Self::at(location).id), ..self }
     }
 
-    fn is(&self, id: &str) -> bool {
+    pub(super) fn is(&self, id: &str) -> bool {
         self.id == id || self.alias.as_deref() == Some(id)
     }
 
@@ -97,11 +97,7 @@ impl Lineage {
 
     /// Whether a claim under this manifest's name is another manifest's. One without an origin never is.
     pub(super) fn is_foreign(&self, claim: &Claim) -> bool {
-        self.is_foreign_origin(claim.origin.as_ref())
-    }
-
-    pub(super) fn is_foreign_origin(&self, origin: Option<&String>) -> bool {
-        origin.is_some_and(|origin| self.foreign.contains(origin))
+        claim.origin.as_ref().is_some_and(|origin| self.foreign.contains(origin))
     }
 
     /// Whether a claim that counts as this manifest's could also be that of another with the same name.

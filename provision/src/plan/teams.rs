@@ -50,8 +50,12 @@ impl View<'_> {
         ExternalUses { added: added.collect(), removed: removed.cloned().collect() }
     }
 
+    /// A record from another origin may be that of a namesake, and removing it would expose that manifest's topic.
     fn is_own(&self, used: &ExternalUse) -> bool {
-        used.manifest == self.claimant.manifest && !self.lineage.is_foreign_origin(used.origin.as_ref())
+        let is_here = |id: &String| {
+            self.lineage.current.as_ref() == Some(id) || self.desired.origin.as_ref().is_none_or(|origin| origin.is(id))
+        };
+        used.manifest == self.claimant.manifest && used.origin.as_ref().is_none_or(is_here)
     }
 
     /// The other manifests that declare a topic as external.
@@ -87,6 +91,24 @@ impl View<'_> {
             ),
             details: Vec::new(),
         })
+    }
+
+    /// Refuses to delete the subjects of a topic that other manifests declare as external.
+    pub(super) fn keep_declared_subjects(&self, findings: &mut Findings) {
+        for step in &findings.steps {
+            let subject = match &step.change {
+                Change::DeleteSubject(change) => &change.subject,
+                Change::DeleteVersion(change) if change.version == 1 => &change.subject,
+                _ => continue,
+            };
+            let Some((topic, _)) = subject.as_str().rsplit_once('-') else { continue };
+            findings.problems.extend(self.still_declared(topic).map(|problem| Problem {
+                about: format!("subject/{subject}"),
+                what: format!("subject `{subject}` cannot be deleted: its topic is declared as external elsewhere"),
+                details: self.external_users(topic).map(|manifest| format!("manifest `{manifest}`")).collect(),
+                ..problem
+            }));
+        }
     }
 
     /// Names the other manifests that declare a topic whose settings or schemas change.

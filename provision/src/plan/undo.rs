@@ -63,6 +63,7 @@ impl Undo<'_> {
             self.undo(done);
         }
         replicas::settle(&mut self.findings.steps, self.view.observed);
+        self.view.keep_declared_subjects(self.findings);
         if !self.left.is_empty() {
             self.findings.notices.push(Notice::NotUndone { things: self.left });
         }
