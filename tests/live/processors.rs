@@ -40,7 +40,11 @@ fn any_instance_tells_what_one_has_counted(story: &mut Story, word: &str) {
         let is_told = told(story)?.iter().any(|record| record["key"] == word && record["value"].as_i64() >= Some(last));
         if is_told { Ok(()) } else { Err(format!("{word}: {last}")) }
     });
-    let listed = story.run(&["query", "report"]).expect_code(0).stdout;
+    // A task that is still restoring or catching up answers "retry in a moment".
+    let listed = poll::until("the stores are listed", 60, || {
+        let listed = story.run(&["query", "report"]);
+        if listed.code == 0 { Ok(listed.stdout) } else { Err(listed.transcript()) }
+    });
     assert!(listed.contains("minutes") && listed.contains("counts"), "{listed}");
     story.run(&["scale", "report=1"]).expect_code(0);
     // Who goes in the middle of a rebalance is missed only later.
