@@ -31,7 +31,7 @@ use crate::generation;
 use crate::interrupt::{self, Signals};
 use crate::local::cluster::Infrastructure;
 use crate::local::services::{self, Instance, Surroundings};
-use crate::local::{Endpoints, commands, console, failed, plan as ports, running};
+use crate::local::{Endpoints, commands, console, failed, plan as ports, running, stand_ins};
 use crate::passwords;
 use crate::planning;
 use crate::project::{self, Project};
@@ -149,7 +149,7 @@ impl Job<'_> {
         let mut desired = planning::goal(self.project, self.topology, self.environment, None);
         let is_external = matches!(self.environment.cluster, Cluster::External(_));
         if !is_external {
-            Box::pin(crate::local::stand_ins::create(self.topology, &connection, self.terminal)).await?;
+            Box::pin(stand_ins::create(self.topology, &connection, self.terminal)).await?;
         }
         let (mut plan, _) = planning::compare(self.topology, desired.clone(), &connection).await?;
         let passwords = match passwords::read(self.project, &plan) {

@@ -19,8 +19,7 @@ pub(crate) async fn create(topology: &Topology, connection: &Connection, termina
     owned.topics.iter_mut().for_each(|topic| topic.external = None);
     let Desired { mut topics, mut subjects, .. } = Desired::of(&owned);
     topics.retain(|name, _| external.topics.contains_key(name));
-    let names: Vec<String> = topology.external_subjects().into_iter().map(|subject| subject.name).collect();
-    subjects.retain(|subject, _| names.iter().any(|name| name == subject.as_str()));
+    subjects.retain(|subject, _| external.subjects.contains_key(subject));
     let mut desired = Desired { topics, subjects, ..Desired::default() };
 
     let observed = provision::observe(connection, &desired).await?;
