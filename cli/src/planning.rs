@@ -4,7 +4,8 @@
 //! * [`state`]: state stores that must be rebuilt.
 //! * [`partitioning`]: join inputs that are not co-partitioned.
 //! * [`abandoned`]: unread records in internal topics that a flow no longer uses.
-//! * [`latest`]: the sample of recent records that the first two inspect.
+//! * [`wire_format`]: external topics that have a schema but are declared without one.
+//! * [`latest`]: the sample of recent records that these checks inspect.
 //!
 //! [`recipe`] computes a plan again after a run has queued, and [`origin`] identifies the project.
 
@@ -14,6 +15,7 @@ mod origin;
 mod partitioning;
 mod recipe;
 mod state;
+mod wire_format;
 
 use provision::claims::Deletion;
 use provision::runs::{Run, Runs};
@@ -82,6 +84,7 @@ async fn observe_and_plan(
         plan.notices.extend(state::outdated(topology, &observed, connection).await);
         plan.notices.extend(partitioning::misplaced(topology, &observed, connection).await);
         Box::pin(abandoned::check(topology, (desired, &observed), connection, &mut plan)).await;
+        Box::pin(wire_format::check(topology, &observed, connection, &mut plan)).await;
     }
     provision::measure(connection, &mut plan).await?;
     plan.target = Some(provision::Target::new(None, connection));

@@ -14,7 +14,6 @@ use topology::ir::Clients;
 
 use crate::desired::{Desired, DesiredTopic};
 use crate::observed::{Observed, ObservedRight, ObservedTopic};
-use crate::runs::stored::Key as RunKey;
 use crate::runs::{Run, RunId};
 use crate::setting::same_config;
 
@@ -211,10 +210,6 @@ impl Entry {
         #[derive(Deserialize)]
         struct Head {
             format_version: u32,
-        }
-        // Runs are most of the topic's bytes.
-        if serde_json::from_slice::<RunKey>(key).is_ok() {
-            return Self::Foreign;
         }
         let version = serde_json::from_slice::<Head>(value).ok().map(|head| head.format_version);
         if version.is_some_and(|version| version > FORMAT_VERSION) {

@@ -183,7 +183,8 @@ pub fn bootstrap_servers(
     let setting = "cluster.bootstrap_servers";
     let filled = fill_address(&cluster.servers(), setting, lookup)?;
     let servers: Vec<&str> = filled.split(',').map(str::trim).filter(|server| !server.is_empty()).collect();
-    if servers.is_empty() || !servers.iter().all(|server| ExternalCluster::is_address(server)) {
+    let is_address = |server: &&str| ExternalCluster::is_address(server) && !server.contains(char::is_whitespace);
+    if servers.is_empty() || !servers.iter().all(is_address) {
         let written = cluster.bootstrap_servers.value.join(",");
         return Err(Error::Address { setting, written, expected: "a comma-separated list of `host:port`" });
     }

@@ -194,7 +194,8 @@ pub(crate) async fn observe_registry(
         return Ok(None);
     };
     // Without subjects of its own, a manifest needs the registry only to verify those of its external topics.
-    let verifies = !desired.external.subjects.is_empty() && !desired.destroys();
+    let mut verified = desired.external.subjects.keys().chain(desired.external.primitive_subjects());
+    let verifies = verified.next().is_some() && !desired.destroys();
     if desired.subjects.is_empty() && !verifies {
         return Ok(None);
     }

@@ -97,6 +97,33 @@ fn a_topic_that_becomes_external_is_released_and_never_deleted() {
 }
 
 #[test]
+fn an_omitted_setting_deletes_no_records_of_an_unowned_topic() {
+    let cluster = cluster();
+    let servers = cluster.bootstrap_servers();
+    let other = Team::new("sales", &servers, &ORDERS.replace("1d", "forever"));
+    other.says(APPLY, 0, &[]);
+    other.says(&["release", "--all", "--yes"], 0, &[]);
+    let team = Team::new("reports", &servers, &ORDERS.replace(", retention: 1d", ""));
+    team.says(APPLY, 1, &["is not owned by this manifest", "`retention.ms` changes from -1 to", "adopt orders"]);
+    other.says(&["plan", "--detailed-exitcode"], 0, &["No changes"]);
+    team.says(&["adopt", "--yes"], 0, &[]);
+    team.says(APPLY, 0, &["1 of 1 steps done"]);
+}
+
+#[test]
+fn records_with_a_schema_id_are_not_read_as_strings() {
+    let cluster = cluster();
+    let servers = cluster.bootstrap_servers();
+    let (owner, reader) = (Team::new("sales", &servers, ORDERS), Team::new("reports", &servers, READER));
+    owner.says(APPLY, 0, &[]);
+    fs::write(owner.folder().join("value"), b"\0\0\0\0\x07\x06Ada").expect("the directory is writable");
+    owner.says(&["topic", "produce", "orders", "--key", "a", "--file", "value"], 0, &[]);
+    reader.says(&["plan"], 1, &["the value of external topic `orders`", "start with a schema id", "1 problem"]);
+    reader.declare(&READER.replace("value: string", "value: bytes"));
+    reader.says(&["plan"], 0, &[]);
+}
+
+#[test]
 fn a_manifest_of_the_same_name_is_warned() {
     let cluster = cluster();
     let servers = cluster.bootstrap_servers();
@@ -139,6 +166,7 @@ fn addresses_come_from_variables() {
     };
     says(&["plan"], &[], 3, "`cluster.bootstrap_servers` needs the environment variable `SHOP_BROKERS`");
     says(&["plan"], &[("SHOP_BROKERS", "")], 3, "does not expand to");
+    says(&["plan"], &[("SHOP_BROKERS", &format!("{servers} {servers}"))], 3, "a comma-separated list");
     says(&["plan", "--bootstrap-servers", &servers], &[], 0, "1 to add");
     says(APPLY, &[("SHOP_BROKERS", &servers)], 0, "1 of 1 steps done");
     says(&["destroy", "--yes", "--env", "prod"], &[("TOPOLOGY_BOOTSTRAP_SERVERS", &servers)], 2, "target is ambiguous");
@@ -194,6 +222,8 @@ fn schemas_of_external_topics_are_checked_and_never_registered() {
     let (id, total) = (r#"{"name":"id","type":"string"}"#, r#"{"name":"total","type":"long"}"#);
     let both = format!("{id},{total}");
     says(("sales", owned), id, 0, "+ subject orders-value");
+    let primitive = "topics: { orders: { external: true, key: string, value: string } }\n";
+    says(("reports", primitive), id, 1, "without a schema, but subject `orders-value` has a registered schema");
     says(("reports", read), total, 1, "has a latest version, 1, that the declared schema cannot read");
     says(("sales", owned), &both, 0, "~ subject orders-value");
     says(("reports", read), total, 0, "cannot read older versions (1)");
@@ -207,4 +237,9 @@ fn schemas_of_external_topics_are_checked_and_never_registered() {
         "0 to add, 2 to change, 0 to destroy",
     );
     says(("reports", &written), &both, 0, "No changes");
+
+    let by_record = |text: &str| text.replace("orders: {", "carts: { subject_name_strategy: record,");
+    says(("carts", &by_record(owned)), id, 0, "+ subject Order");
+    says(("audit", &by_record(read)), id, 0, "audit now depends on carts");
+    says(("carts", "topics: { carts: { value: bytes } }\n"), id, 1, "subject `Order` cannot be deleted");
 }

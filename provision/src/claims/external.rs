@@ -3,6 +3,8 @@
 //! Each pair of a topic and a manifest has a record of its own beside the claims. It therefore needs no claim, never
 //! confers ownership, and cannot overwrite another manifest's record. Earlier releases skip its key.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 /// The version of the stored form. It is not called `format_version`: earlier releases take that for a claim's version.
@@ -19,6 +21,9 @@ pub struct ExternalUse {
     /// Tells manifests of the same name apart, as in a [`Claim`](super::Claim).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin: Option<String>,
+    /// The subjects of the schemas that it declares for the topic. Not every strategy names them after the topic.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub subjects: BTreeSet<String>,
 }
 
 /// The record key: a topic and a manifest. Its stored form never changes.
@@ -28,18 +33,20 @@ enum Key {
     External(String, String),
 }
 
-#[derive(Serialize, Deserialize)]
+#[derive(Default, Serialize, Deserialize)]
 struct Value {
     external_format: u32,
     origin: Option<String>,
+    #[serde(default)]
+    subjects: BTreeSet<String>,
 }
 
 impl ExternalUse {
     /// Parses a record; `None` if it is of another kind. The key alone protects the topic if the value is damaged.
     pub(crate) fn read(key: &[u8], value: &[u8]) -> Option<Self> {
         let Key::External(topic, manifest) = serde_json::from_slice(key).ok()?;
-        let origin = serde_json::from_slice(value).ok().and_then(|value: Value| value.origin);
-        Some(Self { topic, manifest, origin })
+        let Value { origin, subjects, .. } = serde_json::from_slice(value).unwrap_or_default();
+        Some(Self { topic, manifest, origin, subjects })
     }
 
     pub(crate) fn key(&self) -> Vec<u8> {
@@ -47,7 +54,8 @@ impl ExternalUse {
     }
 
     pub(crate) fn value(&self) -> Vec<u8> {
-        let value = Value { external_format: EXTERNAL_FORMAT, origin: self.origin.clone() };
+        let value =
+            Value { external_format: EXTERNAL_FORMAT, origin: self.origin.clone(), subjects: self.subjects.clone() };
         serde_json::to_vec(&value).expect("strings and numbers serialize")
     }
 }

@@ -1,12 +1,13 @@
 //! Reads and writes ownership records, and reads unfinished runs.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod ledger;
 
-use krafka::consumer::CompactedTable;
+use std::collections::BTreeMap;
 
+use self::ledger::Ledger;
 use super::memory::{Line, is_refusal};
 use super::{Cluster, failed};
-use crate::claims::{CLAIMS_TOPIC, Claim, ClaimLog, Claimed, Claims, Entry, ExternalUse};
+use crate::claims::{CLAIMS_TOPIC, Claim, ClaimLog, Claimed, Claims};
 use crate::error::Error;
 use crate::plan::ExternalUses;
 
@@ -18,13 +19,11 @@ impl Cluster {
             let log = if is_hidden { withheld() } else { ClaimLog::Told(BTreeMap::new()) };
             return Ok(Claims { log, ..Claims::default() });
         }
-        match self.reader().await {
-            Ok(reader) => {
-                let book = reader.book();
-                let claims = told(reader.table());
-                reader.close().await;
-                let (unfinished, last_run) = (book.unfinished(manifest), book.last().cloned());
-                Ok(Claims { unfinished, last_run, ..claims })
+        let mut ledger = Ledger::default();
+        match self.scan(|records| records.iter().for_each(|record| ledger.add(record))).await {
+            Ok(consumer) => {
+                drop(consumer.close().await);
+                Ok(ledger.into_claims(manifest))
             }
             Err(error) if is_refusal(&error) => Ok(Claims { log: withheld(), ..Claims::default() }),
             Err(error) => Err(failed("return the ownership records", error)),
@@ -57,18 +56,4 @@ impl Cluster {
 
 fn withheld() -> ClaimLog {
     ClaimLog::Withheld(format!("this principal is not authorized to read topic {CLAIMS_TOPIC}"))
-}
-
-/// The claims, and what is claimed by records that cannot be read.
-fn told(table: &CompactedTable) -> Claims {
-    let (mut claims, mut damaged, mut external) = (BTreeMap::new(), BTreeSet::new(), BTreeSet::new());
-    for (key, entry) in table.iter() {
-        match Entry::read(key, &entry.value) {
-            Entry::Claim(claimed, claim) => drop(claims.insert(claimed, claim)),
-            Entry::Later => return Claims { log: ClaimLog::Later, ..Claims::default() },
-            Entry::Damaged(claimed) => drop(damaged.insert(claimed)),
-            Entry::Foreign => external.extend(ExternalUse::read(key, &entry.value)),
-        }
-    }
-    Claims { log: ClaimLog::Told(claims), damaged, external, ..Claims::default() }
 }

@@ -8,7 +8,7 @@ use krafka::__private::protocol::{
     VersionedEncode as _,
 };
 use krafka::Record;
-use krafka::consumer::{CompactedTable, CompactedTopicConsumer};
+use krafka::consumer::{CompactedTable, CompactedTopicConsumer, Consumer, ConsumerRecord};
 use krafka::error::{ErrorCode, KrafkaError};
 use krafka::producer::Producer;
 
@@ -26,6 +26,9 @@ const PATIENCE: Duration = Duration::from_secs(10);
 
 const POLL: Duration = Duration::from_millis(500);
 
+/// The timestamp with which `ListOffsets` returns the end offset.
+const LATEST: i64 = -1;
+
 /// A version of Fetch that names topics, and that Kafka supports from 2.3 on.
 const FETCH_VERSION: i16 = 11;
 
@@ -34,7 +37,8 @@ pub(crate) type Line = (Vec<u8>, Option<Vec<u8>>);
 
 /// The memory, kept open to see what others write.
 pub(crate) struct Reader {
-    consumer: CompactedTopicConsumer,
+    consumer: Consumer,
+    table: CompactedTable,
 }
 
 /// The memory, kept open for writing.
@@ -63,21 +67,29 @@ impl Cluster {
 
     /// Reads all that is there.
     pub(crate) async fn reader(&self) -> Result<Reader, KrafkaError> {
-        let builder = self.kafka.consumer_without_group().metrics_push(false);
-        let consumer = CompactedTopicConsumer::from_consumer_builder(builder, CLAIMS_TOPIC).await?;
-        let mut reader = Reader { consumer };
+        let mut table = CompactedTable::new();
+        let consumer = self.scan(|records| table.ingest(records)).await?;
+        Ok(Reader { consumer, table })
+    }
+
+    /// Passes on all records of the topic in order, and returns the consumer, which the caller must close.
+    ///
+    /// A key or a value that is kept without being copied holds its whole fetch response in memory.
+    pub(super) async fn scan(&self, visit: impl FnMut(&[ConsumerRecord])) -> Result<Consumer, KrafkaError> {
+        // With a limit on records, the consumer discards the rest of a response and fetches it again.
+        let builder =
+            self.kafka.consumer_without_group().metrics_push(false).max_poll_records(-1).max_buffered_records(0);
+        let (consumer, _) = CompactedTopicConsumer::from_consumer_builder(builder, CLAIMS_TOPIC).await?.into_parts();
         // The consumer retries an unauthorized fetch until its deadline, so a fetch of our own looks for that error meanwhile.
         let scanned = tokio::select! {
-            scanned = reader.consumer.scan_with_timeout(POLL, self.timeouts.call) => scanned,
+            scanned = read_to_end(&consumer, visit) => scanned,
             Ok(true) = self.denies_fetch() => Err(read_denied()),
+            () = tokio::time::sleep(self.timeouts.call) => Err(KrafkaError::timeout(format!("reading topic {CLAIMS_TOPIC}"))),
         };
-        match scanned {
-            Ok(()) => Ok(reader),
-            Err(error) => {
-                reader.close().await;
-                Err(error)
-            }
+        if scanned.is_err() {
+            drop(consumer.close().await);
         }
+        scanned.map(|()| consumer)
     }
 
     /// Whether this principal lacks Read on the topic. Any broker can answer, since authorization is checked before leadership.
@@ -142,7 +154,7 @@ impl Cluster {
 
 impl Reader {
     pub(super) fn table(&self) -> &CompactedTable {
-        self.consumer.table()
+        &self.table
     }
 
     /// What it has of runs, as far as it was read.
@@ -157,7 +169,8 @@ impl Reader {
 
     /// Reads what has been written since, and waits a moment for more.
     pub(crate) async fn read_on(&mut self) -> Result<(), KrafkaError> {
-        self.consumer.poll(POLL).await.map(drop)
+        self.table.ingest(&self.consumer.poll(POLL).await?);
+        Ok(())
     }
 
     pub(crate) async fn close(self) {
@@ -187,6 +200,17 @@ impl Writer {
     pub(crate) async fn close(self) -> Result<(), KrafkaError> {
         self.producer.close().await
     }
+}
+
+/// Passes on the records up to the current end of the topic.
+async fn read_to_end(consumer: &Consumer, mut visit: impl FnMut(&[ConsumerRecord])) -> Result<(), KrafkaError> {
+    for (partition, end) in consumer.offsets_for_times_for_topic(CLAIMS_TOPIC, LATEST).await? {
+        let end = end?;
+        while consumer.position(CLAIMS_TOPIC, partition).await.unwrap_or(0) < end {
+            visit(&consumer.poll(POLL).await?);
+        }
+    }
+    Ok(())
 }
 
 /// Now, in milliseconds since 1970.

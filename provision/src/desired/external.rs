@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use topology::Topology;
-use topology::ir::{Service, Side, Topic};
+use topology::ir::{Payload, Service, Side, Topic};
 use topology::name::TopicName;
 
 use super::{Desired, DesiredSubject, Subject};
@@ -30,6 +30,11 @@ pub struct ExternalTopic {
     pub max_message_bytes: Option<i64>,
     /// The aggregate whose events it stores.
     pub aggregate: Option<String>,
+    /// The subjects of its declared schemas.
+    pub subjects: BTreeSet<String>,
+    /// For a key or a value that is declared as a string or a number: the subject that a schema for it would have, and
+    /// the manifest key that declares it.
+    pub primitives: BTreeMap<Subject, &'static str>,
 }
 
 /// The manifest's copy of another team's schema, and how it is used.
@@ -64,9 +69,9 @@ impl External {
         }
         for (id, topic) in topology.topics().filter(|(_, topic)| topic.external.is_some()) {
             let writer = writers.get(&id).copied();
-            let expected = ExternalTopic::of(topic, aggregates.get(&id).copied());
+            let expected = ExternalTopic::of(topology, topic, aggregates.get(&id).copied());
             let is_read = read.contains(&id) || writer.is_none() || expected.aggregate.is_some();
-            for name in subject_names(topology, topic) {
+            for name in &expected.subjects {
                 let Some(subject) = external.subjects.get_mut(name.as_str()) else { continue };
                 subject.is_read |= is_read;
                 if let Some(writer) = writer {
@@ -79,6 +84,11 @@ impl External {
         external
     }
 
+    /// The subjects that must not have a schema, because the manifest declares a primitive type in its place.
+    pub(crate) fn primitive_subjects(&self) -> impl Iterator<Item = &Subject> {
+        self.topics.values().flat_map(|topic| topic.primitives.keys())
+    }
+
     /// Whether the topic of this name is external.
     pub fn has_topic(&self, name: &str) -> bool {
         !self.topics.is_empty() && name.parse().is_ok_and(|name: TopicName| self.topics.contains_key(&name))
@@ -86,8 +96,13 @@ impl External {
 }
 
 impl ExternalTopic {
-    fn of(topic: &Topic, aggregate: Option<&Service>) -> Self {
+    fn of(topology: &Topology, topic: &Topic, aggregate: Option<&Service>) -> Self {
+        let is_primitive =
+            |side: &Side| matches!(topic.payload(*side).value, Payload::String | Payload::Int | Payload::Long);
+        let subject = |side: Side| (Subject(format!("{}-{}", topic.name, side.as_str()).into()), side.as_str());
         Self {
+            subjects: subject_names(topology, topic),
+            primitives: [Side::Key, Side::Value].into_iter().filter(is_primitive).map(subject).collect(),
             partitions: topic.known_partitions().map(|_| topic.partitions.value.get()),
             compacted: topic.tombstones,
             max_message_bytes: topic.config.get("max.message.bytes").and_then(|limit| limit.value.parse().ok()),
@@ -142,7 +157,7 @@ impl Desired {
     }
 }
 
-fn subject_names(topology: &Topology, topic: &Topic) -> Vec<String> {
+fn subject_names(topology: &Topology, topic: &Topic) -> BTreeSet<String> {
     let of_side = |side| {
         let schemas = topology.named(topic, side).into_iter();
         schemas.filter_map(move |(schema, _)| topology.subject_name(topic, side, schema))

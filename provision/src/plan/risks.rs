@@ -22,6 +22,7 @@ mod replicas;
 mod topics;
 
 pub(super) use replicas::UNTHROTTLED;
+pub(super) use settings::lossy_resets;
 pub(super) use topics::{TOPIC_DELETED, shorter_retention};
 
 use settings::Values;

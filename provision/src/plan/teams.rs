@@ -7,10 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::change::Change;
+use super::change::{AlterConfig, Change};
 use super::claims::View;
 use super::findings::{Findings, Notice, Problem, Step};
 use super::handover::hand_over;
+use super::risks::lossy_resets;
 use crate::claims::{Claimed, ExternalUse};
 
 /// The reason of a step that releases a resource, which unlike other changes of owner needs no `--delete`.
@@ -38,12 +39,16 @@ impl View<'_> {
     pub(super) fn external_uses(&self) -> ExternalUses {
         let (manifest, external) = (&self.claimant.manifest, &self.desired.external);
         let recorded = self.claims.external.iter().filter(|used| used.manifest == *manifest);
-        let known: BTreeSet<&str> = recorded.clone().map(|used| used.topic.as_str()).collect();
-        let added = external.topics.keys().filter(|topic| !self.desired.destroys() && !known.contains(topic.as_str()));
-        let added = added.map(|topic| ExternalUse {
-            topic: topic.to_string(),
+        let known: BTreeMap<&str, _> = recorded.clone().map(|used| (used.topic.as_str(), used)).collect();
+        let added = external.topics.iter().filter(|(name, topic)| {
+            let is_current = |used: &&ExternalUse| used.subjects == topic.subjects || !self.is_own(used);
+            !self.desired.destroys() && !known.get(name.as_str()).is_some_and(is_current)
+        });
+        let added = added.map(|(name, topic)| ExternalUse {
+            topic: name.to_string(),
             manifest: manifest.clone(),
             origin: self.lineage.current.clone(),
+            subjects: topic.subjects.clone(),
         });
         let removed = recorded.filter(|used| self.is_own(used));
         let removed = removed.filter(|used| self.desired.destroys() || !external.has_topic(&used.topic));
@@ -60,9 +65,16 @@ impl View<'_> {
 
     /// The other manifests that declare a topic as external.
     fn external_users<'v>(&'v self, topic: &'v str) -> impl Iterator<Item = &'v String> {
-        let first = ExternalUse { topic: topic.to_owned(), manifest: String::new(), origin: None };
+        let first =
+            ExternalUse { topic: topic.to_owned(), manifest: String::new(), origin: None, subjects: BTreeSet::new() };
         let uses = self.claims.external.range(first..).take_while(move |used| used.topic == topic);
         uses.filter(|used| !self.is_own(used)).map(|used| &used.manifest)
+    }
+
+    /// The topics that a subject belongs to: by its name, or by the declarations of other manifests.
+    fn topics_of<'v>(&'v self, subject: &'v str) -> BTreeSet<&'v str> {
+        let declared = self.claims.external.iter().filter(|used| used.subjects.contains(subject));
+        declared.map(|used| used.topic.as_str()).chain(subject.rsplit_once('-').map(|(topic, _)| topic)).collect()
     }
 
     /// Releases the owned resources that are now declared as external.
@@ -101,13 +113,15 @@ impl View<'_> {
                 Change::DeleteVersion(change) if change.version == 1 => &change.subject,
                 _ => continue,
             };
-            let Some((topic, _)) = subject.as_str().rsplit_once('-') else { continue };
-            findings.problems.extend(self.still_declared(topic).map(|problem| Problem {
-                about: format!("subject/{subject}"),
-                what: format!("subject `{subject}` cannot be deleted: its topic is declared as external elsewhere"),
-                details: self.external_users(topic).map(|manifest| format!("manifest `{manifest}`")).collect(),
-                ..problem
-            }));
+            let declared = |topic| Some((topic, self.still_declared(topic)?));
+            findings.problems.extend(self.topics_of(subject.as_str()).into_iter().filter_map(declared).map(
+                |(topic, problem)| Problem {
+                    about: format!("subject/{subject}"),
+                    what: format!("subject `{subject}` cannot be deleted: its topic is declared as external elsewhere"),
+                    details: self.external_users(topic).map(|manifest| format!("manifest `{manifest}`")).collect(),
+                    ..problem
+                },
+            ));
         }
     }
 
@@ -116,15 +130,17 @@ impl View<'_> {
         let mut affected: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
         for step in findings.steps.iter().filter(|step| modifies(&step.change)) {
             let claimed = step.change.subject_matter();
-            let topic = match &claimed {
-                Claimed::Topic(name) => Some(name.as_str()),
-                Claimed::Subject(name) => name.rsplit_once('-').map(|(topic, _)| topic),
-                _ => None,
+            let topics = match &claimed {
+                Claimed::Topic(name) => BTreeSet::from([name.as_str()]),
+                Claimed::Subject(name) => self.topics_of(name),
+                _ => continue,
             };
-            let Some(topic) = topic else { continue };
-            let sharing = self.ours(&Claimed::Topic(topic.to_owned())).into_iter().flat_map(|claim| &claim.needed_by);
-            for manifest in self.external_users(topic).chain(sharing) {
-                affected.entry(manifest.clone()).or_default().insert(topic.to_owned());
+            for topic in topics {
+                let sharing =
+                    self.ours(&Claimed::Topic(topic.to_owned())).into_iter().flat_map(|claim| &claim.needed_by);
+                for manifest in self.external_users(topic).chain(sharing) {
+                    affected.entry(manifest.clone()).or_default().insert(topic.to_owned());
+                }
             }
         }
         let notice = |(manifest, topics)| Notice::DeclaredByOther { manifest, topics: Vec::from_iter(topics) };
@@ -147,8 +163,27 @@ impl View<'_> {
                     "This manifest does not own {claimed}. If another team manages it, declare the topic with \
                      `external: true`, and it is left unchanged."
                 ));
+                findings.problems.extend(self.implicit_loss(&step.change));
             }
         }
+    }
+
+    /// Refuses to delete records of a topic without an owner only because the manifest omits one of its settings.
+    fn implicit_loss(&self, change: &Change) -> Option<Problem> {
+        let Change::AlterConfig(AlterConfig { topic, config }) = change else { return None };
+        let details = lossy_resets(self.observed.topics.get(topic.as_str())?, config);
+        (!details.is_empty()).then(|| Problem {
+            about: format!("topic/{topic}"),
+            what: format!(
+                "topic `{topic}` is not owned by this manifest, and resetting its settings would delete records"
+            ),
+            why: "A setting that the manifest does not declare is reset to the broker's default.".into(),
+            help: format!(
+                "declare the topic with `external: true` if another team manages it; otherwise declare these settings, \
+                 or run `topology adopt {topic}` first"
+            ),
+            details,
+        })
     }
 
     /// Whether a resource is an existing topic or subject.

@@ -9,8 +9,8 @@ use crate::plan::{Notice, Problem};
 
 type Found = (Vec<Problem>, Vec<Notice>);
 
-/// Checks that services can read the registered versions of external subjects, and that the schemas which they write are
-/// registered.
+/// Checks that services can read the registered versions of external subjects, that the schemas which they write are
+/// registered, and that no primitive type is declared in place of a schema.
 pub fn check_external_schemas(desired: &Desired, registry: Option<&ObservedRegistry>) -> (Vec<Problem>, Vec<Notice>) {
     let mut found = Found::default();
     let absent = ObservedSubject::default();
@@ -31,7 +31,34 @@ pub fn check_external_schemas(desired: &Desired, registry: Option<&ObservedRegis
             check_versions((name, subject), desired, (seen, registry.policy), &mut found);
         }
     }
+    found.0.extend(registry.into_iter().flat_map(|registry| undeclared_schemas(desired, registry)));
     found
+}
+
+fn undeclared_schemas<'a>(desired: &'a Desired, registry: &'a ObservedRegistry) -> impl Iterator<Item = Problem> {
+    let topics = desired.external.topics.iter();
+    let primitives = topics.flat_map(|(name, topic)| topic.primitives.iter().map(move |primitive| (name, primitive)));
+    primitives.filter_map(|(topic, (subject, side))| {
+        registry.subjects.get(subject)?.latest.as_ref()?;
+        Some(Problem::undeclared_schema(topic.as_str(), side, &format!("subject `{subject}` has a registered schema")))
+    })
+}
+
+impl Problem {
+    /// An external topic whose `side`, `key` or `value`, is declared as a primitive type. `evidence` shows that it has a
+    /// schema.
+    pub fn undeclared_schema(topic: &str, side: &str, evidence: &str) -> Self {
+        Self {
+            about: format!("topic/{topic}/{side}"),
+            what: format!("the {side} of external topic `{topic}` is declared without a schema, but {evidence}"),
+            why:
+                "Services would decode the schema id and the encoded record as a plain value, and would write records \
+                  that its other consumers cannot read."
+                    .into(),
+            help: format!("declare a copy of the owner's schema, or use `{side}: bytes` to handle the raw bytes"),
+            details: Vec::new(),
+        }
+    }
 }
 
 fn unusable(name: &Subject, subject: &ExternalSubject, seen: &ObservedSubject) -> Option<Problem> {

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use super::Risk;
+use super::{Harm, Risk};
 use crate::observed::ObservedTopic;
 use crate::plan::Override;
 use crate::plan::stakes::Scope;
@@ -18,6 +18,14 @@ const UNKNOWN: &str = "an unknown value";
 pub(super) struct Values<'a> {
     pub(super) topic: &'a ObservedTopic,
     pub(super) changed: &'a BTreeMap<String, Override>,
+}
+
+/// A phrase for each override that is removed, if that can delete records.
+pub(in crate::plan) fn lossy_resets(topic: &ObservedTopic, changed: &BTreeMap<String, Override>) -> Vec<String> {
+    let values = Values { topic, changed };
+    let reset = changed.iter().filter(|(_, value)| value.after.is_none());
+    let cause = |risk: Risk| if let Harm::DataLoss { cause, .. } = risk.harm { Some(cause) } else { None };
+    reset.filter_map(|(key, _)| cause(risk(key, &values)?)).collect()
 }
 
 fn risk(key: &str, values: &Values<'_>) -> Option<Risk> {

@@ -46,6 +46,25 @@ impl Client {
                 found.insert(subject, observed);
             }
         }
+        found.extend(self.primitive_subjects(external).await?);
+        Ok(found)
+    }
+
+    /// The subjects that have a schema although a primitive type is declared. Most do not exist, and a registry may
+    /// refuse to answer for those, so a refusal counts as no schema.
+    async fn primitive_subjects(&self, external: &External) -> Result<Vec<(Subject, ObservedSubject)>, Error> {
+        let unread = external.primitive_subjects().filter(|subject| !external.subjects.contains_key(*subject));
+        let asked = unread.cloned().map(|subject| move |client: &Self| (client.latest(subject.as_str()), subject));
+        let mut found = Vec::new();
+        for (latest, subject) in self.side_by_side(READERS, asked.collect::<Vec<_>>()).await {
+            match latest {
+                Ok(Some(latest)) => {
+                    found.push((subject, ObservedSubject { latest: Some(registered(latest)), ..Default::default() }));
+                }
+                Ok(None) | Err(Refusal { reason: Reason::Authorization(_), .. }) => {}
+                Err(refusal) => return Err(self.error(&format!("describe subject `{subject}`"), refusal)),
+            }
+        }
         Ok(found)
     }
 

@@ -1,0 +1,79 @@
+//! Builds the current claims from the records of their topic while they are read.
+//!
+//! Most of the topic's bytes are the steps of finished runs, which a plan does not need. They are dropped as soon as the end
+//! of their run is read.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use bytes::Bytes;
+use krafka::consumer::ConsumerRecord;
+
+use crate::claims::{Claim, ClaimLog, Claimed, Claims, Entry, ExternalUse};
+use crate::cluster::memory::now;
+use crate::runs::lease::Place;
+use crate::runs::stored::{Book, Kept, Key};
+
+/// The latest value of each key that has been read.
+#[derive(Default)]
+pub(super) struct Ledger {
+    claims: BTreeMap<Claimed, Claim>,
+    damaged: BTreeSet<Claimed>,
+    /// The keys of records that a later release has written.
+    later: BTreeSet<Vec<u8>>,
+    external: BTreeMap<Vec<u8>, ExternalUse>,
+    runs: BTreeMap<Key, Kept>,
+}
+
+impl Ledger {
+    pub(super) fn add(&mut self, record: &ConsumerRecord) {
+        let Some(key) = record.key.as_deref() else { return };
+        if let Ok(run_key) = serde_json::from_slice(key) {
+            return self.add_run(run_key, key, record);
+        }
+        self.later.remove(key);
+        self.external.remove(key);
+        match record.value.as_deref().map(|value| (Entry::read(key, value), value)) {
+            Some((Entry::Claim(claimed, claim), _)) => {
+                self.damaged.remove(&claimed);
+                self.claims.insert(claimed, claim);
+            }
+            Some((Entry::Damaged(claimed), _)) => {
+                self.claims.remove(&claimed);
+                self.damaged.insert(claimed);
+            }
+            Some((Entry::Later, _)) => drop(self.later.insert(key.to_vec())),
+            Some((Entry::Foreign, value)) => {
+                self.external.extend(ExternalUse::read(key, value).map(|used| (key.to_vec(), used)));
+            }
+            None => {
+                if let Ok(claimed) = serde_json::from_slice(key) {
+                    self.claims.remove(&claimed);
+                    self.damaged.remove(&claimed);
+                }
+            }
+        }
+    }
+
+    /// The claims, with the unfinished runs of a manifest.
+    pub(super) fn into_claims(self, manifest: &str) -> Claims {
+        let book = Book::new(self.runs.into_values(), now());
+        let runs =
+            Claims { unfinished: book.unfinished(manifest), last_run: book.last().cloned(), ..Claims::default() };
+        if !self.later.is_empty() {
+            return Claims { log: ClaimLog::Later, ..runs };
+        }
+        let external = self.external.into_values().collect();
+        Claims { log: ClaimLog::Told(self.claims), damaged: self.damaged, external, ..runs }
+    }
+
+    fn add_run(&mut self, key: Key, written: &[u8], record: &ConsumerRecord) {
+        let Some(value) = &record.value else { return drop(self.runs.remove(&key)) };
+        if let Key::RunEnd(ended) = &key {
+            // The first entry orders the runs.
+            self.runs.retain(|key, _| !matches!(key, Key::Run(run, 1..) if run == ended));
+        }
+        let place = Place { offset: record.offset, time: record.timestamp };
+        self.runs
+            .insert(key, Kept { key: Bytes::copy_from_slice(written), value: Bytes::copy_from_slice(value), place });
+    }
+}
