@@ -5,7 +5,7 @@ mod tests;
 
 use std::collections::BTreeSet;
 use std::fmt::Write;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use md5::{Digest, Md5};
 use sha2::Sha256;
@@ -29,6 +29,14 @@ pub struct Document {
 #[derive(Debug)]
 struct Inner {
     source: Source,
+    notations: Box<[Notation]>,
+    strictness: Strictness,
+    /// Empty in an [unloaded](Document::unloaded) document until it is used.
+    model: OnceLock<Box<Model>>,
+}
+
+#[derive(Debug)]
+struct Model {
     /// Those of the schema and of its references.
     schemas: Schemas,
     root: Type,
@@ -72,23 +80,24 @@ impl Document {
         strictness: Strictness,
         findings: &mut Vec<Finding>,
     ) -> Option<Self> {
-        let demand = Demand::from(strictness);
-        let mut found = Vec::new();
-        let texts = std::iter::once(&source.text).chain(source.references.iter().map(|reference| &reference.text));
-        let read = |(file, text): (usize, &Arc<str>)| {
-            let notation = notations.get(file).copied().unwrap_or_default();
-            read(file, &source.file_name(file), (text, notation), &mut found)
-        };
-        let trees: Vec<Option<Tree>> = texts.enumerate().map(read).collect();
-        let distinct: Vec<usize> = (0..trees.len()).collect();
-        let Linked { mut schemas, findings: found } = link(trees, &distinct, demand, found);
-        let is_usable = found.iter().all(|finding| finding.severity != Severity::Error);
-        findings.extend(found);
-        if is_usable && schemas.tree(0).is_some_and(|tree| tree.root.is_none()) {
-            findings.push(no_type());
-        }
-        let root = schemas.roots.first_mut()?.take()?;
-        is_usable.then(|| Self { inner: Arc::new(Inner { source: source.clone(), schemas, root }) })
+        let model = OnceLock::from(Model::parse(source, notations, strictness, findings)?);
+        Some(Self { inner: Arc::new(Inner { source: source.clone(), notations: notations.into(), strictness, model }) })
+    }
+
+    /// The same schema, which holds only its source and parses that again on first use. A parsed schema takes about ten
+    /// times the memory of its source, and a command uses few of a large project's documents.
+    #[must_use]
+    pub fn unloaded(&self) -> Self {
+        let Inner { source, notations, strictness, .. } = &*self.inner;
+        let (source, notations, strictness) = (source.clone(), notations.clone(), *strictness);
+        Self { inner: Arc::new(Inner { source, notations, strictness, model: OnceLock::new() }) }
+    }
+
+    fn model(&self) -> &Model {
+        let Inner { source, notations, strictness, model } = &*self.inner;
+        model.get_or_init(|| {
+            Model::parse(source, notations, *strictness, &mut Vec::new()).expect("this source has been parsed before")
+        })
     }
 
     /// The text that it was read from, and those that it refers to.
@@ -98,12 +107,12 @@ impl Document {
 
     /// The type that the text means.
     pub fn root(&self) -> &Type {
-        &self.inner.root
+        &self.model().root
     }
 
     /// The named types of the text and of its references.
     pub fn schemas(&self) -> &Schemas {
-        &self.inner.schemas
+        &self.model().schemas
     }
 
     /// What Java's `Schema.toString(referencedSchemas, false)` prints: references are names.
@@ -185,6 +194,33 @@ impl Document {
             Some(Type::Named(id)) => Some(*id),
             _ => None,
         })
+    }
+}
+
+impl Model {
+    fn parse(
+        source: &Source,
+        notations: &[Notation],
+        strictness: Strictness,
+        findings: &mut Vec<Finding>,
+    ) -> Option<Box<Self>> {
+        let demand = Demand::from(strictness);
+        let mut found = Vec::new();
+        let texts = std::iter::once(&source.text).chain(source.references.iter().map(|reference| &reference.text));
+        let read = |(file, text): (usize, &Arc<str>)| {
+            let notation = notations.get(file).copied().unwrap_or_default();
+            read(file, &source.file_name(file), (text, notation), &mut found)
+        };
+        let trees: Vec<Option<Tree>> = texts.enumerate().map(read).collect();
+        let distinct: Vec<usize> = (0..trees.len()).collect();
+        let Linked { mut schemas, findings: found } = link(trees, &distinct, demand, found);
+        let is_usable = found.iter().all(|finding| finding.severity != Severity::Error);
+        findings.extend(found);
+        if is_usable && schemas.tree(0).is_some_and(|tree| tree.root.is_none()) {
+            findings.push(no_type());
+        }
+        let root = schemas.roots.first_mut()?.take()?;
+        is_usable.then(|| Box::new(Self { schemas, root }))
     }
 }
 

@@ -38,7 +38,11 @@ pub(super) fn schema(draft: Draft<'_>, texts: &Texts, avro: &Avro, findings: &mu
             findings.push(diagnostic(finding, &places));
         }
     }
-    let document = parsed.document?;
+    let document = match parsed.document? {
+        // Most uses of an Avro schema go through `Topology::avro`, which has the same types.
+        Document::Avro(document) => Document::Avro(document.unloaded()),
+        other => other,
+    };
     let kind = match &document {
         Document::Avro(_) => SchemaKind::Avro { root: record? },
         Document::Protobuf(document) => message(&draft, document, findings)?,
