@@ -6,6 +6,7 @@
 //! * [`console`]: the console as another.
 //! * [`services`]: the built services as process specifications.
 //! * [`commands`]: the programs and variables of services with `command`.
+//! * [`stand_ins`]: local substitutes for external topics.
 //! * [`lines`]: what the processes write, on this terminal.
 //! * [`running`]: what another `up` of this project runs now; [`names`]: selecting its processes by name.
 

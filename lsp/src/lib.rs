@@ -1,7 +1,7 @@
 //! The language server for manifests: `topology lsp`.
 //!
 //! The answers come from [`topology::editor`]. This crate has the protocol and the state of the editor:
-//! * `protocol`: the parameters of the messages; `uri` and `lines`: file names and positions.
+//! * `protocol`: the parameters of the messages; [`uri`] and `lines`: file names and positions.
 //! * `workspace`: the open documents, and the projects that they belong to.
 //! * `diagnostics`: findings in the protocol's form.
 //! * `server`: the life cycle and notifications; `requests`: the answers to requests.
@@ -10,7 +10,7 @@
 //! is waiting, so a burst of keystrokes causes one check.
 
 mod protocol;
-mod uri;
+pub mod uri;
 mod lines;
 mod workspace;
 mod diagnostics;

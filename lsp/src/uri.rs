@@ -15,5 +15,10 @@ pub(crate) fn to_path(uri: &str) -> Option<PathBuf> {
 }
 
 pub(crate) fn of_path(path: &Path) -> String {
-    format!("file://{}", utf8_percent_encode(&path.to_string_lossy(), ESCAPED))
+    format!("file://{}", encoded(&path.to_string_lossy()))
+}
+
+/// A path as a URI reference.
+pub fn encoded(path: &str) -> String {
+    utf8_percent_encode(path, ESCAPED).to_string()
 }

@@ -93,13 +93,16 @@ fn against_compares_across_files_and_environments() {
 }
 
 #[test]
-fn findings_name_included_files_from_the_working_directory() {
+fn findings_name_files_from_the_working_directory() {
     let folder = company();
     write(folder.path(), "teams/risk/team.yaml", "topics: { orders: { value: string } }\n");
     std::os::unix::fs::symlink("..", folder.path().join("teams/loop")).expect("the directory is writable");
     let words = ["lint", "--format", "github", "--manifest", "../topology.yaml"];
     let found = binary::run(&folder.path().join("teams"), &words).expect_code(1).stdout;
     assert!(found.contains("file=../teams/sales/team.yaml,line=3") && found.contains("declared twice"), "{found}");
+    write(folder.path(), "teams/sales/order.avsc", &ORDER.replace("string", "strnig"));
+    let found = binary::run(&folder.path().join("teams"), &words).expect_code(1).stdout;
+    assert!(found.contains("file=../teams/sales/order.avsc,line=1"), "{found}");
 }
 
 #[test]

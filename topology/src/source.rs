@@ -84,6 +84,12 @@ impl Sources {
         id
     }
 
+    /// Adds a file by its path relative to the manifest. Messages name it with the directory that they show for the manifest.
+    pub(crate) fn add_relative(&mut self, path: &str, text: impl Into<String>) -> FileId {
+        let directory = self.0.first().and_then(|manifest| manifest.name.strip_suffix(manifest.path()));
+        self.add_at(format!("{}{path}", directory.unwrap_or_default()), path.to_owned(), text)
+    }
+
     /// The file with this id.
     pub fn get(&self, id: FileId) -> &Source {
         &self.0[id.0 as usize]

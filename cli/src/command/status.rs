@@ -37,7 +37,8 @@ pub(crate) fn run(args: &StatusArgs, scope: &Scope) -> Result<ExitStatus, Failur
         }
         return Ok(ExitStatus::Clean);
     };
-    let (status, groups) = interrupt::block_on(observe(project.topology.as_ref(), state))?;
+    let (status, groups) =
+        interrupt::block_on(async { Ok::<_, Failure>(observe(project.topology.as_ref(), state).await) })?;
     let verdicts = verdicts::of(&status).unwrap_or_default();
     match args.format {
         Format::Human => scope.terminal.result(&text(&status, &groups, &verdicts)),
@@ -50,26 +51,20 @@ pub(crate) fn run(args: &StatusArgs, scope: &Scope) -> Result<ExitStatus, Failur
 type Groups = Result<Vec<GroupStatus>, String>;
 
 /// The processes are shown even if the manifest has errors, although groups may then be missing.
-async fn observe(topology: Option<&Topology>, state: State) -> Result<(Status, Groups), Failure> {
+async fn observe(topology: Option<&Topology>, state: State) -> (Status, Groups) {
     let Some(topology) = topology else {
-        return Ok((Status::observe(state).await, Err("the manifest cannot be read".to_owned())));
+        return (Status::observe(state).await, Err("the manifest cannot be read".to_owned()));
     };
     let groups: Vec<GroupId> = topology.services.iter().filter_map(|service| service.group().cloned()).collect();
     let environment = topology.environment(Some(&state.environment));
     let connection = match (Endpoints::from_record(&state.endpoints), environment) {
-        (Some(endpoints), Some(environment)) => {
-            let external = connect::external(environment, &endpoints)?;
-            Some(external.unwrap_or_else(|| connect::local(&endpoints)))
-        }
-        _ => None,
+        (Some(endpoints), Some(environment)) => connect::external(environment, &endpoints)
+            .map(|external| external.unwrap_or_else(|| connect::local(&endpoints)))
+            .map_err(|failure| failure.sentence()),
+        _ => Err("the cluster is not running yet".to_owned()),
     };
-    let lag = async {
-        let Some(connection) = connection else {
-            return Err("the cluster is not running yet".to_owned());
-        };
-        provision::group_lag(&connection, &groups).await.map_err(|error| error.to_string())
-    };
-    Ok(tokio::join!(Status::observe(state), lag))
+    let lag = async { provision::group_lag(&connection?, &groups).await.map_err(|error| error.to_string()) };
+    tokio::join!(Status::observe(state), lag)
 }
 
 fn text(status: &Status, groups: &Groups, verdicts: &Verdicts) -> String {

@@ -62,7 +62,7 @@ fn place(sources: &Sources, location: Location, text: Option<&str>) -> Value {
     let (start, end) = (sources.line_column(location), sources.end_line_column(location));
     let mut value = json!({
         "physicalLocation": {
-            "artifactLocation": { "uri": uri(&sources.get(location.file).name) },
+            "artifactLocation": { "uri": lsp::uri::encoded(&sources.get(location.file).name) },
             "region": {
                 "startLine": start.line,
                 "startColumn": start.column,
@@ -75,12 +75,4 @@ fn place(sources: &Sources, location: Location, text: Option<&str>) -> Value {
         value["message"] = json!({ "text": text });
     }
     value
-}
-
-/// A path as a URI reference.
-fn uri(path: &str) -> String {
-    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"/-._~".contains(&byte);
-    path.bytes()
-        .map(|byte| if is_plain(byte) { char::from(byte).to_string() } else { format!("%{byte:02X}") })
-        .collect()
 }

@@ -80,10 +80,15 @@ fn naming(mut finding: Diagnostic, environments: &IndexSet<&EnvironmentName>, to
     };
     let is_named = says(&finding.message) || finding.labels.iter().any(|label| says(&label.text));
     if environments.len() < topology.environments.len() && !is_named {
-        let noun = if names.len() == 1 { "environment" } else { "environments" };
-        finding.message += &format!(" in {noun} {}", names.join(", "));
+        finding.message += &suffix(&names);
     }
     finding
+}
+
+/// The end of a message about some environments, whose names are quoted.
+pub(super) fn suffix(names: &[String]) -> String {
+    let noun = if names.len() == 1 { "environment" } else { "environments" };
+    format!(" in {noun} {}", names.join(", "))
 }
 
 /// Checks that the current environment has the same client configuration as `base`, which has no overrides.

@@ -153,8 +153,7 @@ fn scope(topology: &Topology, policy: &Policy) -> Option<String> {
     let Some(environments) = &policy.environments else { return Some(String::new()) };
     let current = topology.current_environments().filter(|(index, _)| environments.contains(index));
     let names: Vec<String> = current.map(|(_, environment)| format!("`{}`", environment.name)).collect();
-    let noun = if names.len() == 1 { "environment" } else { "environments" };
-    (!names.is_empty()).then(|| format!(" in {noun} {}", names.join(", ")))
+    (!names.is_empty()).then(|| super::environments::suffix(&names))
 }
 
 /// The declarations to which a policy applies, each with its rules.

@@ -37,8 +37,6 @@ struct Loader<'t, 'l, 'p> {
     texts: &'t Arena<String>,
     project: &'l mut Project<'p>,
     findings: &'l mut Findings,
-    /// What precedes a path in the name that findings show: the directory of the manifest.
-    prefix: String,
     seen: BTreeSet<String>,
     /// The paths from the manifest to the file that is being read.
     chain: Vec<String>,
@@ -53,10 +51,8 @@ pub(crate) fn included<'t>(
     findings: &mut Findings,
 ) -> Vec<Included<'t>> {
     let Some(root) = manifest.root() else { return Vec::new() };
-    let source = project.sources.get(root.location().file);
-    let (path, prefix) = (source.path().to_owned(), source.name.strip_suffix(source.path()).unwrap_or("").to_owned());
-    let mut loader =
-        Loader { texts, project, findings, prefix, seen: BTreeSet::new(), chain: vec![path], found: Vec::new() };
+    let path = project.sources.get(root.location().file).path().to_owned();
+    let mut loader = Loader { texts, project, findings, seen: BTreeSet::new(), chain: vec![path], found: Vec::new() };
     loader.follow(manifest);
     loader.found.sort_by_key(|file| file.source);
     loader.found
@@ -132,7 +128,7 @@ impl Loader<'_, '_, '_> {
             }
             Ok(bytes) => {
                 let (text, fault) = encoding::decode(bytes);
-                let source = self.project.sources.add_at(format!("{}{path}", self.prefix), path.to_owned(), &*text);
+                let source = self.project.sources.add_relative(path, &*text);
                 let Some(fault) = fault else { return Some((source, text)) };
                 fault.finding(source).label(item.location(), "the file is included here")
             }

@@ -61,7 +61,7 @@ impl<'f, 'p> Files<'f, 'p> {
             Err(error) => return Err(error.to_string()),
         };
         let (text, fault) = encoding::decode(bytes);
-        let source = self.project.sources.add(path, text);
+        let source = self.project.sources.add_relative(path, text);
         if let Some(fault) = &fault {
             findings.push(fault.finding(source));
         }
@@ -99,7 +99,7 @@ pub(in crate::resolve) fn read_named(
         }
     };
     let (text, fault) = encoding::decode(bytes);
-    let source = project.sources.add(path, text);
+    let source = project.sources.add_relative(path, text);
     if let Some(fault) = fault {
         findings.push(fault.finding(source).label(field.location(), "the file is named here"));
         return None;
