@@ -195,7 +195,7 @@ pub fn bootstrap_servers(
 pub fn registry_url(url: &Spanned<String>, lookup: impl Fn(&str) -> Option<String>) -> Result<String, Error> {
     let setting = "registry.url";
     let filled = fill_address(&Template::new(url.value.clone(), url.location), setting, lookup)?;
-    if !Registry::is_url(filled.trim()) {
+    if !Registry::is_url(filled.trim()) || filled.trim().contains(char::is_whitespace) {
         return Err(Error::Address { setting, written: url.value.clone(), expected: "an `http://` or `https://` URL" });
     }
     Ok(filled.trim().to_owned())

@@ -152,8 +152,11 @@ fn client_settings_refer_to_secrets_by_name() {
         formats.map(|format| fraud.stdout(&["env", "scorer", "--env", "prod", "--format", format])).join("\n");
     assert!(!printed.contains("never-printed"));
     insta::assert_snapshot!(printed);
-    let unset = binary::run(fraud.0.path(), &["env", "scorer", "--env", "prod"]).expect_code(2);
+    let unset = binary::run(fraud.0.path(), &["env", "scorer", "--env", "prod"]).expect_code(3);
     assert_has(&unset.stderr, &["KAFKA_BROKERS"]);
+    let variables = [("KAFKA_BROKERS", "127.0.0.1:1"), ("TOPOLOGY_BOOTSTRAP_SERVERS", "127.0.0.1:2")];
+    let overridden = binary::run_with(fraud.0.path(), &["env", "scorer", "--env", "prod"], &variables).expect_code(0);
+    assert_has(&overridden.transcript(), &["bootstrap.servers=127.0.0.1:1", "TOPOLOGY_BOOTSTRAP_SERVERS is set"]);
 }
 
 #[test]

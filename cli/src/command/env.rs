@@ -1,16 +1,18 @@
 //! `env`: prints the Kafka client settings of a service, for the selected or the running environment.
 
 use export::client::{ClientSettings, Role};
+use provision::connection;
 use topology::Topology;
-use topology::ir::{Cluster, Environment, ExternalCluster, Registry, Service};
-use topology::template::Template;
+use topology::ir::{Cluster, Environment, Registry, Service};
 
 use crate::args::{ClientKind, EnvArgs, EnvFormat};
 use crate::command::Scope;
+use crate::connect::lookup;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::local::{Endpoints, running};
 use crate::project::{self, Project};
+use crate::terminal::Terminal;
 
 pub(crate) fn run(args: &EnvArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let project = Project::load(&scope.global)?;
@@ -26,6 +28,8 @@ pub(crate) fn run(args: &EnvArgs, scope: &Scope) -> Result<ExitStatus, Failure> 
     let running = state.and_then(|state| Endpoints::from_record(&state.endpoints));
     let (bootstrap_servers, registry_url) = addresses(environment, running.as_ref())?;
     let (bootstrap_servers, registry_url) = (bootstrap_servers.as_str(), registry_url.as_deref());
+    warn_of_override("TOPOLOGY_BOOTSTRAP_SERVERS", Some(bootstrap_servers), scope.terminal);
+    warn_of_override("TOPOLOGY_SCHEMA_REGISTRY_URL", registry_url, scope.terminal);
     let settings = ClientSettings { topology, environment, service, bootstrap_servers, registry_url, role };
     scope.terminal.result(&match args.format {
         EnvFormat::Librdkafka => settings.librdkafka(),
@@ -68,33 +72,25 @@ fn addresses(environment: &Environment, running: Option<&Endpoints>) -> Result<(
         })
     };
     let servers = match &environment.cluster {
-        Cluster::External(cluster) => {
-            let is_list = |text: &str| text.split(',').all(|address| ExternalCluster::is_address(address.trim()));
-            filled(&cluster.servers(), "bootstrap_servers", "a list of `host:port`", is_list)?
-        }
+        Cluster::External(cluster) => connection::bootstrap_servers(cluster, lookup)?.join(","),
         Cluster::Embedded(_) | Cluster::Kafka(_) => running()?.bootstrap_servers.join(","),
     };
     let registry = match &environment.registry {
-        Registry::External { url, .. } => {
-            let template = Template::new(url.value.as_str(), url.location);
-            let is_url = |text: &str| Registry::is_url(text) && !text.contains('@');
-            Some(filled(&template, "url", "an HTTP or HTTPS URL without credentials", is_url)?)
-        }
+        Registry::External { url, .. } => Some(connection::registry_url(url, lookup)?),
         Registry::Local => running()?.registry_url.clone(),
         Registry::Absent => None,
     };
+    if registry.as_ref().is_some_and(|url| url.contains('@')) {
+        return Err(Failure::usage("the URL of the schema registry contains credentials, which are never printed")
+            .help("move them to `registry.username` and `registry.password`"));
+    }
     Ok((servers, registry))
 }
 
-/// An address with the values of its variables.
-fn filled(template: &Template, key: &str, expected: &str, is_valid: impl Fn(&str) -> bool) -> Result<String, Failure> {
-    let text = template.fill(|name| std::env::var(name).ok()).map_err(|missing| {
-        Failure::usage(format!("`{key}` of the environment cannot be determined: {missing}"))
-            .help(format!("set `{}` to its value", missing.name))
-    })?;
-    if !is_valid(&text) || text.contains(char::is_control) {
-        return Err(Failure::usage(format!("`{key}` of the environment is not {expected}"))
-            .help("check it in the manifest, and the variables that it refers to"));
+/// Other commands follow the variables that override an environment. This one prints their values, so it must not read them.
+fn warn_of_override(variable: &str, printed: Option<&str>, terminal: Terminal) {
+    if lookup(variable).is_some_and(|value| !value.is_empty() && Some(value.as_str()) != printed) {
+        terminal
+            .report(&format!("warning: {variable} is set to another address; `env` prints that of the environment"));
     }
-    Ok(text)
 }
