@@ -3,17 +3,17 @@
 mod copying;
 
 use provision::claims::CLAIMS_TOPIC;
-use provision::{Connection, Errand, Event, Outcome, Parallelism, Plan, Purpose, Report};
+use provision::{Connection, Event, Invocation, Outcome, Parallelism, Plan, Purpose, Report};
 
 use self::copying::Copying;
 use crate::args::{Execution, Format};
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::interrupt;
-use crate::patience;
 use crate::planning::{self, Recipe};
 use crate::target::Target;
 use crate::terminal::Terminal;
+use crate::unresponsive;
 
 /// A plan, the cluster to apply it to, and its author.
 #[derive(Debug)]
@@ -21,7 +21,7 @@ pub(crate) struct Work<'a> {
     pub(crate) plan: &'a Plan,
     pub(crate) connection: &'a Connection,
     /// The author and the inputs of the plan; `None` if the run is not recorded on the cluster.
-    pub(crate) run: Option<(Errand, Recipe<'a>)>,
+    pub(crate) run: Option<(Invocation, Recipe<'a>)>,
 }
 
 /// Whether the user has already confirmed a plan.
@@ -40,7 +40,7 @@ pub(crate) fn carry_out(
     execution: &Execution,
     terminal: Terminal,
 ) -> Result<ExitStatus, Failure> {
-    let (plan, errand) = (work.plan, work.run.as_ref().map(|(errand, _)| errand));
+    let (plan, invocation) = (work.plan, work.run.as_ref().map(|(invocation, _)| invocation));
     if execution.format == Format::Human {
         planning::show(plan, Format::Human, terminal);
     } else {
@@ -54,13 +54,13 @@ pub(crate) fn carry_out(
         return Err(planning::blocked(plan));
     }
     target.permit(plan)?;
-    let is_release = errand.is_some_and(|errand| errand.purpose == Purpose::Release);
+    let is_release = invocation.is_some_and(|invocation| invocation.purpose == Purpose::Release);
     if let Consent::Asked(question, command) = consent
         && (!plan.steps.is_empty() || (is_release && !plan.external_uses.is_empty()))
         && !execution.yes
         && !terminal.confirm(
             &format!("Target: {}\n{question}", target.describe(&plan.cluster_id)),
-            &format!("review the plan above, then run `{} --yes`", errand.map_or(command.to_owned(), again)),
+            &format!("review the plan above, then run `{} --yes`", invocation.map_or(command.to_owned(), again)),
         )?
     {
         terminal.report("nothing was changed");
@@ -100,10 +100,10 @@ pub(crate) async fn execute(work: &Work<'_>, parallelism: Parallelism, terminal:
             terminal.step("Applied", &format!("{step}{note}"));
         }
         Event::Waiting { topics } => terminal.step("Waiting for", &format!("the leaders of {topics} new topics")),
-        Event::Queued { run, errand } => {
+        Event::Queued { run, errand: invocation } => {
             terminal.step(
                 "Waiting for",
-                &format!("run {run}, {errand}: it is still changing this cluster, or has crashed"),
+                &format!("run {run}, {invocation}: it is still changing this cluster, or has crashed"),
             );
         }
         _ => {}
@@ -111,14 +111,14 @@ pub(crate) async fn execute(work: &Work<'_>, parallelism: Parallelism, terminal:
     let Work { plan, connection, run } = work;
     let applied = async {
         match run {
-            Some((errand, recipe)) => {
+            Some((invocation, recipe)) => {
                 let replan = Box::pin(recipe.plan(connection));
-                Box::pin(provision::apply_in_turn(errand, connection, (plan, replan), parallelism, progress)).await
+                Box::pin(provision::apply_in_turn(invocation, connection, (plan, replan), parallelism, progress)).await
             }
             None => provision::apply(connection, plan, parallelism, progress).await,
         }
     };
-    Box::pin(patience::work(connection, terminal, applied)).await.map_err(Failure::from)
+    Box::pin(unresponsive::work(connection, terminal, applied)).await.map_err(Failure::from)
 }
 
 /// Reports the steps that failed or were not attempted.
@@ -155,6 +155,6 @@ pub(crate) fn outcome(report: &Report, terminal: Terminal) -> Result<ExitStatus,
         .help("fix the errors above and run `topology apply` again to complete the remaining steps"))
 }
 
-fn again(errand: &Errand) -> String {
-    format!("topology {}", errand.again())
+fn again(invocation: &Invocation) -> String {
+    format!("topology {}", invocation.again())
 }

@@ -7,9 +7,9 @@
 //! * [`scaffold`]: new projects; [`generation`] and [`disk`]: generated files; [`runtime_source`]: the embedded source of
 //!   the runtime; [`renamed`]: the code of renamed and removed services; [`cargo`]: building the services.
 //! * [`render`]: diagnostics and records; [`table`], [`plural`] and [`humanize`]: text formatting.
-//! * [`interrupt`]: signal handling; [`patience`]: reporting unresponsive brokers.
+//! * [`interrupt`]: signal handling; [`unresponsive`]: reporting unresponsive brokers.
 //! * [`connect`]: the connection to a cluster; [`target`]: its name, and the guard against deleting on the wrong one;
-//!   [`errand`]: the author of a run; [`passwords`]: the passwords of users; [`local`]: the local environment.
+//!   [`invocation`]: the author of a run; [`passwords`]: the passwords of users; [`local`]: the local environment.
 //! * [`planning`] and [`execution`]: computing and applying plans.
 //! * [`session`]: the connection of a command that calls `operate`; [`executables`]: the built services;
 //!   [`events`], [`progress`] and [`reports`]: printing what `operate` returns.
@@ -26,13 +26,13 @@ mod render;
 mod table;
 mod plural;
 mod events;
-mod patience;
+mod unresponsive;
 mod cargo;
 mod renamed;
 mod connect;
 mod target;
 mod passwords;
-mod errand;
+mod invocation;
 mod local;
 mod session;
 mod executables;

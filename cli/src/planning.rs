@@ -26,10 +26,10 @@ use topology::ir::Environment;
 pub(crate) use self::recipe::Recipe;
 use crate::args::Format;
 use crate::failure::Failure;
-use crate::patience;
 use crate::project::Project;
 use crate::target::Target;
 use crate::terminal::Terminal;
+use crate::unresponsive;
 
 /// The desired state of an environment, including ACLs.
 pub(crate) fn desired(project: &Project, topology: &Topology, environment: &Environment) -> Desired {
@@ -99,7 +99,7 @@ pub(crate) fn finish(
     terminal: Terminal,
 ) -> Result<Plan, Failure> {
     if plan.throttle().is_some() {
-        patience::block_on(connection, terminal, async {
+        unresponsive::block_on(connection, terminal, async {
             provision::note_replaced_throttles(connection, &mut plan).await.map_err(Failure::from)
         })?;
     }

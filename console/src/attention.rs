@@ -1,7 +1,7 @@
 //! What somebody should look at.
 
 use launch::state::{Phase, ProcessRecord};
-use provision::observed::BrokerPulse;
+use provision::observed::BrokerLiveness;
 use serde::Serialize;
 
 use crate::span::span;
@@ -21,7 +21,7 @@ pub(crate) struct Reason {
 pub(crate) fn reasons(seen: &Seen) -> Vec<Reason> {
     let mut reasons = Vec::new();
     let mut add = |page: &'static str, what: String| reasons.push(Reason { what, page });
-    for BrokerPulse { id, address, problem, silent_ms } in &seen.pulse.brokers {
+    for BrokerLiveness { id, address, problem, silent_ms } in &seen.pulse.brokers {
         if let Some(why) = problem {
             add("/brokers", format!("broker {id} at {address} has not responded for {}: {why}", span(*silent_ms)));
         }

@@ -14,7 +14,7 @@ use crate::watch::{REST, Watch, apart};
 const FRESH: Duration = Duration::from_secs(5);
 
 /// A page that can do without a layout waits for so long for one.
-const PATIENCE: Duration = Duration::from_millis(150);
+const LAYOUT_TIMEOUT: Duration = Duration::from_millis(150);
 
 /// What several requests are answered with; or, for people, why it is not known.
 pub(crate) type Known = Arc<Result<Layout, String>>;
@@ -58,7 +58,7 @@ impl<S: System> Layouts<S> {
         let is_due = self.last().is_none_or(|last| last.since.elapsed() >= FRESH.max(last.took * REST));
         if is_due && self.turn.available_permits() > 0 {
             let layouts = Arc::clone(self);
-            drop(timeout(PATIENCE, tokio::spawn(async move { layouts.fresh().await })).await);
+            drop(timeout(LAYOUT_TIMEOUT, tokio::spawn(async move { layouts.fresh().await })).await);
         }
         self.last().map(|last| last.layout)
     }

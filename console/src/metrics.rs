@@ -11,8 +11,8 @@ use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeGaugeValue, NoLabelSet, text};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::registry::Registry;
-use provision::observed::{Broker, BrokerPulse, Folder, Partition};
-use provision::{GroupStatus, Layout, Pulse};
+use provision::observed::{Broker, BrokerLiveness, Folder, Partition};
+use provision::{ClusterLiveness, GroupStatus, Layout};
 
 use crate::history::Verdict;
 use crate::layouts::Known;
@@ -35,7 +35,7 @@ pub(crate) struct Sample {
     layout: Known,
     now: Arc<Now>,
     comparison: Option<Arc<Comparison>>,
-    pulse: Pulse,
+    pulse: ClusterLiveness,
     /// For each group of `now`: its verdict, and for how many seconds its oldest record has waited.
     verdicts: Vec<(Verdict, u64)>,
 }
@@ -78,7 +78,7 @@ impl Collector for Sample {
             [(version, u32::from(self.is_whole()))],
         )?;
         let answers =
-            |broker: &BrokerPulse| (labels(&[("broker_id", &broker.id)]), u32::from(broker.problem.is_none()));
+            |broker: &BrokerLiveness| (labels(&[("broker_id", &broker.id)]), u32::from(broker.problem.is_none()));
         families.gauge("topology_broker_up", "1 if the broker responds.", self.pulse.brokers.iter().map(answers))?;
         if let Ok(layout) = &*self.layout {
             brokers(&mut families, layout)?;

@@ -4,7 +4,7 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use provision::observed::Controllers;
-use provision::{Desired, Layout, Observed, Plan, Pulse};
+use provision::{ClusterLiveness, Desired, Layout, Observed, Plan};
 use serde_json::Value;
 use topology::Topology;
 
@@ -32,8 +32,8 @@ pub trait System: Send + Sync + 'static {
     fn now(&self) -> Now;
 
     /// Which brokers answer. It is asked every second, so it should be quick.
-    fn pulse(&self) -> Pulse {
-        Pulse::default()
+    fn pulse(&self) -> ClusterLiveness {
+        ClusterLiveness::default()
     }
 
     /// Keeps a line for later runs of the console, every few minutes. Default: nothing is kept.

@@ -6,7 +6,7 @@ use std::thread;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use launch::status::ProcessStatus;
-use provision::{GroupStatus, Pulse};
+use provision::{ClusterLiveness, GroupStatus};
 use tokio::sync::oneshot;
 
 use crate::course::{Course, Point};
@@ -48,7 +48,7 @@ pub(crate) const REST: u32 = 100;
 pub(crate) struct Seen {
     pub(crate) now: Arc<Now>,
     pub(crate) comparison: Result<Arc<Comparison>, String>,
-    pub(crate) pulse: Pulse,
+    pub(crate) pulse: ClusterLiveness,
     groups: BTreeMap<String, Followed>,
     /// The ends of the topics that no group reads, in the last minute.
     unread: BTreeMap<String, Course>,
@@ -72,7 +72,7 @@ impl Seen {
     pub(crate) fn new(comparison: Result<Comparison, String>) -> Self {
         let (now, comparison) = (Arc::new(Now::of(Vec::new())), comparison.map(Arc::new));
         let (groups, nothing) = (BTreeMap::new(), History::default());
-        Self { now, comparison, pulse: Pulse::default(), groups, unread: BTreeMap::new(), nothing, kept: 0 }
+        Self { now, comparison, pulse: ClusterLiveness::default(), groups, unread: BTreeMap::new(), nothing, kept: 0 }
     }
 
     /// How far a group is.

@@ -21,7 +21,7 @@ use crate::cluster::Answer;
 use crate::connection::Connection;
 use crate::error::Error;
 use crate::plan::Plan;
-use crate::runs::{Errand, Outcome, RunId};
+use crate::runs::{Invocation, Outcome, RunId};
 
 mod run;
 mod journal;
@@ -84,7 +84,7 @@ pub enum Event<'a> {
         /// The run id.
         run: &'a RunId,
         /// The manifest, user and purpose of the run.
-        errand: &'a Errand,
+        errand: &'a Invocation,
     },
     /// Replicas are being copied to other brokers.
     Copying {
@@ -160,7 +160,7 @@ pub async fn apply(
 ///
 /// As for [`apply`], and if another run is changing the cluster or has changed it since the plan was created.
 pub async fn apply_as(
-    errand: &Errand,
+    errand: &Invocation,
     connection: &Connection,
     plan: &Plan,
     parallelism: Parallelism,
@@ -179,7 +179,7 @@ pub async fn apply_as(
 /// As for [`apply`], if another run of this manifest is in progress or has run since the plan was created, and if the new
 /// plan has a problem or a step that `plan` does not have.
 pub async fn apply_in_turn(
-    errand: &Errand,
+    errand: &Invocation,
     connection: &Connection,
     (plan, replan): (&Plan, impl Future<Output = Result<Plan, Error>>),
     parallelism: Parallelism,

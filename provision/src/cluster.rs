@@ -9,7 +9,7 @@
 //! * `broker`: requests to a specific broker; `silence`: unresponsive brokers.
 //! * `topics`, `configs`, `groups`: reads and changes each kind of resource.
 //! * `follow`: polls consumer lag; `positions`: fetches the committed offsets of many groups at once.
-//! * `pulse`: polls broker liveness.
+//! * `liveness`: polls broker liveness.
 //! * `uses`: the records and consumers of a topic.
 //! * `renames`: the progress of a topic rename; `copy`: copies its records.
 //! * `memory`: the topic of ownership and run records; `claims`: the ownership records.
@@ -57,7 +57,7 @@ mod replicas;
 mod throttles;
 mod stakes;
 mod progress;
-mod pulse;
+mod liveness;
 mod usable;
 
 pub(crate) use answer::Answer;
@@ -65,8 +65,8 @@ pub(crate) use broker::probe;
 pub(crate) use configs::Changed;
 pub(crate) use copy::{Destination, Fingerprints, Records};
 pub(crate) use follow::Members;
+pub(crate) use liveness::Beats;
 pub(crate) use memory::{Line, Writer, is_refusal, now};
-pub(crate) use pulse::Beats;
 pub(crate) use replicas::Place;
 pub use silence::SilentBroker;
 pub(crate) use silence::silent;

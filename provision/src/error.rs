@@ -9,7 +9,7 @@ use std::time::Duration;
 use thiserror::Error;
 use topology::template::MissingVariable;
 
-use crate::runs::{Errand, RunId};
+use crate::runs::{Invocation, RunId};
 
 /// Why a cluster or registry could not be read or changed.
 ///
@@ -120,7 +120,7 @@ pub enum Error {
         /// The run id.
         run: RunId,
         /// The manifest, user and purpose of the run.
-        errand: Errand,
+        errand: Invocation,
         /// How long its lease lasts without renewal.
         lasts: Duration,
     },

@@ -17,7 +17,7 @@
 //! * [`apply`](mod@apply): executes exactly the steps of a plan.
 //! * [`recreate_topics`]: empties the internal topics of a service.
 //! * [`status`]: broker readiness, consumer lag and topic sizes.
-//! * [`follower`]: polls a cluster over one connection; [`pulse`]: polls broker liveness.
+//! * [`follower`]: polls a cluster over one connection; [`liveness`]: polls broker liveness.
 //! * [`error`]: errors with advice.
 //!
 //! Only the private module `cluster` speaks the Kafka protocol, and only [`registry`] calls the registry's REST API.
@@ -45,7 +45,7 @@ pub mod apply;
 mod recreate;
 pub mod status;
 pub mod follower;
-pub mod pulse;
+pub mod liveness;
 pub mod error;
 
 pub use apply::{Event, Parallelism, Report, apply, apply_as, apply_in_turn, validate};
@@ -55,15 +55,16 @@ pub use desired::Desired;
 pub use drift::{Drift, drift};
 pub use error::Error;
 pub use follower::Follower;
+pub use liveness::BrokerFollower;
 pub use measure::{measure, note_replaced_throttles};
 pub use observe::{everything, observe, observe_run, observe_with_claims};
-pub use observed::{GroupMember, GroupStatus, Layout, Observed, Pulse, TopicLog};
+pub use observed::{ClusterLiveness, GroupMember, GroupStatus, Layout, Observed, TopicLog};
 pub use passwords::Passwords;
 pub use plan::{Plan, plan, plan_with_claims};
-pub use pulse::BrokerFollower;
 pub use recreate::recreate_topics;
-#[doc(hidden)]
-pub use recreate::recreate_topics as make_anew;
-pub use runs::{Errand, Outcome, Purpose, RunId, runs};
+pub use runs::{Invocation, Outcome, Purpose, RunId, runs};
 pub use status::{group_lag, groups, logs, probe, reach, silent};
 pub use target::{Target, cluster_id};
+
+#[doc(hidden)]
+pub use {liveness as pulse, observed::Pulse, recreate::recreate_topics as make_anew, runs::Errand};

@@ -7,7 +7,7 @@
 //! * `subjects`: registry subjects and their versions.
 //! * `groups`: consumer groups and their lag.
 //! * `access`: ACLs; `authorizer`: how they are evaluated; `clients`: users and quotas.
-//! * `layout`: brokers and their replicas; `placement`: the part of that which a plan needs; `pulse`: broker liveness.
+//! * `layout`: brokers and their replicas; `placement`: the part of that which a plan needs; `liveness`: broker liveness.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,7 +21,7 @@ mod authorizer;
 mod clients;
 mod layout;
 mod placement;
-mod pulse;
+mod liveness;
 mod renames;
 
 pub use access::{Decision, ObservedAccess, ObservedRight, decision};
@@ -30,8 +30,10 @@ pub use authorizer::ObservedAuthorizer;
 pub use clients::{ObservedClients, Reply};
 pub use groups::{GroupMember, GroupStatus, ObservedGroup, PartitionLag};
 pub use layout::{Broker, Controllers, Folder, Layout, Partition, Reassignment};
+#[doc(hidden)]
+pub use liveness::{BrokerLiveness as BrokerPulse, ClusterLiveness as Pulse};
+pub use liveness::{BrokerLiveness, ClusterLiveness};
 pub use placement::{PlacedBroker, PlacedPartition, Placement};
-pub use pulse::{BrokerPulse, Pulse};
 pub use renames::{ObservedRename, Stretch};
 pub use subjects::{Earlier, EarlierReference, ObservedRegistry, ObservedSubject, Registered, Verdict};
 pub use topics::{Defaults, ObservedTopic, TopicLog};

@@ -32,7 +32,7 @@
 //! * `claims`: removed resources, and those of other manifests; `handover`: adopting and releasing resources.
 //! * `external`: verifies the topics of other teams; `teams`: who depends on which topic.
 //! * `sharing`: resources that several manifests declare; `origin`: manifests that share a name.
-//! * `mending`: repairs ownership records after an interrupted run.
+//! * `repairs`: repairs ownership records after an interrupted run.
 //! * `progress`: services that would lose their committed offsets; `interrupted`: unfinished runs.
 //! * `reversal`: the inverse of each kind of change; `undo`: the steps that revert a run.
 
@@ -75,7 +75,7 @@ mod external;
 mod teams;
 mod sharing;
 mod origin;
-mod mending;
+mod repairs;
 mod handover;
 mod progress;
 mod interrupted;
@@ -101,9 +101,11 @@ pub use findings::{Notice, Problem, Step};
 pub use handover::{Adoption, adopt, release, release_external};
 pub use leaders::{ElectLeaders, ElectedLeader, elect};
 pub(crate) use lockout::{AclIndex, AclTransition};
-pub use mending::MendedClaim;
 pub use origin::Origin;
 pub use reassign::reassign;
+#[doc(hidden)]
+pub use repairs::ClaimRepair as MendedClaim;
+pub use repairs::ClaimRepair;
 pub use replicas::{LiftThrottle, Reassign, ReassignedPartition, ReplicaChange};
 pub(crate) use replicas::{MIN_IN_SYNC, held_back};
 pub(crate) use risks::Assessor;
@@ -151,7 +153,7 @@ pub struct Plan {
     pub claims: Vec<PlannedClaim>,
     /// Corrections to the ownership records of resources that no step changes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub mended: Vec<MendedClaim>,
+    pub mended: Vec<ClaimRepair>,
     /// The changes to the records of which manifest declares which topic as external.
     #[serde(default, skip_serializing_if = "ExternalUses::is_empty")]
     pub external_uses: ExternalUses,

@@ -12,8 +12,8 @@ use crate::desired::{Desired, DesiredTopic};
 use crate::error::{Error, Reason};
 
 /// How long a cluster may take to forget a topic that was deleted, and to know one that was made.
-const PATIENCE: Duration = Duration::from_secs(30);
-const PAUSE: Duration = Duration::from_millis(100);
+const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Deletes topics with all their records, and recreates them as `desired` declares. Missing topics are only created.
 ///
@@ -29,7 +29,7 @@ pub async fn recreate_topics(connection: &Connection, desired: &Desired, topics:
 
 async fn delete(cluster: &Cluster, topics: &[TopicName]) -> Result<(), Error> {
     let names: Vec<&str> = topics.iter().map(TopicName::as_str).collect();
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + PROPAGATION_TIMEOUT;
     loop {
         let existing: Vec<String> = cluster.look_again(&names).await?.into_keys().collect();
         if existing.is_empty() {
@@ -39,13 +39,13 @@ async fn delete(cluster: &Cluster, topics: &[TopicName]) -> Result<(), Error> {
             return Err(refused(&existing[0], "the topic still exists after its deletion"));
         }
         cluster.delete_topics(&existing).await?;
-        sleep(PAUSE).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
 async fn create(cluster: &Cluster, mut missing: BTreeMap<&str, &DesiredTopic>) -> Result<(), Error> {
     let wanted = missing.iter().map(|(name, topic)| ((*name).to_owned(), topic.partitions)).collect();
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + PROPAGATION_TIMEOUT;
     while !missing.is_empty() {
         let topics: Vec<TopicToCreate<'_>> =
             missing.iter().map(|(name, topic)| TopicToCreate::of(name, topic)).collect();
@@ -60,10 +60,10 @@ async fn create(cluster: &Cluster, mut missing: BTreeMap<&str, &DesiredTopic>) -
             }
         }
         if !missing.is_empty() {
-            sleep(PAUSE).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
-    cluster.wait_until_usable(wanted, PATIENCE, |_| {}).await;
+    cluster.wait_until_usable(wanted, PROPAGATION_TIMEOUT, |_| {}).await;
     Ok(())
 }
 

@@ -13,7 +13,7 @@ use crate::plan::{
     DeleteTopic, DeleteVersion, Difference, EXTERNAL, HandOver, Notice, Override, Plan, Problem, ProtectTopic,
     RegisterSchema, SetCompatibility, SetMode, Step, title,
 };
-use crate::runs::{Errand, Outcome, RunId};
+use crate::runs::{Invocation, Outcome, RunId};
 
 mod clients;
 mod markdown;
@@ -496,7 +496,7 @@ impl Display for Notice {
     }
 }
 
-fn interrupted(run: &RunId, errand: &Errand, done: usize, steps: usize) -> String {
+fn interrupted(run: &RunId, errand: &Invocation, done: usize, steps: usize) -> String {
     let again = errand.again();
     format!(
         "Run {run}, {errand}, was interrupted: {done} of {steps} steps are known to be done. `topology {again}` \

@@ -54,7 +54,7 @@ pub enum Purpose {
 
 /// The manifest, user and purpose of a run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Errand {
+pub struct Invocation {
     /// The name of the topology.
     pub manifest: String,
     /// The purpose.
@@ -66,6 +66,9 @@ pub struct Errand {
     pub by: String,
 }
 
+#[doc(hidden)]
+pub use Invocation as Errand;
+
 /// A recorded run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Run {
@@ -73,7 +76,7 @@ pub struct Run {
     pub id: RunId,
     /// The manifest, user and purpose of the run.
     #[serde(flatten)]
-    pub errand: Errand,
+    pub errand: Invocation,
     /// The start time, in epoch milliseconds.
     pub began: i64,
     /// The end time, in epoch milliseconds.
@@ -263,7 +266,7 @@ impl Purpose {
     }
 }
 
-impl Errand {
+impl Invocation {
     /// The command that repeats this run, without the leading `topology`.
     pub fn again(&self) -> String {
         let undoes = self.undoes.as_ref().map(|run| format!(" {run}")).unwrap_or_default();
@@ -271,7 +274,7 @@ impl Errand {
     }
 }
 
-impl fmt::Display for Errand {
+impl fmt::Display for Invocation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "`{}` of `{}` by {}", self.again(), self.manifest, self.by)
     }

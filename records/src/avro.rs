@@ -13,8 +13,8 @@ use schema::avro::Document;
 use schema::near::nearest;
 use serde_json::Value;
 
-use crate::misfit::{Misfit, described};
 use crate::moment;
+use crate::validation::{ValidationError, described};
 
 pub(crate) use sample::sample;
 
@@ -25,12 +25,12 @@ pub(crate) fn codec(document: &Document) -> JsonCodec {
 }
 
 /// Decodes one value. Bytes after it are an error.
-pub(crate) fn read(codec: &JsonCodec, bytes: &[u8]) -> Result<Value, Misfit> {
-    codec.decode(bytes).map_err(|error| Misfit::at(error.path, error.reason))
+pub(crate) fn read(codec: &JsonCodec, bytes: &[u8]) -> Result<Value, ValidationError> {
+    codec.decode(bytes).map_err(|error| ValidationError::at(error.path, error.reason))
 }
 
 /// Encodes one value. Missing fields get their defaults.
-pub(crate) fn write(codec: &JsonCodec, value: &Value) -> Result<Vec<u8>, Misfit> {
+pub(crate) fn write(codec: &JsonCodec, value: &Value) -> Result<Vec<u8>, ValidationError> {
     codec.encode(value).map_err(|mismatch| {
         mismatch.path.iter().fold(describe(&mismatch.problem), |error, segment| match segment {
             Segment::Field(name) | Segment::Branch(name) => error.in_field(name),
@@ -55,8 +55,10 @@ fn parse_time(time: Time, text: &str) -> Option<i64> {
     i64::try_from(moment::nanos(&timestamp)?.div_euclid(nanos_per_unit)).ok()
 }
 
-fn describe(problem: &Problem<'_>) -> Misfit {
-    let wrong = |expected: &str, found: &Value| Misfit::new(format!("expected {expected}, found {}", described(found)));
+fn describe(problem: &Problem<'_>) -> ValidationError {
+    let wrong = |expected: &str, found: &Value| {
+        ValidationError::new(format!("expected {expected}, found {}", described(found)))
+    };
     match problem {
         Problem::Value { expected, found, cause } => match (cause, expected) {
             (Cause::Int(number), Node::Primitive { logical: Some(_), .. }) => {
@@ -67,16 +69,18 @@ fn describe(problem: &Problem<'_>) -> Misfit {
             (Cause::Float, _) => wrong("a number within the range of a 32-bit float", found),
             (Cause::Decimal, _) => wrong("a decimal within the precision of the type, and within 128 bits", found),
             (Cause::Rounded, _) => wrong("a decimal in quotes, because a number with over 15 digits is rounded", found),
-            (Cause::Length { size, length }, _) => Misfit::new(format!("expected {size} bytes, found {length}")),
+            (Cause::Length { size, length }, _) => {
+                ValidationError::new(format!("expected {size} bytes, found {length}"))
+            }
         },
         Problem::Branch { names, found } => wrong(&format!("a value of one of {}", names.join(", ")), found),
         Problem::UnknownField { name, fields } => {
             let near = nearest(name, fields.iter().map(|field| &field.name));
             let help = near.map(|near| format!("; did you mean `{near}`?")).unwrap_or_default();
-            Misfit::at(*name, format!("the schema has no such field{help}"))
+            ValidationError::at(*name, format!("the schema has no such field{help}"))
         }
         Problem::MissingField(name) => {
-            Misfit::absence("the field is missing, and the schema has no default for it").in_field(name)
+            ValidationError::absence("the field is missing, and the schema has no default for it").in_field(name)
         }
     }
 }

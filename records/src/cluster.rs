@@ -12,7 +12,7 @@ use rdkafka::types::RDKafkaErrorCode;
 use thiserror::Error;
 
 /// How long one question to the cluster may take.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(15);
+pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The librdkafka properties for connecting to a cluster, including `bootstrap.servers`.
 #[derive(Clone)]

@@ -7,8 +7,8 @@ use schema::Document;
 use serde_json::Value;
 
 use crate::frame::Frame;
-use crate::misfit::Misfit;
 use crate::plain::{self, Payload};
+use crate::validation::ValidationError;
 use crate::{avro, protobuf};
 
 /// Looks up schemas by id.
@@ -39,7 +39,7 @@ pub enum Part {
     /// Bytes that cannot be deserialized.
     Unreadable {
         /// The deserialization error.
-        reason: Misfit,
+        reason: ValidationError,
         /// The bytes.
         bytes: Vec<u8>,
     },
@@ -101,7 +101,7 @@ impl<S: Schemas> Decoder<S> {
         name.rsplit('.').next().map(str::to_owned)
     }
 
-    fn framed(&mut self, frame: Frame<'_>) -> Result<Result<Value, Misfit>, S::Error> {
+    fn framed(&mut self, frame: Frame<'_>) -> Result<Result<Value, ValidationError>, S::Error> {
         if !self.known.contains_key(&frame.schema) {
             let found = self.schemas.schema(frame.schema)?;
             self.known.insert(frame.schema, found);
@@ -111,10 +111,9 @@ impl<S: Schemas> Decoder<S> {
                 avro::read(self.avro.entry(frame.schema).or_insert_with(|| avro::codec(document)), frame.payload)
             }
             Ok(Document::Protobuf(document)) => protobuf::read(document, frame.payload),
-            Ok(Document::Json(_)) => {
-                serde_json::from_slice(frame.payload).map_err(|error| Misfit::new(format!("not valid JSON: {error}")))
-            }
-            Err(reason) => Err(Misfit::new(reason.as_str())),
+            Ok(Document::Json(_)) => serde_json::from_slice(frame.payload)
+                .map_err(|error| ValidationError::new(format!("not valid JSON: {error}"))),
+            Err(reason) => Err(ValidationError::new(reason.as_str())),
         })
     }
 }

@@ -15,9 +15,9 @@ use serde_json::{Map, Value, json};
 
 use crate::decode::Part;
 use crate::headers::Header;
-use crate::misfit::{Misfit, described};
 use crate::moment;
 use crate::read::Record;
+use crate::validation::{ValidationError, described};
 
 /// Builds the JSON object for a record and its deserialized key and value.
 pub fn document(record: &Record, key: &Part, value: &Part) -> Value {
@@ -74,29 +74,31 @@ fn header_value(bytes: Option<&[u8]>) -> Value {
 /// # Errors
 ///
 /// If a header has an unsupported value. The error names the header.
-pub fn read_headers(headers: &Value) -> Result<Vec<Header>, Misfit> {
+pub fn read_headers(headers: &Value) -> Result<Vec<Header>, ValidationError> {
     let members = match headers {
         Value::Null => return Ok(Vec::new()),
         Value::Object(members) => members,
-        other => return Err(Misfit::new(format!("expected an object, found {}", described(other)))),
+        other => return Err(ValidationError::new(format!("expected an object, found {}", described(other)))),
     };
     let mut found = Vec::new();
     for (name, value) in members {
         let values = value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice);
         for value in values {
-            let value = read_header_value(value).map_err(|misfit| misfit.in_field(name))?;
+            let value = read_header_value(value).map_err(|mismatch| mismatch.in_field(name))?;
             found.push(Header { name: name.clone().into_bytes(), value });
         }
     }
     Ok(found)
 }
 
-fn read_header_value(value: &Value) -> Result<Option<Vec<u8>>, Misfit> {
+fn read_header_value(value: &Value) -> Result<Option<Vec<u8>>, ValidationError> {
     let bytes = || BASE64.decode(value.get("base64")?.as_str()?).ok();
     match value {
         Value::Null => Ok(None),
         Value::String(text) => Ok(Some(text.as_bytes().to_vec())),
-        other => bytes().map(Some).ok_or_else(|| Misfit::new(format!("expected a string, found {}", described(other)))),
+        other => bytes()
+            .map(Some)
+            .ok_or_else(|| ValidationError::new(format!("expected a string, found {}", described(other)))),
     }
 }
 

@@ -6,9 +6,9 @@ use serde_json::Value;
 
 use crate::frame::Frame;
 use crate::json_schema::Checker;
-use crate::misfit::Misfit;
 use crate::plain::{self, Payload};
 use crate::sample::Dice;
+use crate::validation::ValidationError;
 use crate::{avro, json_schema, protobuf};
 
 /// A serializer for keys or values.
@@ -37,7 +37,7 @@ impl Encoder {
     /// # Errors
     ///
     /// If the schema cannot be used to validate values.
-    pub fn of(document: Document, id: u32, message: Option<String>) -> Result<Self, Misfit> {
+    pub fn of(document: Document, id: u32, message: Option<String>) -> Result<Self, ValidationError> {
         let form = match document {
             Document::Avro(document) => Form::Avro { id, codec: avro::codec(&document) },
             Document::Protobuf(document) => {
@@ -62,7 +62,7 @@ impl Encoder {
     /// # Errors
     ///
     /// If the value does not match the schema. The error has the path of the mismatch.
-    pub fn write(&self, value: &Value) -> Result<Vec<u8>, Misfit> {
+    pub fn write(&self, value: &Value) -> Result<Vec<u8>, ValidationError> {
         let (schema, payload) = match &self.form {
             Form::Plain(payload) => return plain::write(*payload, value),
             Form::Avro { id, codec } => (*id, avro::write(codec, value)?),
@@ -80,7 +80,7 @@ impl Encoder {
     /// # Errors
     ///
     /// If the schema does not define the message.
-    pub fn sample(&self, name: &str, dice: &mut Dice) -> Result<Value, Misfit> {
+    pub fn sample(&self, name: &str, dice: &mut Dice) -> Result<Value, ValidationError> {
         Ok(match &self.form {
             Form::Plain(Payload::Nothing) => Value::Null,
             Form::Plain(Payload::Bytes) => dice.bytes(8).into(),

@@ -6,8 +6,8 @@ use jsonschema::{Retrieve, Uri, Validator};
 use schema::json_schema::Document;
 use serde_json::{Map, Value};
 
-use crate::misfit::Misfit;
 use crate::sample::Dice;
+use crate::validation::ValidationError;
 
 /// How deep schemas that contain themselves are made up.
 const DEPTH: usize = 6;
@@ -17,19 +17,19 @@ const DEPTH: usize = 6;
 pub(crate) struct Checker(Validator);
 
 impl Checker {
-    pub(crate) fn new(document: &Document) -> Result<Self, Misfit> {
+    pub(crate) fn new(document: &Document) -> Result<Self, ValidationError> {
         let source = document.source();
         let texts = source.references.iter().map(|one| (one.name.to_string(), json(&one.text))).collect();
         let options = jsonschema::options().with_retriever(Referenced { texts }).should_validate_formats(true);
         let validator = options.build(&json(&source.text));
-        validator.map(Self).map_err(|error| Misfit::new(format!("the schema cannot be used: {error}")))
+        validator.map(Self).map_err(|error| ValidationError::new(format!("the schema cannot be used: {error}")))
     }
 
     /// Checks a value. The first thing that is wrong with it is told.
-    pub(crate) fn check(&self, value: &Value) -> Result<(), Misfit> {
+    pub(crate) fn check(&self, value: &Value) -> Result<(), ValidationError> {
         let Some(error) = self.0.iter_errors(value).next() else { return Ok(()) };
         let place = error.instance_path().as_str().trim_start_matches('/').replace('/', ".");
-        Err(Misfit::at(place, error.to_string()))
+        Err(ValidationError::at(place, error.to_string()))
     }
 }
 

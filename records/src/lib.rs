@@ -2,7 +2,7 @@
 //!
 //! In reading order:
 //! * [`point`]: a position in a partition, as given on the command line; [`moment`]: timestamps.
-//! * [`misfit`]: validation errors.
+//! * [`validation`]: validation errors.
 //! * [`frame`], [`plain`]: the wire format and primitive types. `avro`, `protobuf` and `json_schema` handle schemas
 //!   that are known only at run time.
 //! * [`mod@decode`], [`encode`]: bytes to JSON and back; [`sample`]: sample values; [`partial`]: partial values in
@@ -21,7 +21,7 @@
 
 pub mod point;
 pub mod moment;
-pub mod misfit;
+pub mod validation;
 pub mod frame;
 pub mod plain;
 mod avro;
@@ -52,3 +52,8 @@ pub use plain::Payload;
 pub use point::{Place, Point};
 pub use read::{Reader, Record};
 pub use write::{NewRecord, Writer};
+
+#[doc(hidden)]
+pub mod misfit {
+    pub use crate::validation::ValidationError as Misfit;
+}

@@ -8,7 +8,7 @@ use rdkafka::consumer::{CommitMode, Consumer as _};
 use rdkafka::topic_partition_list::TopicPartitionListElem;
 use rdkafka::{Offset, TopicPartitionList};
 
-use crate::cluster::{Cluster, Error, PATIENCE};
+use crate::cluster::{Cluster, Error, REQUEST_TIMEOUT};
 use crate::copy::Original;
 use crate::partitions::{Bounds, PartitionId, Partitions};
 use crate::read::Range;
@@ -106,7 +106,7 @@ impl Partitions {
         for (topic, partition) in bounds.keys() {
             asked.add_partition(topic, *partition);
         }
-        let committed = self.client.committed_offsets(asked, PATIENCE).map_err(failed)?;
+        let committed = self.client.committed_offsets(asked, REQUEST_TIMEOUT).map_err(failed)?;
         let mut replayed = BTreeMap::new();
         for element in committed.elements() {
             let partition = (element.topic().to_owned(), element.partition());
@@ -143,7 +143,7 @@ pub async fn delete_before(cluster: &Cluster, offsets: &BTreeMap<PartitionId, i6
         list.add_partition_offset(topic, *partition, Offset::Offset(*offset)).map_err(failed)?;
     }
     let admin: AdminClient<DefaultClientContext> = cluster.writing().create().map_err(failed)?;
-    let options = AdminOptions::new().request_timeout(Some(PATIENCE)).operation_timeout(Some(PATIENCE));
+    let options = AdminOptions::new().request_timeout(Some(REQUEST_TIMEOUT)).operation_timeout(Some(REQUEST_TIMEOUT));
     let deleted = admin.delete_records(&list, &options).await.map_err(failed)?;
     deleted.elements().iter().try_for_each(TopicPartitionListElem::error).map_err(failed)
 }

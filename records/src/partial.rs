@@ -6,8 +6,8 @@
 use serde_json::{Map, Value};
 
 use crate::encode::Encoder;
-use crate::misfit::Misfit;
 use crate::sample::Dice;
+use crate::validation::ValidationError;
 
 /// How many made-up values are tried. Half of the optional ones are null, and unions are of any of their types.
 const TRIES: u64 = 24;
@@ -21,15 +21,15 @@ impl Encoder {
     /// # Errors
     ///
     /// If a field does not match the schema. The error has its path.
-    pub fn check_part(&self, part: &Value) -> Result<(), Misfit> {
+    pub fn check_part(&self, part: &Value) -> Result<(), ValidationError> {
         let mut first = None;
         for seed in 0..TRIES {
             let whole = self.sample("value", &mut Dice::new(seed))?;
             match self.write(&laid_over(&whole, part)) {
                 Ok(_) => return Ok(()),
                 // A made-up null says nothing of the fields around those that are told.
-                Err(misfit) if misfit.is_absence() => {}
-                Err(misfit) => drop(first.get_or_insert(misfit)),
+                Err(mismatch) if mismatch.is_absence() => {}
+                Err(mismatch) => drop(first.get_or_insert(mismatch)),
             }
         }
         first.map_or(Ok(()), Err)

@@ -11,7 +11,7 @@ use rdkafka::topic_partition_list::TopicPartitionListElem;
 use rdkafka::types::RDKafkaErrorCode;
 use rdkafka::{Offset, TopicPartitionList};
 
-use crate::cluster::{Cluster, Error, Listener, PATIENCE};
+use crate::cluster::{Cluster, Error, Listener, REQUEST_TIMEOUT};
 use crate::point::Point;
 
 /// A topic name and a partition number.
@@ -56,7 +56,7 @@ impl Partitions {
     /// The partition numbers of a topic, or `None` if it does not exist.
     pub fn of(&self, topic: &str) -> Result<Option<Vec<i32>>, Error> {
         let failed = |error| self.listener.error(format!("return the partitions of `{topic}`"), error);
-        let metadata = self.client.fetch_metadata(Some(topic), PATIENCE).map_err(failed)?;
+        let metadata = self.client.fetch_metadata(Some(topic), REQUEST_TIMEOUT).map_err(failed)?;
         let Some(found) = metadata.topics().iter().find(|found| found.name() == topic) else { return Ok(None) };
         match found.error().map(RDKafkaErrorCode::from) {
             None => {
@@ -71,7 +71,7 @@ impl Partitions {
 
     /// The names of all topics.
     pub fn topics(&self) -> Result<Vec<String>, Error> {
-        let metadata = self.client.fetch_metadata(None, PATIENCE);
+        let metadata = self.client.fetch_metadata(None, REQUEST_TIMEOUT);
         let metadata = metadata.map_err(|error| self.listener.error("list its topics", error))?;
         Ok(metadata.topics().iter().map(|topic| topic.name().to_owned()).collect())
     }
@@ -132,7 +132,7 @@ impl Partitions {
         for (topic, partition) in partitions {
             asked.add_partition_offset(topic, *partition, Offset::from_raw(time)).map_err(failed)?;
         }
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + REQUEST_TIMEOUT;
         let answer = loop {
             match self.ask_offsets(&asked) {
                 Err(error) if error.rdkafka_error_code().is_some_and(is_unled) && Instant::now() < deadline => {
@@ -149,7 +149,7 @@ impl Partitions {
     }
 
     fn ask_offsets(&self, partitions: &TopicPartitionList) -> Result<TopicPartitionList, KafkaError> {
-        let answer = self.client.offsets_for_times(partitions.clone(), PATIENCE)?;
+        let answer = self.client.offsets_for_times(partitions.clone(), REQUEST_TIMEOUT)?;
         answer.elements().iter().try_for_each(TopicPartitionListElem::error)?;
         Ok(answer)
     }

@@ -5,7 +5,7 @@ use base64::engine::general_purpose::STANDARD as BASE64;
 use codec::dynamic::whole_number;
 use serde_json::Value;
 
-use crate::misfit::{Misfit, described};
+use crate::validation::{ValidationError, described};
 
 /// What the bytes of a key or value are, by the manifest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,18 +27,23 @@ pub enum Payload {
 }
 
 /// The value of bytes without a schema.
-pub(crate) fn read(payload: Payload, bytes: &[u8]) -> Result<Value, Misfit> {
-    let sized = |name: &str, size: usize| Misfit::new(format!("{name} takes {size} bytes, found {}", bytes.len()));
+pub(crate) fn read(payload: Payload, bytes: &[u8]) -> Result<Value, ValidationError> {
+    let sized =
+        |name: &str, size: usize| ValidationError::new(format!("{name} takes {size} bytes, found {}", bytes.len()));
     Ok(match payload {
         Payload::Bytes => BASE64.encode(bytes).into(),
         Payload::String => {
             let text = std::str::from_utf8(bytes);
-            text.map_err(|error| Misfit::new(format!("the string is not valid UTF-8 at byte {}", error.valid_up_to())))?
-                .into()
+            text.map_err(|error| {
+                ValidationError::new(format!("the string is not valid UTF-8 at byte {}", error.valid_up_to()))
+            })?
+            .into()
         }
         Payload::Int => i32::from_be_bytes(bytes.try_into().map_err(|_| sized("an int", 4))?).into(),
         Payload::Long => i64::from_be_bytes(bytes.try_into().map_err(|_| sized("a long", 8))?).into(),
-        Payload::Schema => return Err(Misfit::new("the data does not begin with the magic byte 0 and a schema id")),
+        Payload::Schema => {
+            return Err(ValidationError::new("the data does not begin with the magic byte 0 and a schema id"));
+        }
         Payload::Nothing | Payload::Unknown => match std::str::from_utf8(bytes) {
             Ok(text) => text.into(),
             Err(_) => BASE64.encode(bytes).into(),
@@ -47,8 +52,8 @@ pub(crate) fn read(payload: Payload, bytes: &[u8]) -> Result<Value, Misfit> {
 }
 
 /// The bytes of a value without a schema.
-pub(crate) fn write(payload: Payload, value: &Value) -> Result<Vec<u8>, Misfit> {
-    let needed = |what: &str| Misfit::new(format!("expected {what}, found {}", described(value)));
+pub(crate) fn write(payload: Payload, value: &Value) -> Result<Vec<u8>, ValidationError> {
+    let needed = |what: &str| ValidationError::new(format!("expected {what}, found {}", described(value)));
     match payload {
         Payload::Bytes => {
             let bytes = value.as_str().and_then(|text| BASE64.decode(text).ok());

@@ -8,24 +8,26 @@ use schema::protobuf::Document;
 use serde_json::{Map, Value};
 use serde_path_to_error::{Path, Segment};
 
-use crate::misfit::{Misfit, described};
 use crate::sample::Dice;
+use crate::validation::{ValidationError, described};
 
 /// Messages do not nest deeper.
 const MAX_INDEXES: i64 = 100;
 
 /// The value of a payload that begins with the indexes of its message.
-pub(crate) fn read(document: &Document, payload: &[u8]) -> Result<Value, Misfit> {
+pub(crate) fn read(document: &Document, payload: &[u8]) -> Result<Value, ValidationError> {
     let mut cursor = codec::Cursor::new(payload);
     let indexes = indexes(&mut cursor)?;
-    let message = message(document, &indexes)
-        .ok_or_else(|| Misfit::new(format!("the schema has no message at the record's message indexes {indexes:?}")))?;
-    let decoded = DynamicMessage::decode(message, cursor.rest()).map_err(|error| Misfit::new(error.to_string()))?;
+    let message = message(document, &indexes).ok_or_else(|| {
+        ValidationError::new(format!("the schema has no message at the record's message indexes {indexes:?}"))
+    })?;
+    let decoded =
+        DynamicMessage::decode(message, cursor.rest()).map_err(|error| ValidationError::new(error.to_string()))?;
     let options =
         SerializeOptions::new().stringify_64_bit_integers(false).use_proto_field_name(true).skip_default_fields(false);
     decoded
         .serialize_with_options(serde_json::value::Serializer, &options)
-        .map_err(|error| Misfit::new(error.to_string()))
+        .map_err(|error| ValidationError::new(error.to_string()))
 }
 
 /// The full name of the message in a payload.
@@ -35,12 +37,12 @@ pub(crate) fn message_name(document: &Document, payload: &[u8]) -> Option<String
 }
 
 /// The payload of a JSON value: the indexes of the message and its encoding.
-pub(crate) fn write(document: &Document, message: &str, value: &Value) -> Result<Vec<u8>, Misfit> {
+pub(crate) fn write(document: &Document, message: &str, value: &Value) -> Result<Vec<u8>, ValidationError> {
     let (descriptor, indexes) = named(document, message)?;
     let mut track = serde_path_to_error::Track::new();
     let tracked = serde_path_to_error::Deserializer::new(value, &mut track);
     let parsed = DynamicMessage::deserialize(descriptor, tracked);
-    let encoded = parsed.map_err(|error| misfit(&track.path(), value, &error))?;
+    let encoded = parsed.map_err(|error| mismatch(&track.path(), value, &error))?;
     let mut payload = Vec::new();
     write_indexes(&indexes, &mut payload);
     payload.extend(prost_reflect::prost::Message::encode_to_vec(&encoded));
@@ -48,32 +50,33 @@ pub(crate) fn write(document: &Document, message: &str, value: &Value) -> Result
 }
 
 /// What is wrong, with its place and the value that is there.
-fn misfit(path: &Path, value: &Value, error: &serde_json::Error) -> Misfit {
+fn mismatch(path: &Path, value: &Value, error: &serde_json::Error) -> ValidationError {
     let found = path.iter().try_fold(value, |value, segment| match segment {
         Segment::Map { key } => value.get(key),
         Segment::Seq { index } => value.get(index),
         _ => None,
     });
     let place = if path.iter().next().is_none() { String::new() } else { path.to_string() };
-    Misfit::at(place, format!("{error}; found {}", described(found.unwrap_or(value))))
+    ValidationError::at(place, format!("{error}; found {}", described(found.unwrap_or(value))))
 }
 
 /// A made-up value of a message.
-pub(crate) fn sample(document: &Document, message: &str, dice: &mut Dice) -> Result<Value, Misfit> {
+pub(crate) fn sample(document: &Document, message: &str, dice: &mut Dice) -> Result<Value, ValidationError> {
     named(document, message).map(|(descriptor, _)| made_up(&descriptor, dice, 0))
 }
 
-fn named(document: &Document, message: &str) -> Result<(MessageDescriptor, Vec<i32>), Misfit> {
+fn named(document: &Document, message: &str) -> Result<(MessageDescriptor, Vec<i32>), ValidationError> {
     let descriptor = document.file().parent_pool().get_message_by_name(message);
     let found = descriptor.zip(document.message_indexes(message));
-    found.ok_or_else(|| Misfit::new(format!("the schema has no message `{message}`")))
+    found.ok_or_else(|| ValidationError::new(format!("the schema has no message `{message}`")))
 }
 
-fn indexes(cursor: &mut codec::Cursor<'_>) -> Result<Vec<usize>, Misfit> {
-    let unreadable = |error: codec::DecodeError| Misfit::new(format!("cannot read the message indexes: {error}"));
+fn indexes(cursor: &mut codec::Cursor<'_>) -> Result<Vec<usize>, ValidationError> {
+    let unreadable =
+        |error: codec::DecodeError| ValidationError::new(format!("cannot read the message indexes: {error}"));
     let count = cursor.long().map_err(unreadable)?;
     if !(0..=MAX_INDEXES).contains(&count) {
-        return Err(Misfit::new(format!("the record has an out-of-range number of message indexes: {count}")));
+        return Err(ValidationError::new(format!("the record has an out-of-range number of message indexes: {count}")));
     }
     // The first message of a file is so common that it has a form of its own.
     if count == 0 {

@@ -76,6 +76,18 @@ pub enum Outcome {
     Stopped(String),
 }
 
+impl Outcome {
+    /// The outcome of a record that was sent to the retry topic with this delay.
+    pub fn retry_scheduled(delay: Duration) -> Self {
+        Self::Later(delay)
+    }
+
+    /// The outcome of a record that was sent to the dead-letter queue for this reason.
+    pub fn dead_lettered(reason: impl Into<String>) -> Self {
+        Self::GivenUp(reason.into())
+    }
+}
+
 /// Creates the context of a first attempt, for tests that call a handler directly. Generated services export `info` as
 /// `SERVICE`. Use [`Context::with_attempt`] for a later attempt.
 pub fn context(info: ServiceInfo) -> Context {

@@ -13,6 +13,7 @@
 mod cluster;
 mod documents;
 mod examples;
+mod library_paths;
 mod manifest;
 mod names;
 mod operations;

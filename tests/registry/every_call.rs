@@ -11,7 +11,7 @@ use provision::claims::{Claim, ClaimLog, Claimant, Claimed, Deletion};
 use provision::desired::DesiredTopic;
 use provision::observed::{ObservedAccess, ObservedClients, ObservedRight, ObservedTopic};
 use provision::plan::Notice;
-use provision::{Connection, Desired, Errand, Observed, Parallelism, Passwords, Plan, Purpose, Timeouts};
+use provision::{Connection, Desired, Invocation, Observed, Parallelism, Passwords, Plan, Purpose, Timeouts};
 use rdkafka::config::ClientConfig;
 use rdkafka::producer::{BaseProducer, BaseRecord, Producer as _};
 use serde_json::{Value, json};
@@ -47,7 +47,7 @@ pub(crate) async fn plan(connection: &Connection, desired: &Desired) -> Result<(
 }
 
 pub(crate) async fn apply(connection: &Connection, plan: &Plan) -> Result<provision::Report, provision::Error> {
-    let errand = Errand { manifest: "shop".into(), purpose: Purpose::Apply, undoes: None, by: "ana@laptop".into() };
+    let errand = Invocation { manifest: "shop".into(), purpose: Purpose::Apply, undoes: None, by: "ana@laptop".into() };
     provision::apply_as(&errand, connection, plan, Parallelism::default(), |_| {}).await
 }
 

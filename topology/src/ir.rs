@@ -65,9 +65,11 @@ pub use service::{
     Service, ServiceKind, Start, Then,
 };
 pub use setting::{Setting, SettingKind};
+#[doc(hidden)]
+pub use test::VALUE_MISMATCH as MISFIT;
 pub use test::{
-    Datum, DatumKind, DeadLetter, Expected, ExpectedRecord, FAILED, GivenRecord, MISFIT, NEEDS_ONE_PARTITION, Step,
-    Test, TestPartitions,
+    Datum, DatumKind, DeadLetter, Expected, ExpectedRecord, FAILED, GivenRecord, NEEDS_ONE_PARTITION, Step, Test,
+    TestPartitions, VALUE_MISMATCH,
 };
 pub use traffic::{Budget, Traffic};
 pub use user::{Credentials, PasswordSource, ScramMechanism, User};

@@ -10,14 +10,14 @@ use provision::{Plan, Purpose};
 use crate::args::{ApplyArgs, Global};
 use crate::command::Scope;
 use crate::connect;
-use crate::errand::errand;
 use crate::execution::{Consent, Work, carry_out};
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
+use crate::invocation::invocation;
 use crate::passwords;
-use crate::patience;
 use crate::planning::{self, Recipe};
 use crate::project::{self, Project};
+use crate::unresponsive;
 
 pub(crate) fn run(args: &ApplyArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let terminal = scope.terminal;
@@ -40,7 +40,7 @@ pub(crate) fn run(args: &ApplyArgs, scope: &Scope) -> Result<ExitStatus, Failure
     };
     let desired = planning::goal(&project, topology, environment, deletion);
     let (plan, compared) =
-        patience::block_on(&connection, terminal, planning::compare(topology, desired, &connection))?;
+        unresponsive::block_on(&connection, terminal, planning::compare(topology, desired, &connection))?;
     let plan = if let Some(saved) = &saved {
         still_true(saved, plan.placed_as(saved))?
     } else {
@@ -54,7 +54,7 @@ pub(crate) fn run(args: &ApplyArgs, scope: &Scope) -> Result<ExitStatus, Failure
     let consent =
         if args.plan.is_some() { Consent::Given } else { Consent::Asked("Apply this plan?", "topology apply") };
     let purpose = if plan.destroys { Purpose::Destroy } else { Purpose::Apply };
-    let run = Some((errand(topology, purpose), Recipe::Compare(topology, &compared.desired)));
+    let run = Some((invocation(topology, purpose), Recipe::Compare(topology, &compared.desired)));
     let work = Work { plan: &plan, connection: &connection, run };
     carry_out(&work, &target, consent, &args.execution, terminal)
 }

@@ -12,7 +12,7 @@ use console::{Actor, Coming, Comparison, Letters, Now, Question, Records, Subjec
 use launch::state::State;
 use launch::status::Status;
 use operate::monitor::{self, LagHistory};
-use provision::{BrokerFollower, Follower, Layout, Pulse};
+use provision::{BrokerFollower, ClusterLiveness, Follower, Layout};
 use serde_json::Value;
 use tikv_jemalloc_ctl::{Access as _, AsName as _};
 use tokio::runtime::{Builder, Runtime};
@@ -189,7 +189,7 @@ impl System for Backend {
         })
     }
 
-    fn pulse(&self) -> Pulse {
+    fn pulse(&self) -> ClusterLiveness {
         let brokers = self.brokers.clone();
         self.request(async move { brokers.lock().await.look().await })
     }

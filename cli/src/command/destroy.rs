@@ -6,13 +6,13 @@ use provision::claims::Deletion;
 use crate::args::DestroyArgs;
 use crate::command::Scope;
 use crate::connect;
-use crate::errand::errand;
 use crate::execution::{self, Consent, Work};
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::patience;
+use crate::invocation::invocation;
 use crate::planning::{self, Recipe};
 use crate::project::{self, Project};
+use crate::unresponsive;
 
 pub(crate) fn run(args: &DestroyArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let project = Project::load(&scope.global)?;
@@ -22,10 +22,10 @@ pub(crate) fn run(args: &DestroyArgs, scope: &Scope) -> Result<ExitStatus, Failu
     let deletion = Deletion { accepted: args.accept_loss.iter().cloned().collect(), everything: true };
     let desired = planning::goal(&project, topology, environment, Some(deletion));
     let (plan, compared) =
-        patience::block_on(&connection, scope.terminal, planning::compare(topology, desired, &connection))?;
+        unresponsive::block_on(&connection, scope.terminal, planning::compare(topology, desired, &connection))?;
     let plan = target.label(plan);
     let consent = Consent::Asked("Delete these resources?", "topology destroy");
-    let run = Some((errand(topology, Purpose::Destroy), Recipe::Compare(topology, &compared.desired)));
+    let run = Some((invocation(topology, Purpose::Destroy), Recipe::Compare(topology, &compared.desired)));
     let work = Work { plan: &plan, connection: &connection, run };
     execution::carry_out(&work, &target, consent, &args.execution, scope.terminal)
 }

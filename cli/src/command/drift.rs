@@ -5,9 +5,9 @@ use crate::command::Scope;
 use crate::connect;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::patience;
 use crate::planning;
 use crate::project::{self, Project};
+use crate::unresponsive;
 
 pub(crate) fn run(args: &DriftArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let project = Project::load(&scope.global)?;
@@ -15,7 +15,7 @@ pub(crate) fn run(args: &DriftArgs, scope: &Scope) -> Result<ExitStatus, Failure
     let environment = project::environment(topology, &scope.global)?;
     let connection = connect::connection(&project, environment, &args.endpoints)?;
     let desired = planning::desired(&project, topology, environment).claimed_by(topology);
-    let drift = patience::block_on(&connection, scope.terminal, async {
+    let drift = unresponsive::block_on(&connection, scope.terminal, async {
         provision::drift(&connection, &desired).await.map_err(Failure::from)
     })?;
     scope.terminal.result(&match args.format {

@@ -8,13 +8,13 @@ use provision::plan::Adoption;
 use crate::args::{AdoptArgs, Execution, ReleaseArgs};
 use crate::command::Scope;
 use crate::connect;
-use crate::errand::errand;
 use crate::execution::{self, Consent, Work};
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::patience;
+use crate::invocation::invocation;
 use crate::planning::{self, Recipe};
 use crate::project::{self, Project};
+use crate::unresponsive;
 
 pub(crate) fn adopt(args: AdoptArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let AdoptArgs { names, from, execution } = args;
@@ -50,7 +50,7 @@ fn hand_over(
         Request::Release(names, declared_by) => Recipe::Release(&desired, names, declared_by.as_deref()),
     };
     let planning = async { Ok(Box::pin(recipe.plan(&connection)).await?) };
-    let plan = target.label(patience::block_on(&connection, scope.terminal, planning)?);
-    let work = Work { plan: &plan, connection: &connection, run: Some((errand(topology, purpose), recipe)) };
+    let plan = target.label(unresponsive::block_on(&connection, scope.terminal, planning)?);
+    let work = Work { plan: &plan, connection: &connection, run: Some((invocation(topology, purpose), recipe)) };
     execution::carry_out(&work, &target, consent, execution, scope.terminal)
 }

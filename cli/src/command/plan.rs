@@ -12,9 +12,9 @@ use crate::connect;
 use crate::disk;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::patience;
 use crate::planning;
 use crate::project::{self, Project};
+use crate::unresponsive;
 
 pub(crate) fn run(args: &PlanArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let project = Project::load(&scope.global)?;
@@ -25,7 +25,7 @@ pub(crate) fn run(args: &PlanArgs, scope: &Scope) -> Result<ExitStatus, Failure>
         .then(|| Deletion { accepted: args.deletion.accept_loss.iter().cloned().collect(), everything: args.destroy });
     let desired = planning::goal(&project, topology, environment, deletion);
     let (plan, compared) =
-        patience::block_on(&connection, scope.terminal, planning::compare(topology, desired, &connection))?;
+        unresponsive::block_on(&connection, scope.terminal, planning::compare(topology, desired, &connection))?;
     let plan = planning::finish(plan.throttled(args.pace.rate()), &connection, &target, scope.terminal)?;
     planning::show_broken(&project, &compared, scope.terminal);
     let cost =

@@ -51,9 +51,9 @@ fn show(name: &str, listing: &RunsListing, scope: &Scope) -> Result<ExitStatus, 
     scope.terminal.result(&match listing.format {
         Format::Json => format!("{:#}\n", document(run)),
         Format::Human => {
-            let (id, errand, began, state) = (&run.id, &run.errand, moment::text(run.began), state(run));
+            let (id, invocation, began, state) = (&run.id, &run.errand, moment::text(run.began), state(run));
             let steps = run.to_text(scope.terminal.color_stdout);
-            format!("Run {id}, {errand}, started {began}: {state}\n\n{steps}")
+            format!("Run {id}, {invocation}, started {began}: {state}\n\n{steps}")
         }
     });
     Ok(ExitStatus::Clean)
@@ -68,10 +68,18 @@ fn recorded(listing: &RunsListing, scope: &Scope) -> Result<Runs, Failure> {
 }
 
 fn row(run: &Run) -> Vec<String> {
-    let errand = &run.errand;
+    let invocation = &run.errand;
     let done = format!("{} of {}", run.done(), run.steps.len());
     let began = moment::text(run.began);
-    vec![run.id.to_string(), began, errand.manifest.clone(), errand.again(), errand.by.clone(), done, state(run)]
+    vec![
+        run.id.to_string(),
+        began,
+        invocation.manifest.clone(),
+        invocation.again(),
+        invocation.by.clone(),
+        done,
+        state(run),
+    ]
 }
 
 fn state(run: &Run) -> String {

@@ -1,17 +1,17 @@
 //! `undo`: plans and applies the reverse of an earlier run.
 
-use provision::{Desired, Errand, Purpose};
+use provision::{Desired, Invocation, Purpose};
 
 use crate::args::UndoArgs;
 use crate::command::Scope;
 use crate::connect;
-use crate::errand::errand;
 use crate::execution::{self, Consent, Work};
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
-use crate::patience;
+use crate::invocation::invocation;
 use crate::planning::{self, Recipe};
 use crate::project::{self, Project};
+use crate::unresponsive;
 
 pub(crate) fn run(args: &UndoArgs, scope: &Scope) -> Result<ExitStatus, Failure> {
     let project = Project::load(&scope.global)?;
@@ -21,7 +21,7 @@ pub(crate) fn run(args: &UndoArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     let accepted = args.accept_loss.iter().cloned().collect();
     let external = Desired::of(topology).external;
     let desired = Desired { external, ..Desired::default() }.claimed_by(topology).deleting(accepted);
-    let (plan, run) = patience::block_on(&connection, scope.terminal, async {
+    let (plan, run) = unresponsive::block_on(&connection, scope.terminal, async {
         let remembered = provision::runs(&connection).await?;
         let run = planning::find_run(&remembered, &args.run)?;
         let manifest = &run.errand.manifest;
@@ -32,8 +32,8 @@ pub(crate) fn run(args: &UndoArgs, scope: &Scope) -> Result<ExitStatus, Failure>
         Ok((Box::pin(Recipe::Undo(&desired, run).plan(&connection)).await?, run.clone()))
     })?;
     let plan = planning::finish(plan.throttled(args.pace.rate()), &connection, &target, scope.terminal)?;
-    let errand = Errand { undoes: plan.undoes.clone(), ..errand(topology, Purpose::Undo) };
-    let work = Work { plan: &plan, connection: &connection, run: Some((errand, Recipe::Undo(&desired, &run))) };
+    let invocation = Invocation { undoes: plan.undoes.clone(), ..invocation(topology, Purpose::Undo) };
+    let work = Work { plan: &plan, connection: &connection, run: Some((invocation, Recipe::Undo(&desired, &run))) };
     execution::carry_out(
         &work,
         &target,

@@ -23,12 +23,12 @@ use crate::args::UpArgs;
 use crate::cargo::{Built, Profile};
 use crate::command::Scope;
 use crate::connect;
-use crate::errand::errand;
 use crate::execution;
 use crate::exit::ExitStatus;
 use crate::failure::Failure;
 use crate::generation;
 use crate::interrupt::{self, Signals};
+use crate::invocation::invocation;
 use crate::local::cluster::Infrastructure;
 use crate::local::services::{self, Instance, Surroundings};
 use crate::local::{Endpoints, commands, console, failed, plan as ports, running, stand_ins};
@@ -208,7 +208,7 @@ impl Job<'_> {
             self.terminal.step("Applied", "nothing: topics and schemas already match the manifest");
             return Ok(());
         }
-        let run = Some((errand(self.topology, Purpose::Apply), planning::Recipe::Compare(self.topology, desired)));
+        let run = Some((invocation(self.topology, Purpose::Apply), planning::Recipe::Compare(self.topology, desired)));
         let work = execution::Work { plan, connection, run };
         let report = execution::execute(&work, provision::Parallelism::default(), self.terminal).await?;
         execution::outcome(&report, self.terminal).map(|_| ())

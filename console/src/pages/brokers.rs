@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use maud::{Markup, html};
-use provision::observed::{Broker, BrokerPulse, Folder, Partition};
+use provision::observed::{Broker, BrokerLiveness, Folder, Partition};
 use provision::render::{ids, size};
-use provision::{Layout, Pulse};
+use provision::{ClusterLiveness, Layout};
 
 use super::leaders::leaders;
 use super::{Place, Renewal, page, span, topic_link, unknown};
@@ -19,7 +19,7 @@ const ENOUGH: usize = 10;
 /// So many percent away from an equal share are worth a look.
 const SKEWED: i64 = 10;
 
-pub(crate) fn brokers(place: &Place, pulse: &Pulse, layout: &Result<Layout, String>) -> Markup {
+pub(crate) fn brokers(place: &Place, pulse: &ClusterLiveness, layout: &Result<Layout, String>) -> Markup {
     let content = html! {
         (silent(pulse))
         @match layout {
@@ -31,9 +31,9 @@ pub(crate) fn brokers(place: &Place, pulse: &Pulse, layout: &Result<Layout, Stri
 }
 
 /// Those that do not answer at this moment: the cluster itself takes longer to notice.
-fn silent(pulse: &Pulse) -> Markup {
+fn silent(pulse: &ClusterLiveness) -> Markup {
     html! {
-        @for BrokerPulse { id, address, problem, silent_ms } in &pulse.brokers {
+        @for BrokerLiveness { id, address, problem, silent_ms } in &pulse.brokers {
             @if let Some(why) = problem {
                 p .bad { "Broker " (id) " at " (address) " has not responded for " (span(*silent_ms)) ": " (why) }
             }

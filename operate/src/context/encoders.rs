@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use provision::registry::{Client, Refusal};
 use records::Payload;
 use records::encode::Encoder;
-use records::misfit::Misfit;
 use records::sample::Dice;
+use records::validation::ValidationError;
 use schema::Document;
 use serde_json::Value;
 use topology::Topology;
@@ -73,7 +73,7 @@ impl Encoders {
         topic: &Topic,
         side: Side,
         ids: &BTreeMap<String, u32>,
-    ) -> Result<Self, Misfit> {
+    ) -> Result<Self, ValidationError> {
         let named = topology.named(topic, side).into_iter().map(|(schema, _)| schema);
         let choice = |schema: SchemaId| {
             let subject = topology.subject_name(topic, side, schema).unwrap_or_default();
@@ -82,7 +82,7 @@ impl Encoders {
                 Encoder::of(document, ids.get(&subject).copied().unwrap_or_default(), message(topology, schema))?;
             Ok(Choice { subject, name: simple_name(topology, schema), encoder })
         };
-        let mut choices: Vec<_> = named.map(choice).collect::<Result<_, Misfit>>()?;
+        let mut choices: Vec<_> = named.map(choice).collect::<Result<_, ValidationError>>()?;
         if choices.is_empty() {
             choices.push(Choice::plain(payload(topic.payload(side).value)));
         }
@@ -90,10 +90,10 @@ impl Encoders {
     }
 
     /// Parses a command-line argument or a line of a file.
-    pub fn parse(&self, text: &str) -> Result<Value, Misfit> {
+    pub fn parse(&self, text: &str) -> Result<Value, ValidationError> {
         match self.payload() {
             Some(Payload::String | Payload::Unknown | Payload::Bytes) => Ok(text.into()),
-            _ => serde_json::from_str(text).map_err(|error| Misfit::new(format!("not valid JSON: {error}"))),
+            _ => serde_json::from_str(text).map_err(|error| ValidationError::new(format!("not valid JSON: {error}"))),
         }
     }
 
@@ -110,7 +110,7 @@ impl Encoders {
     }
 
     /// Encodes a value with the schema that it names, or else the first that it matches. Null has no bytes.
-    pub fn write(&self, value: &Value) -> Result<Option<Vec<u8>>, Misfit> {
+    pub fn write(&self, value: &Value) -> Result<Option<Vec<u8>>, ValidationError> {
         if value.is_null() {
             return Ok(None);
         }
@@ -118,12 +118,16 @@ impl Encoders {
     }
 
     /// Checks a partial value: its fields must exist and have the right types.
-    pub fn check_part(&self, part: &Value) -> Result<(), Misfit> {
+    pub fn check_part(&self, part: &Value) -> Result<(), ValidationError> {
         self.first(part, Encoder::check_part)
     }
 
     /// Applies `fit` to the schema that the value names, or else to each schema until one succeeds.
-    fn first<T>(&self, value: &Value, fit: impl Fn(&Encoder, &Value) -> Result<T, Misfit>) -> Result<T, Misfit> {
+    fn first<T>(
+        &self,
+        value: &Value,
+        fit: impl Fn(&Encoder, &Value) -> Result<T, ValidationError>,
+    ) -> Result<T, ValidationError> {
         if let Some((choice, value)) = self.chosen(value) {
             return fit(&choice.encoder, value);
         }
@@ -138,13 +142,13 @@ impl Encoders {
             [(_, only)] => Err(only.clone()),
             several => {
                 let each = several.iter().map(|(subject, error)| format!("\n{subject}: {error}"));
-                Err(Misfit::new(format!("it matches none of the schemas{}", each.collect::<String>())))
+                Err(ValidationError::new(format!("it matches none of the schemas{}", each.collect::<String>())))
             }
         }
     }
 
     /// Generates a sample value.
-    pub fn sample(&self, name: &str, dice: &mut Dice) -> Result<Value, Misfit> {
+    pub fn sample(&self, name: &str, dice: &mut Dice) -> Result<Value, ValidationError> {
         dice.one_of(&self.choices).encoder.sample(name, dice)
     }
 

@@ -5,8 +5,8 @@ use std::convert::Infallible;
 
 use records::Payload;
 use records::decode::{Decoder, Part, Schemas};
-use records::misfit::Misfit;
 use records::partial::laid_over;
+use records::validation::ValidationError;
 use schema::Document;
 use serde_json::Value;
 use topology::Topology;
@@ -97,17 +97,17 @@ impl TopicCodecs {
     }
 
     /// Parses the key of an expected table row.
-    pub(super) fn key(&self, topic: TopicId, name: &str) -> Result<Value, Misfit> {
+    pub(super) fn key(&self, topic: TopicId, name: &str) -> Result<Value, ValidationError> {
         let key = self.codec(topic, Side::Key).encoders.parse(name)?;
         self.write(topic, Side::Key, &key).map(|_| key)
     }
 
-    pub(super) fn write(&self, topic: TopicId, side: Side, value: &Value) -> Result<Option<Vec<u8>>, Misfit> {
+    pub(super) fn write(&self, topic: TopicId, side: Side, value: &Value) -> Result<Option<Vec<u8>>, ValidationError> {
         self.codec(topic, side).encoders.write(value)
     }
 
     /// Checks a partial value: its fields must exist and have the right types.
-    pub(super) fn check_part(&self, topic: TopicId, side: Side, part: &Value) -> Result<(), Misfit> {
+    pub(super) fn check_part(&self, topic: TopicId, side: Side, part: &Value) -> Result<(), ValidationError> {
         self.codec(topic, side).encoders.check_part(part)
     }
 

@@ -1,8 +1,8 @@
 //! Checks that the keys and values in tests match the types of their topics, for `test` and `lint`.
 
-use records::misfit::Misfit;
+use records::validation::ValidationError;
 use serde_json::Value;
-use topology::ir::{Datum, Expected, ExpectedRecord, MISFIT, Processor, Side, Step, Test, TopicId};
+use topology::ir::{Datum, Expected, ExpectedRecord, Processor, Side, Step, Test, TopicId, VALUE_MISMATCH};
 use topology::source::Location;
 use topology::{Diagnostic, Topology};
 
@@ -77,16 +77,18 @@ impl Validator<'_> {
         self.note(topic, Side::Value, datum, outcome);
     }
 
-    fn note(&mut self, topic: TopicId, side: Side, datum: &Datum, outcome: Result<(), Misfit>) {
+    fn note(&mut self, topic: TopicId, side: Side, datum: &Datum, outcome: Result<(), ValidationError>) {
         if let Err(error) = outcome {
             self.push(topic, side, datum.locate(error.place()), &error);
         }
     }
 
-    fn push(&mut self, topic: TopicId, side: Side, location: Location, error: &Misfit) {
+    fn push(&mut self, topic: TopicId, side: Side, location: Location, error: &ValidationError) {
         let topic = &self.topology[topic];
-        let finding =
-            Diagnostic::error(MISFIT, format!("this is not a valid {} for topic `{}`", side.as_str(), topic.name));
+        let finding = Diagnostic::error(
+            VALUE_MISMATCH,
+            format!("this is not a valid {} for topic `{}`", side.as_str(), topic.name),
+        );
         let finding = finding.label(location, error.to_string());
         let is_number = error.reason().starts_with("expected a string, found the number");
         self.findings.push(if is_number { finding.help("write it in quotes") } else { finding });

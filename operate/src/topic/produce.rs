@@ -4,8 +4,8 @@
 
 use records::document::read_headers;
 use records::headers::Header;
-use records::misfit::Misfit;
 use records::sample::Dice;
+use records::validation::ValidationError;
 use records::{NewRecord, Place, Writer, moment};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -72,22 +72,23 @@ impl<'a> TopicProducer<'a> {
     }
 
     /// Parses a value. `None` is a tombstone.
-    pub fn parse_value(&self, text: Option<&str>) -> Result<Draft, Misfit> {
+    pub fn parse_value(&self, text: Option<&str>) -> Result<Draft, ValidationError> {
         let key = self.options.key.map(|key| self.keys.parse(key)).transpose();
-        let key = key.map_err(|error| Misfit::new(format!("--key: {error}")))?.unwrap_or_default();
+        let key = key.map_err(|error| ValidationError::new(format!("--key: {error}")))?.unwrap_or_default();
         let value = text.map(|text| self.values.parse(text)).transpose()?.unwrap_or_default();
         Ok(Draft { key, value, ..Draft::default() })
     }
 
     /// Parses a complete record in the format of `topology topic tail --format json`.
-    pub fn parse_record(&self, text: &str) -> Result<Draft, Misfit> {
+    pub fn parse_record(&self, text: &str) -> Result<Draft, ValidationError> {
         let record: Value =
-            serde_json::from_str(text).map_err(|error| Misfit::new(format!("not valid JSON: {error}")))?;
+            serde_json::from_str(text).map_err(|error| ValidationError::new(format!("not valid JSON: {error}")))?;
         if record.get("unreadable").is_some() {
-            return Err(Misfit::at("unreadable", "an unreadable record cannot be produced again"));
+            return Err(ValidationError::at("unreadable", "an unreadable record cannot be produced again"));
         }
         let timestamp = record["timestamp"].as_str().and_then(moment::parse);
-        let headers = read_headers(&record["headers"]).map_err(|error| Misfit::new(format!("headers: {error}")))?;
+        let headers =
+            read_headers(&record["headers"]).map_err(|error| ValidationError::new(format!("headers: {error}")))?;
         // Without its type, a value would be written as the first type that has the same fields.
         let named = record[VALUE_TYPE].as_str().map(|name| json!({ name: record["value"] }));
         let value = named.filter(|named| self.values.named(named).is_some()).unwrap_or_else(|| record["value"].clone());
@@ -106,20 +107,20 @@ impl<'a> TopicProducer<'a> {
             };
             Ok(Draft { key, value, ..Draft::default() })
         };
-        (0..count).map(sample).collect::<Result<_, Misfit>>().map_err(|error| {
+        (0..count).map(sample).collect::<Result<_, ValidationError>>().map_err(|error| {
             Failure::findings(format!("cannot generate sample records for `{}`", self.options.topic)).because(&error)
         })
     }
 
     /// Encodes a record, or fails if it does not match its schemas.
-    pub fn encode(&self, draft: &Draft) -> Result<NewRecord, Misfit> {
+    pub fn encode(&self, draft: &Draft) -> Result<NewRecord, ValidationError> {
         let ProduceOptions { topic, partition, timestamp, headers, .. } = self.options;
         let header = |(name, value): (String, String)| Header { name: name.into(), value: Some(value.into()) };
         Ok(NewRecord {
             topic: topic.to_owned(),
             partition,
             timestamp: timestamp.or(draft.timestamp),
-            key: self.keys.write(&draft.key).map_err(|error| Misfit::new(format!("the key: {error}")))?,
+            key: self.keys.write(&draft.key).map_err(|error| ValidationError::new(format!("the key: {error}")))?,
             value: self.values.write(&draft.value)?,
             headers: draft.headers.iter().cloned().chain(headers.iter().cloned().map(header)).collect(),
         })

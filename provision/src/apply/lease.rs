@@ -12,7 +12,7 @@ use crate::cluster::{Cluster, Line, Writer, failed, is_refusal};
 use crate::error::{Error, Reason};
 use crate::runs::lease::{Lease, Rival, rivals};
 use crate::runs::stored::{Book, Key, to_bytes};
-use crate::runs::{Errand, RunId};
+use crate::runs::{Invocation, RunId};
 
 const PAUSE: Duration = Duration::from_millis(100);
 
@@ -56,7 +56,7 @@ impl Hold {
     /// Takes the lease, and reads what has been done to the cluster until then. Waits for earlier runs.
     pub(super) async fn take(
         cluster: &Cluster,
-        errand: &Errand,
+        errand: &Invocation,
         tell: &(dyn Fn(Event<'_>) + Send + Sync),
     ) -> Result<(Self, Book), Error> {
         cluster.make_memory().await?;
@@ -165,7 +165,7 @@ impl Hold {
 /// The first rival that may be alive. Fails if a run of the same manifest has renewed its lease, and so is alive.
 fn first_alive<'r>(
     rivals: &'r [Rival],
-    own: &Errand,
+    own: &Invocation,
     seen: &mut BTreeMap<RunId, (i64, Instant)>,
 ) -> Result<Option<&'r Rival>, Error> {
     let mut first = None;

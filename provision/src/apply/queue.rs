@@ -9,14 +9,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::lease::Hold;
 use crate::error::Error;
 use crate::plan::{Plan, Step};
-use crate::runs::Errand;
+use crate::runs::Invocation;
 use crate::runs::stored::Book;
 
 /// The plan that replaces `reviewed`; `None` if that is current.
 pub(super) async fn update(
     (hold, book): (&mut Hold, &Book),
     reviewed: &Plan,
-    errand: &Errand,
+    errand: &Invocation,
     replan: Option<impl Future<Output = Result<Plan, Error>>>,
 ) -> Result<Option<Plan>, Error> {
     let Some(last) = book.last() else { return Ok(None) };

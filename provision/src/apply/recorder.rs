@@ -16,7 +16,7 @@ use crate::error::Error;
 use crate::plan::{Change, Plan, PlannedClaim, RegisterSchema};
 use crate::runs::lease::earlier;
 use crate::runs::stored::{Book, End, Entry, Key, PlannedStep, to_bytes};
-use crate::runs::{Errand, Owner};
+use crate::runs::{Invocation, Owner};
 
 /// The most bytes of steps that one record has, about; brokers take a million.
 const RECORD: usize = 200_000;
@@ -47,7 +47,7 @@ struct Scribe {
 
 impl Recorder {
     /// Records what the plan is about to do.
-    pub(super) async fn begin((hold, book): (Hold, &Book), plan: &Plan, errand: &Errand) -> Result<Self, Error> {
+    pub(super) async fn begin((hold, book): (Hold, &Book), plan: &Plan, errand: &Invocation) -> Result<Self, Error> {
         let mut scribe = Scribe { hold, entries: 0 };
         let lines = scribe.beginning(plan, errand, book);
         scribe.hold.write(lines).await?;
@@ -144,7 +144,7 @@ impl Scribe {
     }
 
     /// The first lines of a run. What was interrupted before is over with it, and old runs are forgotten.
-    fn beginning(&mut self, plan: &Plan, errand: &Errand, book: &Book) -> Vec<Line> {
+    fn beginning(&mut self, plan: &Plan, errand: &Invocation, book: &Book) -> Vec<Line> {
         let (by, registry) = (errand.clone(), plan.registry.clone());
         let began = Entry::Began { errand: by, at: now(), registry, steps: plan.steps.len() };
         let mut lines = vec![self.line(&began)];

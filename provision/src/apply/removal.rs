@@ -14,8 +14,8 @@ use crate::plan::{DeleteTopic, Step};
 use crate::registry::{Client, Refusal};
 
 /// How long brokers may take to forget a topic; a later plan may still see it otherwise.
-const PATIENCE: Duration = Duration::from_secs(30);
-const PAUSE: Duration = Duration::from_millis(50);
+const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Deletes topics. One that is gone already is as good as deleted.
 pub(super) async fn topics<'a>(cluster: &Cluster, steps: Vec<(&'a Step, &'a DeleteTopic)>, journal: &mut Journal<'a>) {
@@ -41,12 +41,12 @@ pub(super) async fn topics<'a>(cluster: &Cluster, steps: Vec<(&'a Step, &'a Dele
 }
 
 async fn wait_until_gone(cluster: &Cluster, names: &[&str]) {
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + PROPAGATION_TIMEOUT;
     while !names.is_empty() && Instant::now() < deadline {
         if cluster.look_again(names).await.is_ok_and(|found| found.is_empty()) {
             return;
         }
-        sleep(PAUSE).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 

@@ -22,7 +22,7 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(2);
 const SETTLING: Duration = Duration::from_secs(15);
 
 /// How long nobody may answer while partitions are on their way.
-const PATIENCE: Duration = Duration::from_mins(2);
+const OUTAGE_TIMEOUT: Duration = Duration::from_mins(2);
 
 type Steps<'a, C> = Vec<(&'a Step, &'a C)>;
 
@@ -144,7 +144,7 @@ pub(super) async fn finish<'a>(
                 }
                 tell(cluster, &left, journal).await;
             }
-            Err(error) if heard.elapsed() > PATIENCE => {
+            Err(error) if heard.elapsed() > OUTAGE_TIMEOUT => {
                 let why = error.to_string();
                 let help = "run `apply` again: the reassignment continues, and `apply` resumes waiting for it";
                 for (step, _) in left {

@@ -22,7 +22,7 @@ use crate::plan::{
     Step,
 };
 use crate::registry::Client;
-use crate::runs::Errand;
+use crate::runs::Invocation;
 
 const NO_REGISTRY: &str = "the environment has no schema registry";
 const STILL_NEEDED: &str = "an earlier step failed, and it may have been meant to replace this resource";
@@ -32,7 +32,7 @@ const STILL_NEEDED: &str = "an earlier step failed, and it may have been meant t
 pub(super) struct Manner<'a> {
     pub(super) parallelism: Parallelism,
     /// On whose behalf, where the cluster is to remember it.
-    pub(super) errand: Option<&'a Errand>,
+    pub(super) errand: Option<&'a Invocation>,
 }
 
 pub(super) async fn run(

@@ -19,8 +19,8 @@ mod resource_ids;
 mod wire;
 
 /// How long brokers may take to learn of a change, and how often they are asked.
-const PATIENCE: Duration = Duration::from_secs(30);
-const PAUSE: Duration = Duration::from_millis(50);
+const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 impl Cluster {
     /// Every right that the cluster knows, or why it does not say.
@@ -83,10 +83,10 @@ impl Cluster {
 
     /// Waits until every live broker knows that this right is there, or is gone.
     pub(crate) async fn wait_until_known(&self, right: &ObservedRight, is_there: bool) {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + PROPAGATION_TIMEOUT;
         let Ok(question) = wire::about(right) else { return };
         while !self.is_known(&question, is_there).await && Instant::now() < deadline {
-            sleep(PAUSE).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 

@@ -22,7 +22,7 @@ use crate::runs::stored::{Book, Kept};
 const REPLICAS: u32 = 3;
 
 /// How long the new topic may take until it can be written.
-const PATIENCE: Duration = Duration::from_secs(10);
+const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(10);
 
 const POLL: Duration = Duration::from_millis(500);
 
@@ -145,7 +145,7 @@ impl Cluster {
             // If a concurrent run has just created it, it has no leader yet either.
             Some(Answer::Done | Answer::Exists) => {
                 let topic = BTreeMap::from([(CLAIMS_TOPIC.to_owned(), 1)]);
-                self.wait_until_usable(topic, PATIENCE, |_| {}).await;
+                self.wait_until_usable(topic, PROPAGATION_TIMEOUT, |_| {}).await;
             }
         }
         Ok(())

@@ -16,7 +16,7 @@ use crate::error::Error;
 use crate::observed::{PlacedBroker, PlacedPartition, Placement};
 
 /// How long a broker may take to say how large partitions are, or where they are. A frozen one takes all of it.
-const PATIENCE: Duration = Duration::from_secs(3);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(3);
 
 const PAUSE: Duration = Duration::from_millis(50);
 
@@ -79,7 +79,7 @@ impl Cluster {
             krafka::__private::kafka_metadata(&self.kafka).brokers().iter().map(krafka::BrokerInfo::id).collect();
         let partitions = places.into_iter().map(|(topic, number)| TopicPartition::new(topic, number)).collect();
         let options =
-            DescribeLogDirsOptions::default().partitions(partitions).timeout(PATIENCE.min(self.timeouts.call));
+            DescribeLogDirsOptions::default().partitions(partitions).timeout(RESPONSE_TIMEOUT.min(self.timeouts.call));
         let mut sizes: BTreeMap<Place, BTreeMap<i32, u64>> = BTreeMap::new();
         for (broker, folders) in self.admin.describe_log_dirs(brokers, options).await.unwrap_or_default() {
             let folders = folders.unwrap_or_default().into_values().flatten();
@@ -124,7 +124,7 @@ impl Cluster {
                 broker::metadata(&connection, names.iter().copied().collect()).await.ok()
             };
             // One that is down or does not answer learns of it when it is back.
-            let Ok(Some(known)) = timeout(PATIENCE, asking).await else { continue };
+            let Ok(Some(known)) = timeout(RESPONSE_TIMEOUT, asking).await else { continue };
             let partitions = known.topics.iter().flat_map(|topic| {
                 let name = topic.name.clone().unwrap_or_default();
                 topic

@@ -33,6 +33,6 @@ impl fmt::Display for SilentBroker {
 /// The brokers that do not answer.
 pub(crate) async fn silent(connection: &Connection) -> Vec<SilentBroker> {
     let mut beats = Beats::new(connection);
-    beats.feel().await;
+    beats.probe().await;
     beats.silent()
 }

@@ -26,8 +26,8 @@ use crate::observed::Reply;
 const SALT: usize = 32;
 
 /// How long brokers may take to learn of a user, and how often they are asked.
-const PATIENCE: Duration = Duration::from_secs(30);
-const PAUSE: Duration = Duration::from_millis(50);
+const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// What becomes of one way to log in.
 #[derive(Clone, Copy)]
@@ -102,9 +102,9 @@ impl Cluster {
 impl Cluster {
     /// Waits until every live broker knows that this user is there, or is gone.
     pub(crate) async fn wait_until_user_known(&self, user: &str, is_there: bool) {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + PROPAGATION_TIMEOUT;
         while !self.is_user_known(user, is_there).await && Instant::now() < deadline {
-            sleep(PAUSE).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 

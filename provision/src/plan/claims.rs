@@ -74,7 +74,7 @@ pub(super) fn compare(
     view.name_dependents(findings);
     findings.external_uses = view.external_uses();
     view.tell_unclaimed(findings);
-    findings.mended = view.mended(findings);
+    findings.mended = view.repairs(findings);
     view.planned(&findings.steps)
 }
 

@@ -4,12 +4,12 @@ use serde::{Deserialize, Serialize};
 
 use super::change::Change;
 use super::differences::Difference;
-use super::{ExternalUses, FORMAT_VERSION, MendedClaim, Plan, PlannedClaim};
+use super::{ClaimRepair, ExternalUses, FORMAT_VERSION, Plan, PlannedClaim};
 use super::{interrupted, lockout, visibility};
 use crate::claims::Claims;
 use crate::desired::{Desired, Subject};
 use crate::observed::Observed;
-use crate::runs::{Errand, RunId};
+use crate::runs::{Invocation, RunId};
 
 /// One change that `apply` makes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -298,7 +298,7 @@ pub enum Notice {
         /// The run id.
         run: RunId,
         /// The manifest, user and purpose of the run.
-        errand: Errand,
+        errand: Invocation,
         /// How many of its steps are known to be done.
         done: usize,
         /// The total number of steps.
@@ -314,7 +314,7 @@ pub enum Notice {
         /// The run id.
         run: RunId,
         /// The manifest, user and purpose of the run.
-        errand: Errand,
+        errand: Invocation,
     },
     /// Partitions whose leader is unchanged, because the preferred leader is out of sync.
     LeadersLacking {
@@ -362,7 +362,7 @@ pub(super) struct Findings {
     pub(super) steps: Vec<Step>,
     pub(super) problems: Vec<Problem>,
     pub(super) notices: Vec<Notice>,
-    pub(super) mended: Vec<MendedClaim>,
+    pub(super) mended: Vec<ClaimRepair>,
     pub(super) external_uses: ExternalUses,
     pub(super) unchanged: usize,
     pub(super) unchanged_rights: usize,

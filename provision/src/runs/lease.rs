@@ -16,7 +16,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::stored::Book;
-use super::{Errand, RunId, process};
+use super::{Invocation, RunId, process};
 
 /// How far the clocks of two machines may be apart before a lease of one is taken for a dead one's by the other.
 const SKEW: Duration = Duration::from_mins(5);
@@ -28,7 +28,7 @@ pub(crate) struct Lease {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     ticket: Option<i64>,
     #[serde(flatten)]
-    pub(crate) errand: Errand,
+    pub(crate) errand: Invocation,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     process: Option<String>,
     /// For how long it holds without being renewed, in milliseconds.
@@ -46,14 +46,14 @@ pub(crate) struct Place {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Rival {
     pub(crate) run: RunId,
-    pub(crate) errand: Errand,
+    pub(crate) errand: Invocation,
     pub(crate) lasts: Duration,
     /// Where its lease was renewed last.
     pub(crate) offset: i64,
 }
 
 impl Lease {
-    pub(crate) fn new(errand: Errand, lasts: Duration) -> Self {
+    pub(crate) fn new(errand: Invocation, lasts: Duration) -> Self {
         let lasts = u64::try_from(lasts.as_millis()).unwrap_or(u64::MAX);
         Self { ticket: None, errand, process: process::own(), lasts }
     }

@@ -11,7 +11,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::lease::{Lease, Place};
-use super::{Errand, Fate, Outcome, Owner, Run, RunId, RunState, RunStep, Runs, Unreadable};
+use super::{Fate, Invocation, Outcome, Owner, Run, RunId, RunState, RunStep, Runs, Unreadable};
 use crate::plan::Change;
 
 /// The version of the stored form. It grows when a reader of the old form would misunderstand the new one.
@@ -41,7 +41,7 @@ pub(crate) enum Key {
 pub(crate) enum Entry {
     Began {
         #[serde(flatten)]
-        errand: Errand,
+        errand: Invocation,
         /// In milliseconds since 1970.
         at: i64,
         registry: Option<String>,

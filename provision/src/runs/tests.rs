@@ -14,8 +14,8 @@ fn id(name: char) -> RunId {
     name.to_string().repeat(8).parse().unwrap()
 }
 
-fn errand() -> Errand {
-    Errand { manifest: "shop".into(), purpose: Purpose::Apply, undoes: None, by: "ana@laptop".into() }
+fn errand() -> Invocation {
+    Invocation { manifest: "shop".into(), purpose: Purpose::Apply, undoes: None, by: "ana@laptop".into() }
 }
 
 fn kept(key: &Key, value: Vec<u8>, offset: i64, time: i64) -> Kept {

@@ -33,7 +33,7 @@ fn encoder() -> Encoder {
 fn read(bytes: &[u8]) -> Result<Value, String> {
     let Document::Avro(document) = document() else { panic!("it is Avro") };
     super::read(&super::codec(&document), Frame::of(bytes).expect("it is framed").payload)
-        .map_err(|misfit| misfit.to_string())
+        .map_err(|mismatch| mismatch.to_string())
 }
 
 #[test]
@@ -104,7 +104,7 @@ fn samples_fit_and_the_same_seed_gives_the_same() {
     let encoder = encoder();
     for seed in 0..200 {
         let sample = encoder.sample("order", &mut Dice::new(seed)).expect("it can be made up");
-        encoder.write(&sample).unwrap_or_else(|misfit| panic!("{misfit}: {sample:#}"));
+        encoder.write(&sample).unwrap_or_else(|mismatch| panic!("{mismatch}: {sample:#}"));
         assert_eq!(encoder.sample("order", &mut Dice::new(seed)).expect("again"), sample);
     }
 }

@@ -9,7 +9,7 @@ use rdkafka::consumer::{CommitMode, Consumer as _};
 use rdkafka::{Offset, TopicPartitionList};
 
 use super::{Commit, is_occupied};
-use crate::cluster::{Error, PATIENCE};
+use crate::cluster::{Error, REQUEST_TIMEOUT};
 use crate::partitions::{PartitionId, Partitions};
 
 impl Partitions {
@@ -20,7 +20,7 @@ impl Partitions {
         for (topic, partition) in offsets.keys() {
             asked.add_partition(topic, *partition);
         }
-        let committed = self.client.committed_offsets(asked, PATIENCE).map_err(failed)?;
+        let committed = self.client.committed_offsets(asked, REQUEST_TIMEOUT).map_err(failed)?;
         let mut list = TopicPartitionList::with_capacity(offsets.len());
         for ((topic, partition), offset) in offsets {
             let mut element = list.add_partition(topic, *partition);

@@ -134,9 +134,9 @@ impl Harness {
             let reason = String::from_utf8_lossy(reason).into_owned();
             self.dead_letters.extend(DeadLetter::of(&record));
             self.written.records.push((topic, record));
-            return Outcome::GivenUp(reason);
+            return Outcome::dead_lettered(reason);
         };
         self.later.push((self.now + delay, topic, record));
-        Outcome::Later(delay)
+        Outcome::retry_scheduled(delay)
     }
 }

@@ -102,7 +102,7 @@ pub(super) const RULES: &[Rule] = &[
               consumers: { fraud: { topics: [orders], command: [python3, fraud.py] } }\n",
     },
     Rule {
-        code: ir::MISFIT,
+        code: ir::VALUE_MISMATCH,
         severity: Severity::Error,
         summary: "A key or value in a test that does not match the schema of its topic.",
         why: "A test serializes its records as a producer would, and this value cannot be serialized.",

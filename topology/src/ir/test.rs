@@ -11,7 +11,7 @@ use super::TopicId;
 use crate::source::{Location, Spanned};
 
 /// The code for a test value that does not match the schema of its topic.
-pub const MISFIT: &str = "test::value";
+pub const VALUE_MISMATCH: &str = "test::value";
 
 /// The code of findings about tests that fail.
 pub const FAILED: &str = "test::failed";

@@ -1,7 +1,7 @@
 //! `topic produce`: writes records, after validating all of them.
 
 use operate::topic::{Draft, ProduceOptions, TopicProducer};
-use records::misfit::Misfit;
+use records::validation::ValidationError;
 use serde_json::json;
 
 use crate::args::{Format, ProduceArgs};
@@ -59,7 +59,7 @@ fn drafts(args: &ProduceArgs, producer: &TopicProducer<'_>) -> Result<Vec<(usize
 }
 
 /// Converts a validation error to a failure that names the input of the record.
-fn rejected(args: &ProduceArgs, number: usize) -> impl FnOnce(Misfit) -> Failure {
+fn rejected(args: &ProduceArgs, number: usize) -> impl FnOnce(ValidationError) -> Failure {
     move |error| {
         let input = match (&args.file, args.values.len(), args.sample) {
             (Some(file), ..) => format!("line {number} of `{}`", file.display()),

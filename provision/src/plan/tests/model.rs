@@ -7,7 +7,7 @@ use crate::claims::{ClaimLog, Claimant};
 use crate::desired::{DesiredAccess, DesiredRight};
 use crate::observed::{ObservedAccess, ObservedRight};
 use crate::runs::Outcome;
-use crate::runs::{Errand, Fate, Owner, Purpose, Run, RunState, RunStep};
+use crate::runs::{Fate, Invocation, Owner, Purpose, Run, RunState, RunStep};
 
 /// What a step makes of the world, as Kafka and a registry would.
 fn carry_out(change: &Change, world: &mut Observed) {
@@ -291,7 +291,8 @@ fn undoing_a_run_returns_what_was_there() {
 impl Run {
     /// One that has done all of a plan.
     fn of(plan: &Plan) -> Self {
-        let errand = Errand { manifest: "shop".into(), purpose: Purpose::Apply, undoes: None, by: "ana@laptop".into() };
+        let errand =
+            Invocation { manifest: "shop".into(), purpose: Purpose::Apply, undoes: None, by: "ana@laptop".into() };
         let steps = plan.steps.iter().map(|step| RunStep {
             id: step.id.clone(),
             reason: step.reason.clone(),

@@ -37,7 +37,7 @@ mod tests {
         let mut harness = Harness::from(shop_billing::consumer(Invoices));
         let payment = events::Payment::new("o1", "ada", events::Region::Eu, 0.0, events::TimestampMillis::now());
         let reason = "order o1 has no positive amount".to_owned();
-        assert_eq!(harness.send(&topics::PAYMENTS, "o1", &payment), Outcome::GivenUp(reason));
+        assert_eq!(harness.send(&topics::PAYMENTS, "o1", &payment), Outcome::dead_lettered(reason));
         assert_eq!(harness.dead_letters()[0].tries, 1);
     }
 }

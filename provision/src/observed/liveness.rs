@@ -4,14 +4,14 @@ use serde::Serialize;
 
 /// The current liveness of the brokers of a cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-pub struct Pulse {
+pub struct ClusterLiveness {
     /// Every current or recently seen broker, ordered by id.
-    pub brokers: Vec<BrokerPulse>,
+    pub brokers: Vec<BrokerLiveness>,
 }
 
 /// The liveness of a broker.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct BrokerPulse {
+pub struct BrokerLiveness {
     /// Its id.
     pub id: i32,
     /// Its advertised address.

@@ -1,11 +1,11 @@
 //! Identifies the manifest and the user behind a change, for the run history that the cluster stores.
 
-use provision::{Errand, Purpose};
+use provision::{Invocation, Purpose};
 use topology::Topology;
 
 /// Describes a run of this manifest by the current user.
-pub(crate) fn errand(topology: &Topology, purpose: Purpose) -> Errand {
-    Errand { manifest: topology.name.value.to_string(), purpose, undoes: None, by: current_user() }
+pub(crate) fn invocation(topology: &Topology, purpose: Purpose) -> Invocation {
+    Invocation { manifest: topology.name.value.to_string(), purpose, undoes: None, by: current_user() }
 }
 
 /// The user and the machine, such as `ana@laptop`.

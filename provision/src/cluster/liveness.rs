@@ -14,10 +14,10 @@ use tokio::time::timeout;
 use super::{SilentBroker, answer::reason, broker};
 use crate::connection::Connection;
 use crate::error::Reason;
-use crate::observed::{BrokerPulse, Pulse};
+use crate::observed::{BrokerLiveness, ClusterLiveness};
 
 /// A broker that does not respond within this time is down, or too busy to be useful.
-const PATIENCE: Duration = Duration::from_secs(2);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// How long a broker is still reported after it has left the cluster metadata. After that it counts as decommissioned.
 const MEMORY: Duration = Duration::from_mins(10);
@@ -46,7 +46,7 @@ impl Beats {
     }
 
     /// Asks all of them at once.
-    pub(crate) async fn feel(&mut self) -> Pulse {
+    pub(crate) async fn probe(&mut self) -> ClusterLiveness {
         self.unreached.clear();
         if self.brokers.values().all(|known| known.problem.is_some()) {
             // Nobody is known yet, or all have other addresses by now.
@@ -85,7 +85,7 @@ impl Beats {
         self.brokers.retain(|id, known| {
             known.problem.is_none() || counted.is_empty() || counted.contains(id) || known.since.elapsed() < MEMORY
         });
-        self.pulse()
+        self.liveness()
     }
 
     /// Takes what a broker says of itself and the others.
@@ -116,8 +116,8 @@ impl Beats {
         silent.collect()
     }
 
-    fn pulse(&self) -> Pulse {
-        let brokers = self.brokers.iter().map(|(id, known)| BrokerPulse {
+    fn liveness(&self) -> ClusterLiveness {
+        let brokers = self.brokers.iter().map(|(id, known)| BrokerLiveness {
             id: *id,
             address: known.address.clone(),
             problem: known.problem.as_ref().map(Reason::to_string),
@@ -126,7 +126,7 @@ impl Beats {
                 .as_ref()
                 .map_or(0, |_| u64::try_from(known.since.elapsed().as_millis()).unwrap_or(u64::MAX)),
         });
-        Pulse { brokers: brokers.collect() }
+        ClusterLiveness { brokers: brokers.collect() }
     }
 }
 
@@ -143,10 +143,10 @@ async fn ask(
             return Ok((told, line));
         }
         // The broker may have restarted since the last poll.
-        let line = broker::connect(&address, &connection.security, PATIENCE).await?;
+        let line = broker::connect(&address, &connection.security, RESPONSE_TIMEOUT).await?;
         Ok((broker::metadata(&line, Vec::new()).await?, line))
     };
-    match timeout(PATIENCE, Box::pin(asking)).await {
+    match timeout(RESPONSE_TIMEOUT, Box::pin(asking)).await {
         Ok(answer) => answer.map_err(|error| reason(&error)),
         Err(_) => Err(Reason::Timeout),
     }

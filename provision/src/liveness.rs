@@ -4,7 +4,7 @@ use std::fmt;
 
 use crate::cluster::Beats;
 use crate::connection::Connection;
-use crate::observed::Pulse;
+use crate::observed::ClusterLiveness;
 
 /// Polls which brokers respond.
 ///
@@ -20,8 +20,8 @@ impl BrokerFollower {
     }
 
     /// Checks which brokers respond. Takes two seconds if one does not, and four if none does.
-    pub async fn look(&mut self) -> Pulse {
-        self.beats.feel().await
+    pub async fn look(&mut self) -> ClusterLiveness {
+        self.beats.probe().await
     }
 }
 

@@ -4,14 +4,14 @@ use std::fmt;
 
 /// A mismatch between a value and its schema.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Misfit {
+pub struct ValidationError {
     /// The path of the mismatch, such as `items[2].price`; empty for the whole value.
     place: String,
     reason: String,
     is_absence: bool,
 }
 
-impl Misfit {
+impl ValidationError {
     /// Creates an error for the whole value. The reason is a phrase.
     pub fn new(reason: impl Into<String>) -> Self {
         Self::at("", reason)
@@ -57,7 +57,7 @@ impl Misfit {
     }
 }
 
-impl fmt::Display for Misfit {
+impl fmt::Display for ValidationError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.place.as_str() {
             "" => f.write_str(&self.reason),
@@ -66,7 +66,7 @@ impl fmt::Display for Misfit {
     }
 }
 
-impl std::error::Error for Misfit {}
+impl std::error::Error for ValidationError {}
 
 /// What a JSON value is, with its article.
 pub(crate) fn described(value: &serde_json::Value) -> String {

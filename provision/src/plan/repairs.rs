@@ -15,7 +15,7 @@ use crate::setting::same_config;
 
 /// A correction of an ownership record.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct MendedClaim {
+pub struct ClaimRepair {
     /// The resource.
     pub claimed: Claimed,
     /// The new claim. If `None`, the record is deleted.
@@ -24,14 +24,14 @@ pub struct MendedClaim {
 }
 
 impl View<'_> {
-    pub(super) fn mended(&self, findings: &Findings) -> Vec<MendedClaim> {
+    pub(super) fn repairs(&self, findings: &Findings) -> Vec<ClaimRepair> {
         if !findings.problems.is_empty() {
             return Vec::new();
         }
         let changed: BTreeSet<Claimed> = findings.steps.iter().map(|step| step.change.subject_matter()).collect();
         let granted = self.granted();
         let untouched = self.claimed.iter().filter(|(claimed, _)| !changed.contains(claimed));
-        let mended = untouched.filter_map(|(claimed, claim)| {
+        let repairs = untouched.filter_map(|(claimed, claim)| {
             let after = if claim.manifest != self.claimant.manifest {
                 Some(self.shared(claimed, claim)?)
             } else if claimed.is_declared(self.desired) {
@@ -41,9 +41,9 @@ impl View<'_> {
             } else {
                 return None;
             };
-            Some(MendedClaim { claimed: claimed.clone(), after })
+            Some(ClaimRepair { claimed: claimed.clone(), after })
         });
-        mended.collect()
+        repairs.collect()
     }
 
     /// The claim on something that is as declared, where it does not say so yet.
