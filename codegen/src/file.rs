@@ -1,11 +1,11 @@
-//! What generation yields: texts with paths, and who owns each of them.
+//! The output of code generation: files with their paths, contents and ownership.
 
-/// A file to be.
+/// A file to be written.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct File {
-    /// Its path from the folder of the manifest, with `/` between parts.
+    /// The `/`-separated path, relative to the manifest's directory.
     pub path: String,
-    /// Its whole text.
+    /// The contents.
     pub text: String,
     /// Who owns it once it is on disk.
     pub ownership: Ownership,
@@ -14,13 +14,13 @@ pub struct File {
 /// Who owns a file once it is on disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Ownership {
-    /// The generator: it is written anew whenever its text changes.
+    /// The generator: the file is overwritten whenever its contents change.
     Generated,
-    /// A person: it is written once, and never touched again.
+    /// The user: the file is written once and never overwritten.
     Scaffold,
 }
 
-/// What generation needs to know besides the topology.
+/// The inputs of code generation other than the topology.
 #[derive(Clone, Debug, Default)]
 pub struct Options {
     /// The source of `topology-runtime` and `topology-codec`, under `generated/runtime/` and `generated/codec/`; it
@@ -34,7 +34,7 @@ impl File {
         Self { path: path.into(), text: text.into(), ownership: Ownership::Generated }
     }
 
-    /// A file that a person owns once it is written.
+    /// A file that the user owns once it is written.
     pub fn scaffold(path: impl Into<String>, text: impl Into<String>) -> Self {
         Self { path: path.into(), text: text.into(), ownership: Ownership::Scaffold }
     }

@@ -1,12 +1,12 @@
-//! From the compiler's errors back to the manifest.
+//! Maps compiler errors back to the manifest.
 //!
-//! An expression of the manifest is compiled as the end of a function of its own. When rustc rejects it, the place
-//! that rustc names is somewhere in that function; here it becomes the place in the YAML, so that a person never
-//! reads generated code to mend their own.
+//! Each manifest expression is compiled as the tail of its own function. When rustc rejects it, the span points into
+//! that function. This module translates the span to the YAML, so that users never read generated code to fix their
+//! own.
 //!
-//! * `rustc`: the compiler's messages as data.
-//! * `advice`: what to do about them.
-//! * `align`: which token of the manifest a token of the generated code came from.
+//! * `rustc`: the compiler's JSON messages.
+//! * `advice`: help texts for them.
+//! * `align`: maps generated tokens to manifest tokens.
 
 mod align;
 mod rustc;
@@ -25,19 +25,19 @@ use crate::services::expressions::{self, Site};
 use crate::services::names::{Names, StageNames};
 use rustc::{Envelope, Message, RustcSpan};
 
-/// The code of findings that are rustc's.
+/// The code of diagnostics that come from rustc.
 pub const CODE: &str = "expression::rejected";
 
-/// The compiler's messages, told apart.
+/// The compiler's messages, split by whether they concern the manifest.
 #[derive(Clone, Debug, Default)]
 pub struct Located {
-    /// What concerns expressions of the manifest, at their places in it.
+    /// Diagnostics for manifest expressions, with spans in the manifest.
     pub diagnostics: Vec<Diagnostic>,
     /// Everything else, as rustc rendered it.
     pub others: Vec<String>,
 }
 
-/// Tells apart the messages of `cargo build --message-format=json`. `read` gives the text of a file of the project.
+/// Classifies the messages of `cargo build --message-format=json`. `read` returns the contents of a project file.
 pub fn compiler_diagnostics(topology: &Topology, messages: &[Value], read: &dyn Fn(&str) -> Option<String>) -> Located {
     let topology = topology.with_environment(None);
     let names = Names::new(&topology);
@@ -60,8 +60,8 @@ pub fn compiler_diagnostics(topology: &Topology, messages: &[Value], read: &dyn 
     located
 }
 
-/// The place in the manifest that a range of bytes of a generated file came from: the very tokens where they can be
-/// found, else the whole expression whose function it is in. `None` outside of such functions.
+/// The manifest location of a byte range in a generated file: the exact tokens if they can be found, otherwise the
+/// whole expression. `None` outside the functions of expressions.
 pub fn locate(topology: &Topology, path: &str, generated: &str, range: Range<usize>) -> Option<Location> {
     let topology = topology.with_environment(None);
     let names = Names::new(&topology);
@@ -94,7 +94,7 @@ impl<'a> Function<'a> {
         Some(Self { site, text, body })
     }
 
-    /// The place of the tokens of the manifest that these bytes came from.
+    /// The location of the manifest tokens that these bytes came from.
     fn tokens(&self, range: Range<usize>) -> Option<Location> {
         if range.start < self.body.start || range.end > self.body.end {
             return None;
@@ -137,8 +137,8 @@ impl<'a, 'm> Found<'a, 'm> {
         .label(location, words.plain(&label))
     }
 
-    /// The exact place and what is to be seen there. Where rustc's first place is the function's signature, which the
-    /// person did not write, one of its other places in the expression is better.
+    /// The exact location and its label. If rustc's primary span is the generated signature, a secondary span inside
+    /// the expression is preferred.
     fn place(&self, message: &Message) -> (Location, String) {
         let labelled = |span: &RustcSpan| span.label.clone().filter(|label| !label.is_empty());
         let first = message.spans.iter().find(|span| span.is_primary).and_then(labelled);

@@ -1,22 +1,21 @@
 //! One library crate for each service: typed producers, the trait of its handlers, its flow, and `run`.
 //!
-//! The crates are thin: what a service does at run time is in `topology-runtime`, and here is only what the topology
-//! says about it, as types.
+//! The crates are thin: run-time behaviour is in `topology-runtime`, and they only express the topology as types.
 //!
 //! In reading order:
-//! * `names`: what everything is called in Rust.
+//! * `names`: Rust identifiers.
 //! * `types`: the Rust types of payloads and fields.
 //! * `fields`: the fields of records of every format.
-//! * `made`: records that are made of some of them.
-//! * `head`: what all libraries begin with.
+//! * `made`: record construction from a subset of fields.
+//! * `head`: the preamble of every library.
 //! * `topics`: the module of topic constants that every service has.
-//! * `settings`: what the environment tells a service.
+//! * `settings`: settings from environment variables.
 //! * `parameter`: keys and values as parameters.
 //! * `producer`, `consumer` with its `routes`, `processor`: one kind of service each.
-//! * `rules`: what a person writes for an aggregate.
+//! * `rules`: the trait that the user implements for an event-sourced aggregate.
 //! * `outbox`: a producer that inserts into a database.
-//! * `flow`: a processor's stages as functions, and what they keep.
-//! * `aggregate`: what an aggregate keeps and makes.
+//! * `flow`: a processor's stage functions and state stores.
+//! * `aggregate`: the accumulators and results of aggregations.
 //! * `expressions`: the expressions of the manifest as functions.
 //! * `syntax`: how an expression is adapted to its function.
 
@@ -84,7 +83,7 @@ fn library(names: &Names<'_>, service: &Service, crates: &ServiceCrates) -> Vec<
     sources.chain([File::generated(format!("{folder}/Cargo.toml"), package.generated())]).collect()
 }
 
-/// Whether what a person has written for the flow of a processor writes log lines.
+/// Whether a processor's user functions or expressions log.
 fn logs(service: &Service, modules: &[Module]) -> bool {
     let functions = service.processor().and_then(|processor| processor.functions.as_ref());
     let mut expressions = modules.iter().filter(|(path, _)| *path == expressions::PATH);
@@ -110,7 +109,7 @@ fn runtime(names: &Names<'_>, service: &Service) -> Dependency {
         features.push("tls");
     }
     let is_external = topology.environments.iter().any(|node| matches!(node.cluster, Cluster::External(_)));
-    // What others write to a cluster of theirs may be compressed with anything.
+    // Other producers on an external cluster may use any compression codec.
     if is_external || uses_zstd(topology) {
         features.push("zstd");
     }
@@ -121,16 +120,17 @@ fn runtime(names: &Names<'_>, service: &Service) -> Dependency {
     Dependency { features, ..Dependency::path("topology-runtime", path) }
 }
 
-/// What a stage of a processor keeps.
+/// The state store of a processor stage.
 #[derive(Clone, Debug)]
 pub struct Store<'t> {
     /// The processor.
     pub service: &'t Service,
     /// The stage.
     pub stage: &'t Stage,
-    /// The topic that has it.
+    /// The changelog topic that backs the store.
     pub changelog: TopicName,
-    /// The number before each value there. A processor does not start with values that it [cannot read](Self::can_read).
+    /// The fingerprint that prefixes each changelog value. A processor does not start with values that it [cannot
+    /// read](Self::can_read).
     pub form: u32,
     /// Whether the stage is an aggregate that retracts the results of another stage.
     retracts_results: bool,
@@ -148,7 +148,7 @@ impl Store<'_> {
     }
 }
 
-/// What all processors keep.
+/// The state stores of all processors.
 pub fn stores(topology: &Topology) -> Vec<Store<'_>> {
     let stateful: Vec<_> = topology.processors().filter(|(_, processor)| processor.has_state()).collect();
     if stateful.is_empty() {

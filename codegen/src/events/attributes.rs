@@ -1,7 +1,7 @@
-//! What Serde is told about the types, behind the feature `serde` of the events crate.
+//! Serde attributes of the generated types, behind the `serde` feature of the events crate.
 //!
-//! Names are those of the schema. A field that is missing has the schema's default, so that what an older version has
-//! written can be read.
+//! Names are those of the schema. A missing field gets its schema default, so that data written by an older version can
+//! be read.
 
 use proc_macro2::{Ident, TokenStream};
 use quote::{format_ident, quote};
@@ -12,7 +12,7 @@ use topology::rust::{RustField, RustType};
 use super::default;
 use super::source::Scope;
 
-/// The attributes of a type whose shape Serde can tell.
+/// The attributes of a type that can derive Serde's traits.
 pub(super) fn of_type() -> TokenStream {
     quote! {
         #[cfg_attr(
@@ -23,7 +23,7 @@ pub(super) fn of_type() -> TokenStream {
     }
 }
 
-/// The attribute of a value that is not a field with a name, if it needs one.
+/// The attribute of an unnamed field, if it needs one.
 pub(super) fn of_value(rust_type: &RustType) -> TokenStream {
     if has_bytes(rust_type) { attribute(&[quote!(with = "::topology_codec::text")]) } else { TokenStream::new() }
 }
@@ -70,7 +70,7 @@ fn attribute(arguments: &[TokenStream]) -> TokenStream {
     }
 }
 
-/// Whether bytes are in the value that are not in a type of their own.
+/// Whether the type contains bytes outside a named type.
 fn has_bytes(rust_type: &RustType) -> bool {
     match rust_type {
         RustType::Bytes => true,

@@ -1,7 +1,7 @@
-//! Where the types of every schema are in the events crate, whatever the format.
+//! The paths of every schema's types in the events crate, for all formats.
 //!
-//! Types of Protobuf and JSON Schema lie below modules of their own, so that they never meet those of Avro's
-//! namespaces; the root passes on those that are keys or values, where the name is free.
+//! Protobuf and JSON Schema types have their own modules, so they never collide with Avro namespaces. The crate root
+//! re-exports key and value types whose names are free.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,7 +21,7 @@ use super::{contract, one_of};
 use crate::package::Dependency;
 use crate::render;
 
-/// Names that people mean something else by, where they import the root with a glob.
+/// Prelude names that a glob import of the crate root must not shadow.
 const PRELUDE: [&str; 18] = [
     "Box", "Clone", "Copy", "Debug", "Default", "Drop", "Eq", "Fn", "From", "Future", "Hash", "Into", "Option", "Ord",
     "Result", "String", "ToString", "Vec",
@@ -32,8 +32,8 @@ const PRELUDE: [&str; 18] = [
 pub(crate) struct Catalog {
     protobuf: Protobuf,
     json: Json,
-    /// The modules of the formats, that of the enums over several schemas, and three that are the crate's own: what types
-    /// are in a registry, what reads JSON, and the JSON of well-known Protobuf types.
+    /// Module names: Protobuf, JSON Schema, multi-schema enums, and three internal modules for registry contracts, JSON
+    /// deserialization, and the JSON mapping of well-known Protobuf types.
     modules: [String; 6],
     schemas: BTreeMap<SchemaId, TypePath>,
     choices: BTreeMap<ChoiceId, TypePath>,
@@ -42,7 +42,7 @@ pub(crate) struct Catalog {
 }
 
 impl Catalog {
-    /// Finds a place for everything.
+    /// Assigns a path to every type.
     pub(crate) fn new(topology: &Topology, types: &RustTypes) -> Self {
         let avro: Vec<&TypePath> = topology
             .avro
@@ -101,7 +101,7 @@ impl Catalog {
         (self.choices, self.choice_views) = (place(&names), place(&views));
     }
 
-    /// Lets the root pass on what has a name that nothing else has.
+    /// Marks types with unique names for re-export from the crate root.
     fn export(&mut self, avro: &[&TypePath]) {
         let mut taken: BTreeMap<String, usize> = BTreeMap::new();
         let fixed = LOGICAL_TYPES.iter().chain(&PRELUDE).map(ToString::to_string);
@@ -123,34 +123,34 @@ impl Catalog {
         }
     }
 
-    /// Where the type of a schema is; `None` for one that could not be generated.
+    /// The path of a schema's type; `None` if it could not be generated.
     pub(crate) fn schema(&self, id: SchemaId) -> Option<&TypePath> {
         self.schemas.get(&id)
     }
 
-    /// The fields of a message, as services write them.
+    /// The fields of a message, with type paths for service crates.
     pub(crate) fn message_fields(&self, full_name: &str) -> Vec<MessageField> {
         let root = ident(&self.modules[0]);
         self.protobuf.fields(full_name, &quote!(crate::events::#root))
     }
 
-    /// The members of the objects of a schema, as services write them.
+    /// The properties of a JSON Schema object, with type paths for service crates.
     pub(crate) fn object_members(&self, schema: SchemaId) -> Vec<ObjectMember> {
         let root = ident(&self.modules[1]);
         self.json.members(schema, &quote!(crate::events::#root))
     }
 
-    /// Whether the objects of a schema keep members that have no field.
+    /// Whether a schema's struct retains additional properties.
     pub(crate) fn has_rest(&self, schema: SchemaId) -> bool {
         self.json.types.root(schema).is_some_and(|root| matches!(root.kind, Kind::Struct { rest: Some(_), .. }))
     }
 
-    /// Where the enum of several schemas is.
+    /// The path of a multi-schema enum.
     pub(crate) fn choice(&self, id: ChoiceId) -> Option<&TypePath> {
         self.choices.get(&id)
     }
 
-    /// Where the view of that enum is.
+    /// The path of a multi-schema enum's view.
     pub(super) fn choice_view(&self, id: ChoiceId) -> &TypePath {
         &self.choice_views[&id]
     }
@@ -168,7 +168,7 @@ impl Catalog {
             .collect()
     }
 
-    /// What the root of the crate declares and passes on.
+    /// The module declarations and re-exports of the crate root.
     pub(super) fn root(&self, topology: &Topology) -> TokenStream {
         let [protobuf, json, one_of, contracts, reading, well_known] = self.modules.each_ref().map(|name| ident(name));
         let protobuf = (!self.protobuf.is_empty()).then(|| {
@@ -232,7 +232,7 @@ impl Catalog {
         files
     }
 
-    /// What the types of other formats than Avro are as keys and values.
+    /// The trait implementations that make non-Avro types usable as keys and values.
     fn contracts(&self, topology: &Topology) -> Option<syn::File> {
         let mut done = BTreeSet::new();
         let mut implementations = Vec::new();
@@ -286,7 +286,7 @@ impl Catalog {
         (!implementations.is_empty()).then(|| syn::parse2(tokens).expect("what is generated is Rust"))
     }
 
-    /// What the crate links for these formats.
+    /// The dependencies that these formats need.
     pub(super) fn dependencies(&self) -> Vec<Dependency> {
         let mut dependencies = Vec::new();
         if !self.protobuf.is_empty() {
@@ -297,14 +297,14 @@ impl Catalog {
         }
         if !self.json.is_empty() {
             dependencies.push(Dependency::version("serde", "1", &["derive"]));
-            // Values have a hash since 1.0.118. Without the feature one double in ten is another once it is read.
+            // `Value` implements `Hash` since 1.0.118. Without the feature, one double in ten does not round-trip.
             dependencies.push(Dependency::version("serde_json", "1.0.118", &["float_roundtrip"]));
         }
         dependencies
     }
 }
 
-/// A type as other modules of the crate name it.
+/// The `crate::` path of a type.
 pub(super) fn full(path: &TypePath) -> TokenStream {
     let segments = path.modules.iter().chain([&path.ident]).map(|segment| ident(segment));
     quote!(crate::#(#segments)::*)

@@ -1,6 +1,6 @@
-//! The names of what stands beside the types of the schemas: views, and the structs that `new` of long records takes.
+//! The names of companion types: views, and the argument structs of `new` for large records.
 //!
-//! It is `OrderView` beside `Order`, with a number at the end where a schema has that name.
+//! The view of `Order` is `OrderView`, with a numeric suffix if a schema already uses that name.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,13 +10,13 @@ use topology::rust::{RustType, RustTypes, TypePath, UnionId};
 
 use super::constructor;
 
-/// The places of all companions.
+/// The paths of all companion types.
 #[derive(Debug)]
 pub struct Companions {
     paths: BTreeMap<Companion, TypePath>,
 }
 
-/// What stands beside a type.
+/// A type generated alongside a schema's type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Companion {
     View(TypeId),
@@ -27,7 +27,7 @@ enum Companion {
 }
 
 impl Companions {
-    /// Names all of them. `others` are names that the crate's root has besides Avro's types.
+    /// Names all companion types. `others` are the non-Avro names at the crate root.
     pub fn new(avro: &Schemas, types: &RustTypes, others: &BTreeSet<String>) -> Self {
         let all = avro.iter().map(|(id, _)| types.path(id)).chain(types.unions().flat_map(|(_, union)| union.paths()));
         let mut at_root = others.clone();
@@ -60,17 +60,16 @@ impl Companions {
         &self.paths[&Companion::ViewOfUnion(id)]
     }
 
-    /// Where the view of a union was in earlier releases, if that is another place.
+    /// The path of a union's view in earlier releases, if it differs.
     pub(super) fn former_view_of_union(&self, id: UnionId) -> Option<&TypePath> {
         self.paths.get(&Companion::FormerViewOfUnion(id))
     }
 
-    /// What `new` of a record takes, if that is a struct.
+    /// The argument struct of a record's `new`, if it has one.
     pub(super) fn required(&self, id: TypeId) -> Option<&TypePath> {
         self.paths.get(&Companion::Required(id))
     }
 
-    /// Where all of them are.
     pub(super) fn paths(&self) -> impl Iterator<Item = &TypePath> {
         self.paths.values()
     }
@@ -83,7 +82,7 @@ impl Companion {
     }
 }
 
-/// The companions by their module, each with the type that it stands beside.
+/// The companions by module, each with the type that it belongs to.
 fn companions<'a>(avro: &Schemas, types: &'a RustTypes) -> BTreeMap<&'a [String], Vec<(&'a TypePath, Companion)>> {
     let mut companions: BTreeMap<&[String], Vec<(&TypePath, Companion)>> = BTreeMap::new();
     let mut add = |path: &'a TypePath, companion| companions.entry(&path.modules).or_default().push((path, companion));

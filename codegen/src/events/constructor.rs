@@ -1,8 +1,8 @@
-//! `new` of a record: it takes the fields that have neither a default nor a null. Where there are none, the record has
-//! `Default`, too.
+//! A record's `new`, which takes the fields that have no default and are not nullable. A record without such fields
+//! also implements `Default`.
 //!
-//! Schemas evolve by fields with a default, so code that makes records with it still compiles after most changes. Up to
-//! seven fields are parameters; more would be a riddle without their names, and come as a struct.
+//! Schemas evolve by adding fields with defaults, so calls of `new` still compile after most changes. Up to seven
+//! fields are positional parameters; more would be unreadable without names, and are passed as a struct.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,16 +20,16 @@ const PARAMETERS: usize = 7;
 
 const DOC: &str = " Creates a record from the required fields. Other fields get their schema default, or `None`.";
 
-/// Whether the fields come as a struct.
+/// Whether the fields are passed as a struct.
 pub(super) fn has_struct(fields: &[Field]) -> bool {
     fields.iter().filter(|field| default::is_required(field)).count() > PARAMETERS
 }
 
 /// What code outside of the crate has to know to call `new`.
 pub(crate) struct Signature<'a> {
-    /// The places of the fields that it takes.
+    /// The indexes of the fields that it takes.
     pub(crate) takes: Vec<usize>,
-    /// The struct in which they come, if they are many.
+    /// The argument struct, if there are many fields.
     pub(crate) parameters: Option<&'a TypePath>,
 }
 

@@ -1,4 +1,4 @@
-//! Schemas as constants: what a service asks a registry about.
+//! Schemas as constants, which services use in Schema Registry requests.
 
 use std::collections::BTreeSet;
 
@@ -46,7 +46,7 @@ pub(super) fn of(topology: &Topology, id: SchemaId) -> TokenStream {
     }
 }
 
-/// Whether an Avro schema leaves types to the subjects of other files.
+/// Whether an Avro schema has schema references to other subjects.
 pub(super) fn has_references(topology: &Topology, id: SchemaId) -> bool {
     let schema = &topology[id];
     schema.format() == Format::Avro
@@ -58,7 +58,7 @@ fn names(file: Option<&SchemaFile>) -> TokenStream {
     quote!(#(#names),*)
 }
 
-/// A file and all that it needs, each after those that it needs itself; the file is the last, without a name.
+/// A file and its transitive references in dependency order. The file itself is last, and unnamed.
 fn needed(topology: &Topology, root: FileId) -> Vec<(&str, &SchemaFile)> {
     let mut found = Vec::new();
     let mut seen = BTreeSet::new();

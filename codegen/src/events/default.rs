@@ -1,7 +1,7 @@
-//! Values of defaults.
+//! Schema defaults as Rust expressions.
 //!
-//! A default is JSON that was checked against its type. Some have no value here, and [`topology::rust::default`] knows which;
-//! then there is no `Default`.
+//! A default is JSON that was validated against its type. Some cannot be expressed in Rust (see
+//! [`topology::rust::default`]); the record then has no `Default`.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ use topology::rust::{RustType, UnionId, default};
 
 use super::source::{Scope, ident};
 
-/// Whether a record cannot be made without the field: it has neither a default nor a null.
+/// Whether the field has no default and is not nullable.
 pub(super) fn is_required(field: &Field) -> bool {
     let has_null = match &field.schema {
         Type::Null => true,
@@ -23,7 +23,7 @@ pub(super) fn is_required(field: &Field) -> bool {
     field.default.is_none() && !has_null
 }
 
-/// What a field is if nobody says: the schema's default, or null where that is possible.
+/// The value of an omitted field: the schema default, or null if it is nullable.
 pub(super) fn of_field(scope: &Scope<'_>, field: &Field, rust_type: &RustType) -> Option<TokenStream> {
     match &field.default {
         Some(json) => Defaults::new(scope).value(rust_type, json),
@@ -33,11 +33,11 @@ pub(super) fn of_field(scope: &Scope<'_>, field: &Field, rust_type: &RustType) -
     }
 }
 
-/// Makes values for one field.
+/// Builds the default expression of one field.
 struct Defaults<'a> {
     scope: &'a Scope<'a>,
-    /// What is known of a JSON value as a named type. A union tries its branches, which could be tried again and
-    /// again without; and what is being made is `None`, which ends a default that contains itself.
+    /// Memoized results by JSON value and named type, so that union branches are not tried repeatedly. An entry in
+    /// progress is `None`, which terminates a recursive default.
     known: BTreeMap<(*const Json, TypeId), Option<TokenStream>>,
 }
 
@@ -165,7 +165,7 @@ fn logical_value(logical: Logical, json: &Json) -> Option<TokenStream> {
     }
 }
 
-/// What a fixed's newtype holds; the one of a decimal cannot be made without a check.
+/// The inner value of a fixed's newtype; `None` for a decimal, whose constructor is fallible.
 fn fixed_value(logical: Option<FixedLogical>, bytes: &[u8]) -> Option<TokenStream> {
     let array = bytes.iter().map(|value| byte(*value));
     match logical {
@@ -199,7 +199,7 @@ fn integer(value: i128) -> TokenStream {
 }
 
 fn single(value: f32) -> Option<TokenStream> {
-    // The shortest text that is this `f32` and no other.
+    // The shortest representation that round-trips as an `f32`.
     number(value.is_finite(), value.is_sign_negative(), &format!("{:?}", value.abs()))
 }
 

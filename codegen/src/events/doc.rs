@@ -1,13 +1,13 @@
-//! Texts of schemas as documentation.
+//! Converts schema documentation to Rust doc comments.
 //!
-//! A schema's `doc` is plain text that somebody wrote for people. As Rust documentation it would be Markdown, where a
-//! bracket is a link, an indented line a test, and some characters end the comment; here it is made to read as it was
-//! written. Code in backticks stays code.
+//! A schema's `doc` is plain text, but rustdoc reads Markdown, where a bracket is a link, an indented line is a
+//! doctest, and some characters end the comment. The text is escaped so that it renders as written. Code in backticks
+//! stays code.
 
 use proc_macro2::TokenStream;
 use quote::quote;
 
-/// `#[doc]` attributes for what a schema says about something, or for `fallback` if it says nothing.
+/// `#[doc]` attributes for a schema's `doc`, or for `fallback` if it is missing or blank.
 pub(crate) fn of(doc: Option<&str>, fallback: &str) -> TokenStream {
     match doc.map(str::trim) {
         Some(text) if !text.is_empty() => lines(&plain_text(text)),
@@ -21,7 +21,7 @@ pub(crate) fn lines(markdown: &str) -> TokenStream {
     quote!(#(#[doc = #lines])*)
 }
 
-/// Markdown that shows the text.
+/// Escapes plain text as Markdown.
 pub(crate) fn plain_text(text: &str) -> String {
     let lines: Vec<String> = text.lines().map(|line| plain_line(line.trim())).collect();
     lines.join("\n")
@@ -50,7 +50,7 @@ fn plain_line(line: &str) -> String {
     plain
 }
 
-/// Whether Markdown would take the character for more than itself, between these two.
+/// Whether `c` is Markdown syntax between `before` and `after`.
 fn is_markup(before: Option<char>, c: char, after: Option<char>) -> bool {
     let in_word = |c: Option<char>| c.is_some_and(char::is_alphanumeric);
     match c {
@@ -73,7 +73,7 @@ fn is_unprintable(c: char) -> bool {
     c.is_control() || changes_direction(c)
 }
 
-/// Whether the character changes the direction of text, so that code could look like what it is not.
+/// Whether this is a bidirectional control character, which can disguise code.
 pub(super) fn changes_direction(c: char) -> bool {
     matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }

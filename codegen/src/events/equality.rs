@@ -11,11 +11,11 @@ use super::source::ident;
 /// What decides how a field or a variant is compared.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Holds {
-    /// The unit, of which there is one.
+    /// The unit type, whose values are all equal.
     Nothing,
     /// Something that has `Eq` and `Hash`.
     Exact,
-    /// Floating-point numbers that are not in a type of their own.
+    /// Floating-point numbers outside a named type.
     Floats,
     /// A message that another crate has generated, without these traits; in an `Option` or a `Vec`, or by itself in a
     /// variant.
@@ -70,7 +70,7 @@ pub(super) fn of_enum(name: &Ident, variants: &[(Ident, Holds)]) -> Option<Token
         };
         quote!((Self::#name(value), Self::#name(other)) => #comparison,)
     });
-    // The only variant leaves nothing else.
+    // With a single variant, a wildcard arm would be unreachable.
     let others = (variants.len() > 1).then(|| quote!(_ => false,));
     let hashes = variants.iter().map(|(name, holds)| {
         let hash = holds.hash(&if *holds == Holds::Foreign { quote!([value]) } else { quote!(value) });
@@ -89,7 +89,7 @@ impl Holds {
         matches!(self, Self::Nothing | Self::Exact)
     }
 
-    /// Whether two values, or what two references are to, are the same.
+    /// An expression that compares two values, or the targets of two references.
     fn comparison(self, ours: &TokenStream, theirs: &TokenStream) -> TokenStream {
         let bytes = quote!(::prost::Message::encode_to_vec);
         match self {
@@ -103,7 +103,7 @@ impl Holds {
         }
     }
 
-    /// Feeds what a reference is to to the hasher.
+    /// An expression that hashes a referenced value.
     fn hash(self, value: &TokenStream) -> TokenStream {
         let bytes = quote!(::prost::Message::encode_to_vec);
         match self {

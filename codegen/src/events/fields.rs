@@ -1,7 +1,7 @@
-//! How a record's fields are read, one after the other, into the struct or into its view.
+//! Decodes a record's fields in order, into the struct or its view.
 //!
-//! Texts in a row are read at once, which takes half the time. They need variables, and so does what is before them;
-//! everything else is read where the struct is made.
+//! Consecutive strings are decoded in one call, which halves the time. They and all preceding fields need local
+//! variables; the remaining fields are decoded in the struct literal.
 
 use std::collections::BTreeSet;
 
@@ -13,10 +13,10 @@ use topology::rust::{RustField, RustType};
 
 use super::source::{Scope, ident};
 
-/// How many texts are read at once, at most.
+/// The maximum number of strings decoded in one call.
 const TEXTS: usize = 8;
 
-/// What the values of the fields become.
+/// The type to decode into.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Target {
     /// The record.
@@ -51,15 +51,15 @@ pub(super) fn reading(scope: &Scope<'_>, id: TypeId, fields: &[Field], target: T
     if is_body_of_closure && !statements.is_empty() { quote!({ #reading }) } else { reading }
 }
 
-/// Puts what goes through a small record into the loops over lists of them, where the call would cost as much. It has few
-/// fields, and no records, unions or collections in them.
+/// Inlines the functions of a small record into loops over lists, where a call would cost as much as the body. A small
+/// record has few fields, all of them strings or `Copy`.
 pub(super) fn inline(scope: &Scope<'_>, id: TypeId) -> Option<TokenStream> {
     let fields = scope.types().fields(id);
     let is_simple = |field: &RustField| is_text(field) || scope.types().is_copy(&field.rust_type);
     (fields.len() <= 8 && fields.iter().all(is_simple)).then(|| quote!(#[inline(always)]))
 }
 
-/// A function that is being written.
+/// A decode function under construction.
 struct Reading {
     target: Target,
     statements: Vec<TokenStream>,
@@ -97,7 +97,7 @@ fn is_text(field: &RustField) -> bool {
     field.rust_type == RustType::String
 }
 
-/// A variable for each field, called like it, unless that is the cursor's name.
+/// A variable named after each field, renamed if it collides with `cursor`.
 fn variables(fields: &[RustField]) -> Vec<Ident> {
     let names: Vec<&str> = fields.iter().map(|field| field.ident.as_str()).collect();
     let idents = allocate(&names, str::to_owned, &BTreeSet::from(["cursor".to_owned()]));

@@ -1,4 +1,4 @@
-//! A fixed of a schema as a newtype: of its bytes, or of what its logical type says they are.
+//! An Avro `fixed` as a newtype of its bytes or of its logical type.
 
 use proc_macro2::{Literal, TokenStream};
 use quote::quote;
@@ -58,7 +58,7 @@ impl Fixed {
         quote!(#definition #display #codec)
     }
 
-    /// The field is private, so that a number that does not fit is refused where it is made.
+    /// The field is private, so that an out-of-range number is rejected at construction.
     fn decimal(&self, scale: u32) -> TokenStream {
         let Self { doc, name, size } = self;
         let scale = Literal::u32_unsuffixed(scale);
@@ -131,7 +131,7 @@ impl Fixed {
         }
     }
 
-    /// Prints the type as what it holds.
+    /// Implements `Display` by delegating to the inner value.
     fn display(&self) -> TokenStream {
         let name = &self.name;
         quote! {

@@ -1,10 +1,10 @@
 //! JSON Schemas as Rust: structs and enums with `serde`.
 //!
-//! What each schema is was decided before, in [`topology::rust::json`]; here it is written down.
+//! [`topology::rust::json`] chooses the type of each schema; this module emits the code.
 //!
-//! * `code`: the types.
-//! * `decode`: how each is read.
-//! * `reading`: what reads them; it is written into the generated crate as it is, and compiled here for its tests.
+//! * `code`: the type definitions.
+//! * `decode`: their deserialization.
+//! * `reading`: deserialization support, copied verbatim into the generated crate and compiled here for its tests.
 
 mod code;
 mod decode;
@@ -26,14 +26,14 @@ use topology::rust::json::{DefinitionId, Field, JsonTypes, Kind, Shape};
 use super::source::ident;
 use crate::render;
 
-/// A member of an object.
+/// A property of an object.
 #[derive(Clone, Debug)]
 pub(crate) struct ObjectMember {
     /// Its name in the schema.
     pub(crate) key: String,
     /// The field of the struct.
     pub(crate) ident: String,
-    /// What it is, `Option` where it may be left out.
+    /// Its shape; an `Option` if the property is optional.
     pub(crate) shape: Shape,
     /// The type of the field.
     pub(crate) rust_type: TokenStream,
@@ -45,14 +45,14 @@ pub(crate) struct ObjectMember {
 #[derive(Debug)]
 pub(crate) struct Json {
     pub(crate) types: JsonTypes,
-    /// The module of the crate's root that reads values.
+    /// The name of the top-level deserialization module.
     reading: String,
-    /// The types that have branches, and all that those are made of.
+    /// The union types, and all types that they contain.
     branches: BTreeSet<DefinitionId>,
 }
 
 impl Json {
-    /// Reads every schema; `reading` is the name of the module that shall read their values.
+    /// Resolves every JSON Schema; `reading` is the name of the deserialization module.
     pub(crate) fn new(topology: &Topology, reading: &str) -> Self {
         let types = JsonTypes::new(topology);
         let branches = branches(&types);
@@ -70,7 +70,7 @@ impl Json {
         Some((definition.module.clone(), definition.name.clone()))
     }
 
-    /// The members of the objects of a schema; `root` is where the modules are for whoever asks.
+    /// The properties of a schema's object; `root` is the caller's path to the generated modules.
     pub(crate) fn members(&self, schema: SchemaId, root: &TokenStream) -> Vec<ObjectMember> {
         let Some((owner, fields)) = self.types.fields(schema) else { return Vec::new() };
         let member = |field: &Field| {
@@ -124,7 +124,7 @@ impl Json {
     }
 }
 
-/// The types that have branches, and all that those are made of.
+/// The union types, and all types that they contain.
 fn branches(types: &JsonTypes) -> BTreeSet<DefinitionId> {
     let is_one_of = |id: &DefinitionId| matches!(types.definitions()[*id].kind, Kind::OneOf(_));
     let mut work: Vec<DefinitionId> = (0..types.definitions().len()).filter(is_one_of).collect();

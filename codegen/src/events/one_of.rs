@@ -23,7 +23,7 @@ pub(crate) struct Alternative {
     path: TypePath,
 }
 
-/// The schemas of a choice with their variants; two that are one type are one.
+/// The schemas of a choice with their variants, deduplicated by Rust type.
 pub(crate) fn alternatives(topology: &Topology, catalog: &Catalog, choice: ChoiceId) -> Vec<Alternative> {
     let mut seen = BTreeSet::new();
     let schemas = topology.schemas_of(Payload::OneOf(choice)).into_iter();

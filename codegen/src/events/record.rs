@@ -10,7 +10,7 @@ use super::source::{Scope, ident};
 use super::value::Place;
 use super::{attributes, constructor, doc, equality, view};
 
-/// The struct and everything that it can do.
+/// The struct and its implementations.
 pub(super) fn definition(scope: &Scope<'_>, id: TypeId, fields: &[Field]) -> TokenStream {
     let named = scope.named(id);
     let doc = doc::of(named.doc.as_deref(), &format!("The record `{}`.", named.name));
@@ -110,7 +110,7 @@ fn record(scope: &Scope<'_>, id: TypeId) -> TokenStream {
     }
 }
 
-/// What leads from the record to its view.
+/// The implementation that links a record to its view.
 fn viewable(scope: &Scope<'_>, id: TypeId) -> TokenStream {
     let name = ident(&scope.types().path(id).ident);
     let (view, result, read) = if scope.types().is_copy(&RustType::Named(id)) {
@@ -131,8 +131,8 @@ fn viewable(scope: &Scope<'_>, id: TypeId) -> TokenStream {
     }
 }
 
-/// A schema as a raw string, which is read without counting backslashes; one of several lines in one line, because what
-/// lays the code out looks at lines.
+/// A schema as a raw string literal, which is readable without escapes. A multi-line schema is escaped onto one line,
+/// because the formatter works line by line.
 pub(super) fn text_literal(json: &str) -> Literal {
     if json.chars().any(|c| c.is_control() || doc::changes_direction(c)) {
         return Literal::string(json);

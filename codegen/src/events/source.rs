@@ -1,4 +1,4 @@
-//! Types to the text of `lib.rs` and of a file for each namespace.
+//! Generates `lib.rs` and one file per namespace.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +12,7 @@ use super::view;
 use super::{doc, fixed, record, symbols, union};
 use crate::render;
 
-/// What the events crate is made of.
+/// The inputs for generating the events crate.
 #[derive(Clone, Copy, Debug)]
 pub struct Source<'a> {
     /// The name of the topology, for the crate's documentation.
@@ -21,17 +21,17 @@ pub struct Source<'a> {
     pub avro: &'a Schemas,
     /// Their names and shapes in Rust.
     pub types: &'a RustTypes,
-    /// The names of what stands beside them.
+    /// The names of their companion types.
     pub companions: &'a Companions,
     /// The records that are schemas of the manifest; they get their schema's text and fingerprint.
     pub roots: &'a BTreeSet<TypeId>,
-    /// What a registry holds of those that leave types to the subjects of other files.
+    /// The registry contracts of the records that have schema references.
     pub contracts: &'a BTreeMap<TypeId, TokenStream>,
-    /// What else the root of the crate has: the modules of other formats, and the types that it passes on.
+    /// Other items of the crate root: the modules of other formats, and re-exports.
     pub others: &'a TokenStream,
 }
 
-/// The types of the codec that the root passes on, as far as no type of the schemas has the name.
+/// The codec types that the crate root re-exports, unless a schema type has the same name.
 pub(super) const LOGICAL_TYPES: [&str; 12] = [
     "Date",
     "Decimal",
@@ -61,7 +61,7 @@ enum Item {
     Union(UnionId),
 }
 
-/// What a definition needs to know.
+/// The context for generating a definition.
 pub(super) struct Scope<'a> {
     pub(super) source: Source<'a>,
     /// The module that the definition is in.
@@ -126,7 +126,7 @@ impl Source<'_> {
         }
     }
 
-    /// What the root passes on: the codec, and every type whose name is unique.
+    /// The re-exports of the crate root: the codec, and every type whose name is unique.
     fn exports(&self) -> TokenStream {
         let mut exports: BTreeMap<&[String], Vec<Ident>> = BTreeMap::new();
         let mut taken = BTreeSet::new();
@@ -181,7 +181,7 @@ impl<'a> Scope<'a> {
         quote!(crate::#(#modules::)*#name)
     }
 
-    /// What a type of this shape derives: its equality too, unless it has one of its own.
+    /// The `derive` attribute of a type, including equality unless that is implemented explicitly.
     pub(super) fn derives(&self, rust_type: &RustType, equality: Option<&TokenStream>) -> TokenStream {
         let copy = self.types().is_copy(rust_type).then(|| quote!(Copy,));
         let equality = equality.is_none().then(|| quote!(PartialEq, Eq, Hash));

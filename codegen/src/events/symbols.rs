@@ -46,7 +46,7 @@ pub(super) fn definition(scope: &Scope<'_>, id: TypeId, symbols: &[Symbol]) -> T
     }
 }
 
-/// What leads from the variants of an enum to their texts and back. `full_name` is what errors call it.
+/// Conversions between an enum's variants and strings. `full_name` names the enum in errors.
 pub(super) fn texts_of(name: &Ident, full_name: &str, variants: &[Ident], texts: &[&str]) -> TokenStream {
     let count = Literal::usize_unsuffixed(variants.len());
     quote! {

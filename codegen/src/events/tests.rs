@@ -1,4 +1,4 @@
-//! Texts of schemas as documentation, and which defaults have a value; what is generated as a whole is in `tests/`.
+//! Tests doc escaping and which defaults can be expressed in Rust. Whole crates are tested in `tests/`.
 
 use std::collections::BTreeSet;
 
@@ -46,7 +46,7 @@ fn what_has_no_text_is_named() {
     assert_eq!(documentation(" \n "), ["fallback"]);
 }
 
-/// Lint lets a `map` leave out a field with a default, and the record is made by `new`, which must not ask for it.
+/// Lint lets a `map` omit a field with a default, so `new`, which constructs the record, must not require it.
 #[test]
 fn new_takes_the_fields_whose_defaults_have_no_value() {
     let odd = r#"{"type": "record", "name": "Odd", "fields": [

@@ -45,8 +45,8 @@ pub(super) fn definition(scope: &Scope<'_>, id: UnionId) -> TokenStream {
     }
 }
 
-/// The name that a type had in earlier releases. It is passed on and no alias, because people also import what is in an
-/// enum (`use events::OrderPayments::*`), and that does not go through an alias.
+/// The name that a type had in earlier releases. It is a re-export because users also import variants (`use
+/// events::OrderPayments::*`), which does not work through a type alias.
 pub(super) fn former_name(path: &TypePath, former: &TypePath) -> TokenStream {
     let (name, former) = (ident(&path.ident), ident(&former.ident));
     let doc = format!(" Deprecated: the former name of [`{name}`].");

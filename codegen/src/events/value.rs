@@ -1,6 +1,6 @@
-//! The types, the writing and the reading of values.
+//! The Rust types of values, and their encoding and decoding.
 //!
-//! Names of the standard library and of the codec are absolute, so that a record may be called `String`.
+//! Paths of the standard library and of the codec are absolute, so that a record may be called `String`.
 
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
@@ -9,7 +9,7 @@ use topology::rust::{NullPlace, RustType};
 
 use super::source::{Scope, ident};
 
-/// Where a value is that is to be written.
+/// The expressions that access a value to be encoded.
 pub(super) struct Place {
     /// As it stands: `self.id`, or `value` for a reference.
     plain: TokenStream,
@@ -66,7 +66,7 @@ impl Scope<'_> {
         }
     }
 
-    /// An expression that writes the value at `place` to `out`; empty for what takes no bytes.
+    /// An expression that encodes the value at `place` to `out`; empty for a zero-length encoding.
     pub(super) fn write(&self, rust_type: &RustType, place: &Place) -> TokenStream {
         let Place { plain, borrowed, copied } = place;
         match rust_type {
@@ -216,7 +216,7 @@ fn logical_type(logical: Logical) -> TokenStream {
     quote!(::topology_codec::#name)
 }
 
-/// What the codec calls a logical type.
+/// The codec's name for a logical type.
 pub(crate) fn codec_name(logical: Logical) -> &'static str {
     match logical {
         Logical::Decimal { .. } => "Decimal",

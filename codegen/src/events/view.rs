@@ -1,7 +1,7 @@
-//! Records and unions as views: twins whose texts, bytes and collections are parts of the input.
+//! Zero-copy views of records and unions, whose strings, bytes and collections borrow from the input.
 //!
-//! What is `Copy` borrows nothing and is its own view. `record` and `union` are one kind of twin each; here are the
-//! types, the reading and the copying of the values in them.
+//! A `Copy` type borrows nothing and is its own view. `record` and `union` each generate one kind of view; this module
+//! has the types of their values, their decoding, and their conversion to owned values.
 
 mod record;
 mod union;
@@ -115,7 +115,7 @@ impl Scope<'_> {
         }
     }
 
-    /// An expression that makes the owned value of `view`, a value of a view.
+    /// An expression that converts the borrowed value `view` to an owned value.
     fn owned(&self, rust_type: &RustType, view: &TokenStream, place: &str) -> TokenStream {
         if self.types().is_copy(rust_type) {
             return view.clone();
@@ -141,7 +141,7 @@ impl Scope<'_> {
         }
     }
 
-    /// A function that makes an owned value of one of a view.
+    /// A function that converts a borrowed value to an owned value.
     fn owner(&self, rust_type: &RustType, place: &str) -> TokenStream {
         match rust_type {
             RustType::String => quote!(::std::string::String::from),

@@ -1,7 +1,7 @@
-//! What to do about an error of the compiler.
+//! Help texts for compiler errors.
 //!
-//! rustc sees generated code, so some of its advice is about what the person did not write, and some of what would
-//! help it cannot know: the fields that the expression does not use.
+//! rustc sees only generated code, so some of its suggestions concern code that the user did not write, and it cannot
+//! suggest fields that the expression does not use.
 
 use std::ops::Range;
 
@@ -13,7 +13,7 @@ use crate::services::names::Names;
 /// The longest expression that advice repeats.
 const LONGEST: usize = 100;
 
-/// The compiler's words without the paths of generated crates.
+/// Strips the paths of generated crates from compiler messages.
 pub(super) struct Words {
     events: String,
 }
@@ -61,7 +61,7 @@ pub(super) fn help(
     })
 }
 
-/// What an unknown name can mean: rustc does not know the fields that the expression does not use.
+/// Suggestions for an unknown name. rustc does not know the fields that the expression does not use.
 fn unknown_name(names: &Names<'_>, function: &Function<'_>, primary: &RustcSpan) -> Option<String> {
     let fields = function.site.seen(names);
     let fields: Vec<&str> = fields.iter().map(|field| field.ident.as_str()).collect();
@@ -72,7 +72,7 @@ fn unknown_name(names: &Names<'_>, function: &Function<'_>, primary: &RustcSpan)
     })
 }
 
-/// The symbols of an enum that lacks the one that is named.
+/// Suggestions for an unknown enum symbol.
 fn unknown_symbol(
     names: &Names<'_>,
     function: &Function<'_>,
@@ -88,14 +88,14 @@ fn unknown_symbol(
         .or_else(|| (!symbols.is_empty()).then(|| format!("`{owner}` has the symbols `{}`", symbols.join("`, `"))))
 }
 
-/// A field of type `String` takes whatever becomes one, which rustc explains with a list of types.
+/// A `String` field accepts any `Into<String>`, which rustc explains with a list of types.
 fn not_a_string(function: &Function<'_>, message: &str) -> Option<String> {
     let is_string = function.site.field()?.is_text() && message.starts_with("the trait bound `String: From<");
     is_string
         .then(|| "convert the value to a `String` or `&str`, for example with `.to_string()` or `format!`".to_owned())
 }
 
-/// The name that may have been meant, as a help.
+/// A "did you mean" help with the nearest known name.
 fn meant(unknown: &str, known: &[&str]) -> Option<String> {
     schema::near::nearest(unknown, known).map(|near| format!("did you mean `{near}`?"))
 }

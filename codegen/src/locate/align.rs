@@ -1,7 +1,7 @@
-//! Which token of the manifest a token of the generated code came from.
+//! Maps tokens of generated code to the manifest tokens that they came from.
 //!
-//! The generator keeps an expression's tokens in their order but lays them out anew, and the printer may add a comma
-//! or parentheses. So the two are compared as sequences of tokens, and places are carried over token by token.
+//! The generator preserves the order of an expression's tokens but reformats them, and the printer may add a comma or
+//! parentheses. The two are therefore aligned as token sequences, and spans are mapped token by token.
 
 use std::ops::Range;
 

@@ -7,7 +7,6 @@ use serde::Deserialize;
 /// One line of cargo's output.
 #[derive(Debug, Deserialize)]
 pub(super) struct Envelope {
-    /// What rustc said.
     pub(super) message: Message,
 }
 
@@ -29,7 +28,6 @@ pub(super) struct Code {
     pub(super) code: String,
 }
 
-/// A place in a file.
 #[derive(Debug, Deserialize)]
 pub(super) struct RustcSpan {
     file_name: String,
@@ -41,7 +39,7 @@ pub(super) struct RustcSpan {
     expansion: Option<Box<Expansion>>,
 }
 
-/// The macro call that made a place.
+/// The macro invocation that a span was expanded from.
 #[derive(Debug, Deserialize)]
 struct Expansion {
     span: RustcSpan,
@@ -53,7 +51,7 @@ impl Message {
         self.spans.is_empty() && (self.level == "failure-note" || self.text.starts_with("aborting due to"))
     }
 
-    /// The places with the texts that rustc would put there.
+    /// The byte ranges with rustc's suggested replacements.
     pub(super) fn replacements(&self) -> Vec<(Range<usize>, &str)> {
         let spans = self.spans.iter();
         spans.filter_map(|span| Some((span.range(), span.suggested_replacement.as_deref()?))).collect()
@@ -61,7 +59,7 @@ impl Message {
 }
 
 impl RustcSpan {
-    /// The place that a person wrote: for what a macro made, the call of the macro.
+    /// The span in the source: for expanded code, the outermost macro invocation.
     pub(super) fn written(&self) -> &Self {
         let mut written = self;
         while let Some(expansion) = &written.expansion {

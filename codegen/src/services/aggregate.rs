@@ -1,4 +1,4 @@
-//! What an aggregate keeps of records, and what it makes of that.
+//! The accumulators of an aggregation, and the results computed from them.
 
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
@@ -10,34 +10,34 @@ use super::fields::{self, Field};
 use super::made::Value;
 use super::names::{Names, StageNames, ident};
 
-/// One of the values that an aggregate makes.
+/// One output value of an aggregation.
 pub(crate) struct Result<'a> {
     /// The functions of its expressions.
     pub(crate) functions: Functions,
-    /// What it comes from.
+    /// The aggregate function or expression that computes it.
     pub(crate) outcome: &'a Outcome,
-    /// What it is for.
+    /// Its destination in the output.
     pub(crate) target: Target,
-    /// The Avro type of that, where it has one: in Rust, and as its schema has it.
+    /// The target's Rust type and Avro schema, if it is Avro.
     avro: Option<(RustType, Type)>,
-    /// The type that is kept: that of the target, without an `Option` around it.
+    /// The accumulated type: the target's type without its `Option`.
     pub(crate) kept: TokenStream,
-    /// The same type, below an `events` in scope.
+    /// The same type, qualified with `events::`.
     stored: TokenStream,
-    /// The type of the items, if the target is a list: as expressions name it, and below an `events` in scope.
+    /// The item type of a list target: as expressions name it, and qualified with `events::`.
     item: Option<[TokenStream; 2]>,
 }
 
-/// The functions of the expressions that one value is made with.
+/// The functions generated for the expressions of one result.
 pub(crate) struct Functions {
-    /// Of what it takes of each record, or of what it is.
+    /// For the per-record argument, or for the result itself.
     pub(crate) own: Ident,
-    /// Of a fold: for two results, and for a record that is gone.
+    /// For a fold: merging two results, and retracting a record.
     pub(crate) merge: Ident,
     pub(crate) remove: Ident,
 }
 
-/// What a value is for.
+/// The destination of a result in the output.
 pub(crate) enum Target {
     /// A field of the record.
     Field(Field),
@@ -110,7 +110,7 @@ impl<'a> Result<'a> {
         }
     }
 
-    /// What an expression gives that a function takes.
+    /// The type of an aggregate function's argument.
     pub(crate) fn argument(&self, function: Function) -> TokenStream {
         let kept = &self.kept;
         match function {
@@ -127,7 +127,7 @@ impl<'a> Result<'a> {
         }
     }
 
-    /// The name of what is kept for it.
+    /// The name of its accumulator field.
     pub(crate) fn name(&self) -> Ident {
         match &self.target {
             Target::Field(field) => ident(&field.ident),
@@ -135,7 +135,7 @@ impl<'a> Result<'a> {
         }
     }
 
-    /// The runtime's type that keeps it; none for what all records have in common.
+    /// The runtime's accumulator type; `None` for a value shared by all records of the group.
     pub(crate) fn keeper(&self) -> Option<TokenStream> {
         let Outcome::Function { function, .. } = self.outcome else { return None };
         let kept = &self.stored;
@@ -160,7 +160,7 @@ impl<'a> Result<'a> {
         })
     }
 
-    /// What decides whether kept bytes still mean the same.
+    /// The fingerprint input that determines whether stored state is still compatible.
     pub(crate) fn form(&self, names: &Names<'_>) -> Option<String> {
         let Outcome::Function { function, .. } = self.outcome else { return None };
         let meaning = match &self.avro {
@@ -233,7 +233,7 @@ impl<'a> Result<'a> {
         }
     }
 
-    /// The call that adds what another one is made of.
+    /// The call that merges the accumulator `other` into `self`.
     pub(crate) fn merge(&self, key: &TokenStream) -> Option<TokenStream> {
         let Outcome::Function { .. } = self.outcome else { return None };
         let (name, merge) = (self.name(), &self.functions.merge);
@@ -241,7 +241,6 @@ impl<'a> Result<'a> {
         Some(quote!(self.#name.merge(other.#name #both);))
     }
 
-    /// Whether it is what an expression makes of it.
     pub(crate) fn is_fold(&self) -> bool {
         matches!(self.outcome, Outcome::Function { function: Function::Fold, .. })
     }

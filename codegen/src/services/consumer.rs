@@ -122,7 +122,7 @@ fn library(names: &Names<'_>, service: &Service, consumer: &Consumer) -> syn::Fi
     }
 }
 
-/// A number of records as the runtime takes it.
+/// A record limit as a `NonZeroUsize` constant.
 pub(super) fn at_most(records: NonZeroU32) -> TokenStream {
     let records = Literal::u32_unsuffixed(records.get());
     quote!(const { std::num::NonZeroUsize::new(#records).unwrap() })
@@ -198,7 +198,7 @@ fn writing(names: &Names<'_>, service: &Service, consumer: &Consumer, output: &I
     }
 }
 
-/// The method that writes to a topic, and the one that deletes a key where the topic knows tombstones.
+/// The method that writes to a topic, and the one that deletes a key if the topic allows tombstones.
 fn sends(names: &Names<'_>, topic: TopicId) -> TokenStream {
     let node = &names.topology[topic];
     let (constant, send, delete) = (names.constant(topic), names.method("send", topic), names.method("delete", topic));

@@ -24,23 +24,21 @@ pub(crate) const PATH: &str = "src/expressions.rs";
 /// The runtime's function for the headers of a record.
 const HEADER: &str = "header";
 
-/// An expression of a flow: the function that it becomes, what it sees and what it makes.
+/// An expression of a flow, with its generated function, inputs and result.
 pub(crate) struct Site<'a> {
-    /// The function.
     pub(crate) function: Ident,
-    /// The expression.
     pub(crate) expression: &'a Expression,
-    /// The keys that it sees.
+    /// The key type.
     key: Payload,
-    /// The values that it sees; none where it is about many records.
+    /// The value type; nothing if the expression covers many records.
     pub(crate) event: Payload,
-    /// The parameters that it has in their place.
+    /// Parameters that replace the value.
     instead: Option<TokenStream>,
     /// Whether there may be no value.
     is_optional: bool,
-    /// The values that it sees beside, and whether there may be none.
+    /// The value type of a join's other side, and whether it is optional.
     other: Option<(Payload, bool)>,
-    /// The type of what was made before, if it sees that.
+    /// The type of a fold's previous result, if that is in scope.
     before: Option<TokenStream>,
     makes: Makes,
     /// What it is, such as "the field `amount` of stage `payment`".
@@ -48,7 +46,7 @@ pub(crate) struct Site<'a> {
 }
 
 impl Site<'_> {
-    /// The field that it makes; none for a filter and for a whole record.
+    /// The field that it computes; `None` for a filter and for a whole record.
     pub(crate) fn field(&self) -> Option<&Field> {
         match &self.makes {
             Makes::Field(field) => Some(field),
@@ -56,7 +54,7 @@ impl Site<'_> {
         }
     }
 
-    /// The fields that are variables for it.
+    /// The fields that are in scope as variables.
     pub(crate) fn seen(&self, names: &Names<'_>) -> Vec<Field> {
         if self.is_optional { Vec::new() } else { fields::seen(names, self.event) }
     }
@@ -68,7 +66,7 @@ impl Site<'_> {
     }
 }
 
-/// What an expression makes.
+/// The result type of an expression.
 enum Makes {
     Condition,
     Value(Payload),
@@ -79,7 +77,7 @@ enum Makes {
     Key(Payload),
     /// Anything that can be written as a string.
     Header,
-    /// What a function takes of each record: anything of this type.
+    /// The per-record argument of an aggregate function, of this type.
     Argument(TokenStream),
     /// The same, or null.
     NullableArgument(TokenStream),
@@ -90,11 +88,11 @@ enum Makes {
     },
     /// The name of a topic.
     Name,
-    /// A whole number of any type.
+    /// An integer of any type.
     Number,
-    /// The time of a record.
+    /// The event time of a record.
     Time,
-    /// Nothing that anybody wants.
+    /// Side effects only; the value is discarded.
     Effect,
 }
 
@@ -102,7 +100,7 @@ enum Makes {
 pub(crate) fn sites<'a>(names: &Names<'_>, processor: &'a Processor, stages: &StageNames) -> Vec<Site<'a>> {
     let mut sites = Vec::new();
     for (index, stage) in processor.flow.iter().enumerate() {
-        // What an expression sees is what its stage reads: another stage, or a topic.
+        // An expression receives the input of its stage: an upstream stage, or a topic.
         let from = processor.inputs(stage).next().unwrap_or(stage);
         let site = |function, expression: &'a Expression, makes, title| Site {
             function,
@@ -209,7 +207,7 @@ fn of_result<'a>(
     }
 }
 
-/// The expressions of a function over records: what it takes of each, and what a fold says beside.
+/// The expressions of an aggregate function: its argument, and a fold's `merge` and `remove`.
 fn of_function<'a>(
     result: &Result<'a>,
     title: &str,
@@ -235,7 +233,7 @@ fn of_function<'a>(
     [Some(own), merge, remove].into_iter().flatten().collect()
 }
 
-/// The field of what a stage makes.
+/// A field of a stage's output record.
 fn target(names: &Names<'_>, into: Payload, field: &str) -> Option<Field> {
     let Payload::Schema(schema) = into else { return None };
     fields::target(names, schema, field)
@@ -272,7 +270,7 @@ pub(crate) fn module(
     Some(file)
 }
 
-/// The person's functions that have the name of one of ours, which is nearer than what a glob imports.
+/// The glob-imported user functions that a generated function of the same name shadows.
 fn hidden<'p>(processor: &'p Processor, sites: &[Site<'_>]) -> Vec<&'p str> {
     let functions = processor.functions.iter().flat_map(|functions| &functions.names);
     functions.filter(|name| sites.iter().any(|site| site.function == name)).map(String::as_str).collect()
@@ -417,8 +415,7 @@ fn passed(names: &Names<'_>, payload: Payload) -> TokenStream {
     names.in_glob(payload).map_or_else(|| names.passed(payload), |record| quote!(&#record))
 }
 
-/// The expression as syntax. One that does not parse is a finding of lint; whoever generates all the same gets an
-/// error of the compiler.
+/// Parses an expression. Lint reports a syntax error; generating regardless produces a compile error.
 fn parsed(expression: &Expression) -> Expr {
     let parsed = expression.parse().ok().filter(|parsed| {
         let mut printable = Printable(true);
@@ -428,7 +425,7 @@ fn parsed(expression: &Expression) -> Expr {
     parsed.unwrap_or_else(|| parse_quote!(::core::compile_error!("this is not a valid expression in stable Rust")))
 }
 
-/// The expression, where a variable or a field alone stands for a copy of what it borrows.
+/// The expression, with a bare borrowed variable or field converted to an owned value.
 fn owned(names: &Names<'_>, site: &Site<'_>, expression: Expr) -> Expr {
     let takes_borrowed = match site.makes {
         Makes::Condition | Makes::Calls { .. } | Makes::Effect | Makes::Number | Makes::Time => return expression,
@@ -511,7 +508,7 @@ impl<'ast> Visit<'ast> for Printable {
     }
 }
 
-/// Whether the manifest has an expression at this path of the generated files, and whose.
+/// The processor whose expressions module is at this generated path.
 pub(crate) fn processor_at<'a>(topology: &'a Topology, path: &str) -> Option<&'a Processor> {
     let crates = crate::crates::service_crates(topology);
     let folder = path.strip_suffix(PATH)?.strip_suffix('/')?;

@@ -1,4 +1,4 @@
-//! The fields of records of every format: what an expression sees of a value, and what a map makes.
+//! Record fields in every format, as inputs of expressions and outputs of maps.
 
 use proc_macro2::TokenStream;
 use quote::quote;
@@ -18,13 +18,13 @@ pub(crate) struct Field {
     pub(crate) name: String,
     /// The field of the struct.
     pub(crate) ident: String,
-    /// How an expression gets it.
+    /// How it is bound in an expression.
     pub(crate) bound: Bound,
     /// Its type.
     pub(crate) rust_type: TokenStream,
-    /// What an expression for it gives.
+    /// The return type of an expression that computes it.
     pub(crate) made: TokenStream,
-    /// Whether that becomes the type of the field by `into`.
+    /// Whether that value is converted with `into`.
     pub(crate) is_converted: bool,
     /// The variant of a `oneof` that it is, and whether that is boxed. Expressions see the `oneof` instead.
     variant: Option<(TokenStream, bool)>,
@@ -32,7 +32,7 @@ pub(crate) struct Field {
     pub(crate) is_deprecated: bool,
 }
 
-/// How an expression gets a field.
+/// How a field is bound in an expression.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Bound {
     /// As a `&str`.
@@ -56,7 +56,7 @@ pub(crate) fn target(names: &Names<'_>, record: SchemaId, name: &str) -> Option<
     all(names, record).into_iter().find(|field| field.name == name)
 }
 
-/// Every field of a record; those in a `oneof` too, beside it.
+/// Every field of a record, including both a `oneof` and its members.
 pub(super) fn all(names: &Names<'_>, schema: SchemaId) -> Vec<Field> {
     match &names.topology[schema].kind {
         SchemaKind::Avro { root } => {
@@ -89,12 +89,12 @@ impl Field {
         Self { made, is_converted: true, ..self }
     }
 
-    /// Whether an expression for it may give a text of any kind.
+    /// Whether its expression may return any string type.
     pub(crate) fn is_text(&self) -> bool {
         self.bound == Bound::Text
     }
 
-    /// How a struct gets a value of its type.
+    /// The field initializer for `value` in a struct literal.
     pub(crate) fn holding(&self, value: &TokenStream) -> TokenStream {
         let name = ident(&self.ident);
         match &self.variant {

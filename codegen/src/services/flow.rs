@@ -1,27 +1,27 @@
-//! A processor's stages as functions, each of which calls those that read it.
+//! Generates one function per stage of a processor, which calls its downstream stages.
 //!
-//! A record is passed down the tree of stages by plain calls, so that the compiler sees through all of it. The
-//! functions stay flat whatever the depth of the tree. Those of a part with state get that state beside the output.
+//! A record moves through the tree of stages by direct calls, so the compiler can optimize across stages. The functions
+//! stay flat whatever the depth of the tree. In a stateful sub-topology they take the state as well as the output.
 //!
-//! A tombstone (a null value, on compacted topics) passes stages without any expression seeing it, and ends in those sinks
-//! whose topics are compacted: what was deleted upstream must be deleted downstream. Where a stage needs a value to go on (a
-//! new key, many values, an aggregate) it ends there.
+//! A tombstone (a null value, on compacted topics) is forwarded without evaluating any expression, and is written by
+//! sinks whose topics are compacted: a key deleted upstream must be deleted downstream. A stage that needs a value
+//! (`key_by`, `flat_map`, `aggregate`) drops it.
 //!
 //! * `operation`: the function of each operation.
-//! * `totals`: those of stages `aggregate` and `late`; `held`: that of `suppress`.
-//! * `join`: those of tables and joins with them; `stream_join`: those of stream-stream joins.
+//! * `totals`: `aggregate` and `late` stages; `held`: `suppress` stages.
+//! * `join`: tables and stream-table joins; `stream_join`: stream-stream joins.
 //! * `range`: checks that sums and counts fit their types.
 //! * `keys`: keys that expressions compute.
-//! * `rows`: those of stages that read retractions; `diamond`: joins and merges whose inputs change together.
-//! * `process`: what a person has written, with a value and a timer for each key.
-//! * `enrich`: what other systems say about records.
-//! * `watermarks`: event time, and what stages emit when it advances.
-//! * `decide`: aggregates.
-//! * `references`: joins of rows with those that they refer to.
-//! * `sink`: the ways to write to a topic, and to choose it.
-//! * `subtotals`: records that are added up before they are handed on.
-//! * `state`: what the flow keeps, and the topics of its own.
-//! * `form`: the number by which kept bytes are known for what they mean.
+//! * `rows`: stages that consume retractions; `diamond`: joins and merges whose inputs change together.
+//! * `process`: user code with per-key state and timers.
+//! * `enrich`: calls to external systems.
+//! * `watermarks`: event time, and the records emitted when it advances.
+//! * `decide`: event-sourced aggregates.
+//! * `references`: foreign-key joins.
+//! * `sink`: topic selection and producing.
+//! * `subtotals`: partial aggregation before repartitioning.
+//! * `state`: state stores and internal topics.
+//! * `form`: the fingerprint that identifies the format of stored state.
 //! * `wiring`: which function reads which topic.
 
 mod decide;
@@ -58,7 +58,7 @@ pub(crate) use enrich::Method;
 pub(super) use join::is_whole;
 use state::StateNames;
 
-/// A flow, and what follows from its shape.
+/// A flow and the properties derived from its stage graph.
 pub(super) struct Flow<'a> {
     names: &'a Names<'a>,
     service: &'a Service,
@@ -73,32 +73,32 @@ pub(super) struct Flow<'a> {
     event_time: topology::ir::EventTime,
 }
 
-/// What follows for a stage from the stages around it.
+/// The properties of a stage that depend on its upstream and downstream stages.
 #[derive(Clone, Default)]
 struct Facts {
     /// Whether values may be null.
     tombstones: bool,
-    /// The stages that read this one and lead somewhere, and those that do so through a topic.
+    /// The downstream stages that have an effect: called directly, and (`apart`) through a repartition topic.
     readers: Vec<Reader>,
     apart: Vec<Reader>,
-    /// Those that get what it leaves out, and lead somewhere.
+    /// The `else` and `late` stages that receive the records this stage drops, and have an effect.
     left_out: Vec<Reader>,
-    /// What its part keeps, if it keeps anything.
+    /// The state type of its sub-topology, if that is stateful.
     state: Option<Ident>,
 }
 
-/// A stage that reads another.
+/// A downstream stage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Reader {
     stage: usize,
-    /// Which of its functions gets them: see [`StageNames::input`].
+    /// Which of its functions receives the records: see [`StageNames::input`].
     position: usize,
     /// The stage that it reads, if it subscribes to that stage and does not have it as an input.
     subscription: Option<usize>,
 }
 
 impl Facts {
-    /// Whether any stage gets anything from it.
+    /// Whether the stage has any downstream stage.
     fn leads_somewhere(&self) -> bool {
         !self.readers.is_empty() || !self.apart.is_empty() || !self.left_out.is_empty()
     }
@@ -131,7 +131,7 @@ impl<'a> Flow<'a> {
         flow
     }
 
-    /// Whether the values of a stage may be null. That is known for the stages before it.
+    /// Whether the values of a stage may be null. The facts of its upstream stages must already be computed.
     fn has_tombstones(&self, index: usize) -> bool {
         let stage = &self.processor.flow[index];
         let of_inputs = || stage.inputs.iter().any(|input| self.facts[input.value.0].tombstones);
@@ -234,7 +234,7 @@ pub(super) fn module(flow: &Flow<'_>, service: &Service) -> syn::File {
     }
 }
 
-/// Whether code names something.
+/// Whether the tokens contain the identifier `word`.
 pub(super) fn mentions(tokens: &TokenStream, word: &str) -> bool {
     tokens.clone().into_iter().any(|token| match token {
         proc_macro2::TokenTree::Ident(ident) => ident == word,
@@ -244,12 +244,12 @@ pub(super) fn mentions(tokens: &TokenStream, word: &str) -> bool {
 }
 
 impl Flow<'_> {
-    /// The constant of a topic through which the flow hands something on to itself.
+    /// The constant of a repartition, subscription or response topic.
     pub(super) fn constant(&self, role: FlowRole) -> Ident {
         self.stages.constant(role)
     }
 
-    /// Whether anything comes to a stage that has a function for it.
+    /// Whether a stage has a function that receives records.
     fn is_reached(&self, stage: usize) -> bool {
         match &self.processor.flow[stage].operation {
             Operation::Global { .. } => false,
@@ -265,7 +265,7 @@ impl Flow<'_> {
         }
     }
 
-    /// The names of the stages that count what comes to them.
+    /// The names of the stages that count their input records.
     pub(super) fn counted(&self) -> Vec<&str> {
         (0..self.processor.flow.len()).filter(|stage| self.is_reached(*stage)).map(|stage| self.name(stage)).collect()
     }
@@ -276,7 +276,7 @@ impl Flow<'_> {
         quote!(output.count(#place); #body)
     }
 
-    /// A function that reads what a stage gives from a topic. `part` is a stage whose part it belongs to.
+    /// A function that consumes a stage's records from a topic. It runs in the sub-topology of the stage `part`.
     fn source(&self, name: &Ident, doc: &str, [stage, part]: [usize; 2], onward: &TokenStream) -> TokenStream {
         let Stage { key, value, .. } = &self.processor.flow[stage];
         let key = self.names.borrowed(*key);
@@ -293,7 +293,8 @@ impl Flow<'_> {
         self.signature(&quote!(pub(crate) fn #name), doc, &key, ("event", &event), part, &body)
     }
 
-    /// Lets what follows go by the time that the value has, if the stage says where that is. A tombstone keeps its own.
+    /// Runs `onward` with the event time extracted from the value, if the stage has `time`. A tombstone uses its record
+    /// timestamp.
     fn timed(&self, stage: usize, onward: &TokenStream) -> TokenStream {
         if self.processor.flow[stage].time.is_none() {
             return onward.clone();
@@ -303,7 +304,7 @@ impl Flow<'_> {
         quote!(output.timed(#time, |output| { #onward }))
     }
 
-    /// Lends the variable `event` where it may be none.
+    /// Rebinds a nullable `event` as an `Option` of a reference.
     fn lent_value(&self, stage: usize) -> Option<TokenStream> {
         self.facts[stage].tombstones.then(|| match self.processor.flow[stage].value {
             Payload::String | Payload::Bytes => quote!(let event = event.as_deref();),
@@ -311,21 +312,21 @@ impl Flow<'_> {
         })
     }
 
-    /// The function that reads what a stage has handed on through a topic.
+    /// The function that consumes a stage's repartition topic.
     fn again(&self, stage: usize) -> Option<TokenStream> {
         let readers = &self.facts[stage].apart;
-        // The topic is read even if its readers lead nowhere, and so have no functions.
+        // The topic is consumed even if its readers have no effect, and so have no functions.
         let first = self.processor.repartitions().get(&StageId(stage))?.first()?.0;
         let first = readers.first().map_or(first, |reader| reader.stage);
         let name = &self.processor.flow[stage].name;
         let doc = format!(" Receives the records of stage `{name}` after repartitioning by key.");
         let function = self.stages.reader(FlowRole::Repartition(StageId(stage)));
-        // It belongs to the part of those that read there.
+        // The function belongs to the downstream sub-topology.
         if self.emits_changes(stage) {
             let (key, change) = (self.names.borrowed(self.processor.flow[stage].key), self.change_type(stage));
             let onward = self.change_calls(stage, readers, &quote!(key), &quote!(change));
             let head = quote!(pub(crate) fn #function);
-            // The topic may still hold subtotals from before the aggregate applied retractions.
+            // The topic may still hold partial aggregates from before the aggregate applied retractions.
             let (name, (event, body)) =
                 match self.or_subtotals(stage, (change.clone(), quote!(let change = event; #onward))) {
                     Some(subtotals) => ("event", subtotals),
@@ -341,7 +342,7 @@ impl Flow<'_> {
         Some(self.source(&function, &doc, [stage, first], &onward))
     }
 
-    /// A function of a stage, with what its part keeps.
+    /// A stage function, with a `state` parameter if its sub-topology is stateful.
     fn signature(
         &self,
         head: &TokenStream,
@@ -363,7 +364,7 @@ impl Flow<'_> {
         }
     }
 
-    /// The function of a stage that reads others.
+    /// The function of a non-source stage.
     fn stage_function(&self, index: usize, doc: &str, body: &TokenStream) -> TokenStream {
         let stage = &self.processor.flow[index];
         let Some(from) = stage.inputs.first() else { return TokenStream::new() };
@@ -371,7 +372,7 @@ impl Flow<'_> {
         self.reading(&self.stages.stage(index), index, from, doc, body)
     }
 
-    /// A function of a stage for what another gives.
+    /// The function of a stage that receives the output of `from`.
     fn reading(&self, name: &Ident, index: usize, from: StageId, doc: &str, body: &TokenStream) -> TokenStream {
         let key = self.names.borrowed(self.processor.stage(from).key);
         let (event_name, event) = if self.follows_rows(index) {
@@ -383,13 +384,13 @@ impl Flow<'_> {
         self.signature(&quote!(fn #name), doc, &key, (event_name, &event), index, &self.counting(index, body))
     }
 
-    /// The type of the events that a stage gives.
+    /// The type of the events that a stage emits.
     fn given(&self, stage: StageId) -> TokenStream {
         let borrowed = self.names.borrowed(self.processor.stage(stage).value);
         if self.facts[stage.0].tombstones { quote!(Option<#borrowed>) } else { borrowed }
     }
 
-    /// What follows for a record after a stage.
+    /// Code that forwards a record downstream, directly or through the repartition topic.
     fn onward(&self, index: usize, key: &TokenStream, event: &TokenStream) -> TokenStream {
         let Facts { readers, apart, tombstones, .. } = &self.facts[index];
         let calls = self.calls(index, readers, key, event);
@@ -405,7 +406,7 @@ impl Flow<'_> {
         let constant = self.stages.constant(FlowRole::Repartition(StageId(index)));
         let sent = match (tombstones, self.processor.flow[index].value) {
             (false, _) => quote!(#event),
-            // The topic takes them owned or not at all.
+            // A topic with nullable values accepts only an `Option` of an owned value.
             (true, Payload::String | Payload::Bytes) => quote!(&#event.map(ToOwned::to_owned)),
             (true, _) => quote!(&#event.cloned()),
         };
@@ -413,7 +414,7 @@ impl Flow<'_> {
         if readers.is_empty() { send } else { quote!(#send?; #calls) }
     }
 
-    /// The calls of stages that read this one.
+    /// The calls to the downstream stages `readers`.
     fn calls(&self, index: usize, readers: &[Reader], key: &TokenStream, event: &TokenStream) -> TokenStream {
         let call = |reader: &Reader| {
             let is_wrapped = self.processor.flow[reader.stage].operation.is_merge()
@@ -429,7 +430,6 @@ impl Flow<'_> {
         }
     }
 
-    /// The call of one stage.
     fn call(
         &self,
         Reader { stage, position, subscription }: Reader,

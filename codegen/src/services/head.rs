@@ -1,4 +1,4 @@
-//! What the libraries of all kinds of services begin with.
+//! The preamble shared by all generated service libraries.
 
 use std::time::Duration;
 
@@ -51,7 +51,7 @@ const TAKEN: [&str; 34] = [
 ];
 
 impl Names<'_> {
-    /// The documentation of the crate, and what it says of its lints.
+    /// The crate's documentation and lint attributes.
     pub(super) fn library_head(&self, service: &ServiceName, about: Option<&str>, usage: &str) -> TokenStream {
         let title = format!(" The service `{service}` of `{}`.", self.topology.name.value);
         let about = about.map(|text| {
@@ -76,7 +76,7 @@ impl Names<'_> {
         quote!(pub use #events as events;)
     }
 
-    /// What the runtime is told about the service.
+    /// The `SERVICE` constant, which identifies the service to the runtime.
     pub(super) fn service_constant(&self, service: &ServiceName) -> TokenStream {
         let topology = self.topology.name.value.as_str();
         let name = service.as_str();
@@ -119,12 +119,12 @@ pub(super) fn on_error(on_error: &OnError) -> TokenStream {
     quote!(OnError { retries: #retries, backoff_min: #backoff_min, backoff_max: #backoff_max, then: #then })
 }
 
-/// Tells the runtime that records shall take effect exactly once, if so.
+/// The builder call that enables exactly-once processing, if configured.
 pub(super) fn guarantee(reading: &Reading) -> Option<TokenStream> {
     (reading.guarantee == Guarantee::ExactlyOnce).then(|| quote!(.exactly_once()))
 }
 
-/// A constant of the topics for failed records, if the service has any, and the call that tells the runtime of it.
+/// The constant with the service's retry and dead-letter topics, if any, and the builder call that registers it.
 pub(super) fn failure_topics(reading: &Reading) -> Option<[TokenStream; 2]> {
     let names = reading.failure_names();
     if names.is_empty() {
@@ -152,7 +152,7 @@ pub(super) fn failure_topics(reading: &Reading) -> Option<[TokenStream; 2]> {
     Some([constant, quote!(.failure_topics(FAILURE_TOPICS))])
 }
 
-/// What becomes of a record that fails, in a sentence.
+/// A sentence that describes the error policy.
 pub(super) fn on_error_text(on_error: &OnError) -> String {
     let then = match on_error.then {
         Then::Stop => "the service stops, and the record is redelivered after a restart",

@@ -1,6 +1,6 @@
-//! Records that are made of some of their fields; the others have the schema's defaults.
+//! Constructs records from a subset of their fields; the others get their schema defaults.
 //!
-//! Avro's records have `new` for that, which takes the fields without a default; the types of other formats have `Default`.
+//! Avro records use `new`, which takes the fields without a default; the types of other formats use `Default`.
 
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
@@ -14,11 +14,10 @@ use crate::events::constructor::{self, Signature};
 
 /// A value for a field.
 pub(crate) struct Value<'a> {
-    /// The field.
     pub(crate) field: &'a Field,
-    /// What gives the value.
+    /// The expression that computes the value.
     pub(crate) code: TokenStream,
-    /// Whether that becomes the type of the field by `into`.
+    /// Whether the value is converted with `into`.
     pub(crate) is_converted: bool,
 }
 
@@ -49,7 +48,7 @@ impl Names<'_> {
         };
         let signature = self.signature(root);
         let arguments = signature.takes.iter().map(|place| match value_of(&all[*place]) {
-            // A parameter for a text takes whatever becomes one; a field does not.
+            // A string parameter accepts any `Into<String>`; a struct field does not.
             Some(value) if signature.parameters.is_none() => value.code.clone(),
             Some(value) => value.converted(),
             None => {
@@ -66,7 +65,7 @@ impl Names<'_> {
         if others.is_empty() { new } else { quote!(#record { #(#others,)* ..#new }) }
     }
 
-    /// What `new` of a record takes.
+    /// The signature of a record's `new`.
     pub(crate) fn signature(&self, record: TypeId) -> Signature<'_> {
         constructor::signature(&self.topology.avro, &self.types, &self.companions, record)
     }

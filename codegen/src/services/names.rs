@@ -18,21 +18,19 @@ use topology::rust::{RustTypes, ident as rust_ident};
 use crate::events::catalog::Catalog;
 use crate::events::companions::Companions;
 
-/// What everything in a topology is called in Rust.
+/// The Rust identifiers of a topology.
 pub(crate) struct Names<'a> {
-    /// The topology.
     pub(crate) topology: &'a Topology,
-    /// What the types of its schemas are called.
+    /// The names of the Avro types.
     pub(crate) types: RustTypes,
-    /// Where the types of all its schemas are.
+    /// The paths of the types of all schemas.
     pub(crate) catalog: Catalog,
-    /// What stands beside the types of Avro.
+    /// The views and constructor structs of the Avro types.
     pub(super) companions: Companions,
     topics: Vec<String>,
 }
 
 impl<'a> Names<'a> {
-    /// Names everything.
     pub(crate) fn new(topology: &'a Topology) -> Self {
         let names: Vec<&str> = topology.topics.iter().map(|topic| topic.name.as_str()).collect();
         let topics = rust_ident::allocate(&names, rust_ident::snake_case, &BTreeSet::new());
@@ -80,13 +78,13 @@ pub(crate) struct StageNames {
     stages: Vec<String>,
     /// The name of each stage without the prefix.
     methods: Vec<String>,
-    /// What follows from these, by one of [`DERIVED`].
+    /// The derived names of each stage, by suffix in [`DERIVED`].
     derived: BTreeMap<&'static str, Vec<String>>,
     /// For each stage, the functions of its fields.
     fields: Vec<Vec<String>>,
     /// For each stage, the functions for the records of each stage of its `cogroup`.
     members: Vec<Vec<String>>,
-    /// For each stage, those of what folds say beside, by one of [`BESIDE`]: of the whole value, or of each field.
+    /// For each suffix in [`BESIDE`] and each stage, the fold functions of the whole value or of each field.
     beside: BTreeMap<&'static str, Vec<Vec<String>>>,
 }
 
@@ -117,7 +115,7 @@ const NUMBERED_METHODS: [&str; 20] = [
     "windows",
 ];
 
-/// What comes behind the name of a stage in the names of what else it has.
+/// The suffixes of names derived from a stage's name.
 const DERIVED: [&str; 13] = [
     "again",
     "other",
@@ -134,7 +132,7 @@ const DERIVED: [&str; 13] = [
     "partition",
 ];
 
-/// What comes behind the name of a function in the names of those for the named arguments of a fold.
+/// The suffixes of the functions for a fold's named arguments.
 const BESIDE: [&str; 2] = ["merge", "remove"];
 
 impl StageNames {
@@ -195,7 +193,7 @@ impl StageNames {
         }
     }
 
-    /// The function for the other records of a join.
+    /// The function for the right side of a join.
     pub(crate) fn other(&self, stage: usize) -> Ident {
         ident(&self.derived["other"][stage])
     }
@@ -205,12 +203,12 @@ impl StageNames {
         ident(&self.derived["partition"][stage])
     }
 
-    /// The function for two records that belong together.
+    /// The value joiner of a join.
     pub(crate) fn pair(&self, stage: usize) -> Ident {
         ident(&self.derived["pair"][stage])
     }
 
-    /// The function for what has come to a stage before.
+    /// The function that reads a stage's records back from a topic.
     pub(crate) fn again(&self, stage: usize) -> Ident {
         ident(&self.derived["again"][stage])
     }
@@ -220,37 +218,37 @@ impl StageNames {
         ident(&self.derived["row"][stage])
     }
 
-    /// The function that calls what a person has written.
+    /// The function that calls user code.
     pub(crate) fn call(&self, stage: usize) -> Ident {
         ident(&self.derived["call"][stage])
     }
 
-    /// The function that lets time pass for the part that begins with a stage.
+    /// The function that runs when a stage's watermark advances.
     pub(crate) fn tick(&self, stage: usize) -> Ident {
         ident(&self.derived["tick"][stage])
     }
 
-    /// The function that makes a value of what is kept.
+    /// The function that converts an accumulator to the output value.
     pub(crate) fn made(&self, stage: usize) -> Ident {
         ident(&self.derived["made"][stage])
     }
 
-    /// The function that writes what a record adds.
+    /// The function that writes a partial aggregate.
     pub(crate) fn subtotal(&self, stage: usize) -> Ident {
         ident(&self.derived["subtotal"][stage])
     }
 
-    /// The function of what a row refers to.
+    /// The foreign-key extractor.
     pub(crate) fn on(&self, stage: usize) -> Ident {
         ident(&self.derived["on"][stage])
     }
 
-    /// What a part has that knows who refers to its rows.
+    /// The subscription store of a foreign-key join.
     pub(crate) fn references(&self, stage: usize) -> Ident {
         ident(&self.derived["references"][stage])
     }
 
-    /// The function that reads a topic of the flow's own.
+    /// The function that consumes an internal topic.
     pub(crate) fn reader(&self, role: FlowRole) -> Ident {
         let names = match role {
             FlowRole::Questions(_) => &self.derived["questions"],
@@ -260,7 +258,7 @@ impl StageNames {
         ident(&names[role.stage().0])
     }
 
-    /// The constant of a topic of the flow's own.
+    /// The constant of an internal topic.
     pub(crate) fn constant(&self, role: FlowRole) -> Ident {
         let names = match role {
             FlowRole::Questions(_) => &self.derived["questions"],
@@ -275,12 +273,12 @@ impl StageNames {
         ident(&self.fields[stage][field])
     }
 
-    /// The function of what a fold says beside: `merge` or `remove`. Of several fields, of that at this position.
+    /// The `merge` or `remove` function of the fold at position `field`.
     pub(crate) fn beside(&self, what: &str, stage: usize, field: usize) -> Ident {
         ident(&self.beside[what][stage][field])
     }
 
-    /// A type of a stage: its name and what it is, with a number if one of these has that name.
+    /// A type name: the stage's name plus the suffix `what`, numbered if it is in `taken`.
     pub(crate) fn type_of(&self, stage: usize, what: &str, taken: &BTreeSet<String>) -> Ident {
         let wanted = |name: &str| format!("{}{what}", rust_ident::upper_camel_case(name));
         let names: Vec<&str> = self.methods.iter().map(|name| unraw(name)).collect();
@@ -288,7 +286,7 @@ impl StageNames {
     }
 }
 
-/// Functions that are called as they are wanted, with a number where others are.
+/// Allocates the `wanted` function names, numbering those that are taken.
 fn claim(wanted: &[String], taken: &mut BTreeSet<String>) -> Vec<String> {
     let wanted: Vec<&str> = wanted.iter().map(String::as_str).collect();
     let allocated = rust_ident::allocate(&wanted, rust_ident::snake_case, taken);

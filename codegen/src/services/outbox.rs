@@ -1,4 +1,4 @@
-//! The crate of a producer with an outbox: a handle that inserts into a person's transactions, and `run`.
+//! The crate of a producer with an outbox: a handle that inserts within the user's transactions, and `run`.
 
 use proc_macro2::TokenStream;
 use quote::quote;
@@ -130,7 +130,7 @@ pub(super) fn library(names: &Names<'_>, service: &Service, producer: &Producer,
     }
 }
 
-/// The method that inserts a record for a topic, and where the topic knows tombstones the one for these.
+/// The methods that insert a record for a topic and, if the topic allows them, a tombstone.
 fn methods(names: &Names<'_>, topic: TopicId, kind: &TokenStream, connection: &TokenStream) -> TokenStream {
     let node = &names.topology[topic];
     let text = &node.name;

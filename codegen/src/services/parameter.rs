@@ -7,13 +7,13 @@ use topology::ir::Payload;
 
 use super::names::{Names, ident};
 
-/// A key or a value as a parameter, and how it is passed on. What is always null needs none.
+/// A key or value as a parameter and as an argument. A payload that is always null has no parameter.
 pub(super) struct Parameter {
-    /// As the parameter of a method that waits, and of one that returns what borrows it.
+    /// The parameter of a method that waits, and of one whose return value borrows it.
     pub(super) declared: TokenStream,
     pub(super) lent: TokenStream,
     pub(super) is_lent: bool,
-    /// As an argument of a call that borrows it, and of one that may keep it.
+    /// The argument of a call that borrows it, and of one that may take ownership.
     pub(super) sent: TokenStream,
     pub(super) queued: TokenStream,
     pub(super) format: TokenStream,

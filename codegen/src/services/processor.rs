@@ -1,4 +1,4 @@
-//! The crate of a processor: its flow, and `run`. A person adds only what asks other systems.
+//! The crate of a processor: its flow, and `run`. The user implements only the calls to external systems.
 
 use std::collections::BTreeMap;
 
@@ -142,13 +142,13 @@ fn library(
     }
 }
 
-/// What a service has that takes an implementation of its trait: the trait, the parameter, the argument, and what shares it.
+/// The code for a service that takes a handler: the trait, the parameter, the argument, and the `Arc` that shares it.
 fn with_handler((name, item): (Ident, TokenStream)) -> [TokenStream; 4] {
     let item = quote!(pub use topology_runtime::HandlerError; #item);
     [item, quote!(handler: impl #name), quote!(handler), quote!(let handler = std::sync::Arc::new(handler);)]
 }
 
-/// What a crash means for records. A flow that remembers is exactly once, whatever the manifest says.
+/// Describes the processing guarantee. A stateful flow is exactly-once regardless of the manifest.
 fn crash_text(service: &Service, guarantee: Guarantee) -> &'static str {
     let remembers = matches!(&service.kind, ServiceKind::Processor(processor) if processor.has_state());
     if remembers || guarantee == Guarantee::ExactlyOnce {

@@ -156,7 +156,7 @@ fn ask(names: &Names<'_>, topic: TopicId, aggregate: &Service) -> TokenStream {
     }
 }
 
-/// What can be done to a topic: queueing and sending a value, and deleting a key where the topic knows tombstones.
+/// The methods of a topic: queueing and sending a value, and deleting a key if the topic allows tombstones.
 fn methods(names: &Names<'_>, topic: TopicId) -> TokenStream {
     let node = &names.topology[topic];
     let key = Parameter::new("key", names, node.key.value);
@@ -178,7 +178,7 @@ fn methods(names: &Names<'_>, topic: TopicId) -> TokenStream {
     quote!(#sends #deletes)
 }
 
-/// Something that is done to a topic, as the names and the documentation of its two methods have it.
+/// The words for an operation in the names and documentation of its two methods.
 struct Verb {
     queue: &'static str,
     send: &'static str,
@@ -243,7 +243,7 @@ fn pair(
     }
 }
 
-/// The methods that queue what an iterator or a stream gives.
+/// The methods that queue all items of an iterator or a stream.
 fn all(names: &Names<'_>, topic: TopicId, to: &TokenStream, [key, value]: [&Parameter; 2]) -> TokenStream {
     let name = &names.topology[topic].name;
     let [all, stream] = ["queue_all", "queue_stream"].map(|verb| names.method(verb, topic));

@@ -1,4 +1,4 @@
-//! The module of a consumer that leads the records of each topic to the method that is for them.
+//! The module of a consumer that routes each topic's records to its handler method.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,7 @@ use topology::rust::ident::{self as rust_ident, upper_camel_case};
 use super::head;
 use super::names::{Names, ident};
 
-/// `routes.rs`: a type for each topic, with the person's handler in it.
+/// `routes.rs`: a type for each topic, which wraps the user's handler.
 pub(super) fn module(names: &Names<'_>, service: &Service, consumer: &Consumer) -> syn::File {
     let title = format!(
         " Routes the records of each topic to the matching method of [`{}`](crate::{0}).",

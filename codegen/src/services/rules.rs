@@ -1,4 +1,4 @@
-//! The crate of an aggregate has a trait that says what a person writes for it, with the types of its schemas.
+//! The trait that the user implements for an event-sourced aggregate, typed by its schemas.
 
 use proc_macro2::{Ident, TokenStream};
 use quote::quote;
@@ -12,12 +12,12 @@ use crate::events::one_of::alternatives;
 /// The path of the module in the crate.
 pub(super) const PATH: &str = "src/aggregate.rs";
 
-/// What an aggregate is called in Rust: `Account`.
+/// The Rust name of an aggregate: `Account`.
 pub(super) fn aggregate(service: &Service) -> Ident {
     ident(&topology::rust::aggregate(&service.name))
 }
 
-/// What its events are called, where its rules see old ones as what they are today.
+/// The name of the enum of current events, if the aggregate upcasts old events.
 pub(super) fn event(service: &Service) -> Option<Ident> {
     let has_old = service.processor().is_some_and(|processor| !processor.upcasts().is_empty());
     has_old.then(|| quote::format_ident!("{}Event", aggregate(service)))
@@ -94,12 +94,12 @@ pub(super) fn module(names: &Names<'_>, service: &Service) -> Option<syn::File> 
     })
 }
 
-/// What follows from old events that read as others.
+/// The code that upcasts old events to current ones.
 struct Upcasts {
     event: Ident,
-    /// Those that a person writes.
+    /// The upcast methods that the user implements.
     methods: TokenStream,
-    /// The type of the events that are left.
+    /// The type of the events that remain after upcasting.
     definition: TokenStream,
 }
 
@@ -166,7 +166,7 @@ impl Upcasts {
     }
 }
 
-/// The type behind the reference that a payload is lent as.
+/// The `T` of the `&T` that a payload is borrowed as.
 fn unborrowed(names: &Names<'_>, payload: Payload) -> TokenStream {
     match payload {
         Payload::String => quote!(str),

@@ -1,4 +1,4 @@
-//! What follows for crates from names and environments.
+//! Tests how names and environments affect the generated crates.
 
 use topology::Topology;
 

@@ -43,7 +43,7 @@ pub(super) fn module(names: &Names<'_>, service: &Service) -> syn::File {
     }
 }
 
-/// Names the largest batch that a topic takes, where the manifest says it: producers keep to it.
+/// Passes the topic's `max.message.bytes`, if the manifest sets it, so that producers limit their batches.
 fn largest_batch(topic: &Topic) -> Option<TokenStream> {
     let bytes: u32 = topic.config.get("max.message.bytes")?.value.parse().ok()?;
     let bytes = Literal::u32_unsuffixed(bytes);

@@ -18,7 +18,7 @@ enum Paths {
 }
 
 impl Names<'_> {
-    /// The runtime's marker of a payload's format, below a `format` in scope.
+    /// The runtime's marker type for a payload's format, qualified with `format::`.
     pub(super) fn format(&self, payload: Payload) -> TokenStream {
         match payload {
             Payload::Nothing => quote!(format::Nothing),
@@ -74,7 +74,7 @@ impl Names<'_> {
         }
     }
 
-    /// What a person passes or gets for a payload: numbers by value, anything else borrowed.
+    /// A payload's type in user-facing signatures: numbers by value, anything else borrowed.
     pub(super) fn passed(&self, payload: Payload) -> TokenStream {
         match payload {
             Payload::Int | Payload::Long => self.owned(payload),
@@ -82,12 +82,12 @@ impl Names<'_> {
         }
     }
 
-    /// A named type of the events crate, below an `events` in scope.
+    /// A named type of the events crate, qualified with `events::`.
     pub(crate) fn record(&self, id: TypeId) -> TokenStream {
         path(self.types.path(id))
     }
 
-    /// The records of a schema, below an `events` in scope.
+    /// The record type of a schema, qualified with `events::`.
     pub(crate) fn schema(&self, schema: SchemaId) -> TokenStream {
         self.catalog.schema(schema).map_or_else(unsupported, path)
     }
@@ -102,7 +102,8 @@ impl Names<'_> {
         Some(path.map_or_else(unsupported, in_glob))
     }
 
-    /// The codec's type for a logical type, if the events crate passes it on: not where a schema has a type of that name.
+    /// The codec's type for a logical type, if the events crate re-exports it. A schema type of the same name prevents
+    /// that.
     pub(crate) fn passed_on(&self, logical: Logical) -> Option<Ident> {
         let name = codec_name(logical);
         let takes = |path: &TypePath| path.at_root && path.ident == name;
@@ -133,7 +134,7 @@ impl Names<'_> {
         self.written(rust_type, Paths::Glob)
     }
 
-    /// The type of a field or of something in it, below an `events` in scope. No import can hide it.
+    /// The type of a field or of its elements, qualified with `events::` so that no import can shadow it.
     pub(super) fn qualified(&self, rust_type: &RustType) -> TokenStream {
         self.written(rust_type, Paths::Qualified)
     }
@@ -176,7 +177,7 @@ impl Names<'_> {
     }
 }
 
-/// A generated type, below an `events` in scope.
+/// A generated type, qualified with `events::`.
 pub(crate) fn path(path: &TypePath) -> TokenStream {
     let segments = path.segments().map(ident);
     quote!(events::#(#segments)::*)
@@ -191,7 +192,7 @@ fn in_glob(path: &TypePath) -> TokenStream {
     quote!(crate::#path)
 }
 
-/// A type that the compiler refuses with the reason.
+/// A `compile_error!` in type position that states the reason.
 fn unsupported() -> TokenStream {
     quote!(::core::compile_error!("records of this schema have no generated type"))
 }

@@ -1,4 +1,4 @@
-//! Shapes to Rust.
+//! Generates Rust type definitions from JSON Schema shapes.
 
 use std::collections::BTreeSet;
 
@@ -259,7 +259,7 @@ impl Json {
     }
 }
 
-/// Where a type stands: in its owner itself, or behind a pointer.
+/// Whether a value is stored inline in its owner, or behind a pointer.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Place {
     Direct,
@@ -288,7 +288,7 @@ fn holds(shape: &Shape) -> Holds {
     }
 }
 
-/// The same for what holds values of a shape.
+/// How a container of values of this shape is compared.
 fn inside(shape: &Shape) -> Holds {
     if holds(shape) == Holds::Floats { Holds::Floats } else { Holds::Exact }
 }
@@ -300,7 +300,7 @@ fn documentation(definition: &Definition, shape: &Shape) -> TokenStream {
     quote!(#doc #reason)
 }
 
-/// Why a value is any JSON.
+/// Documents why a value is untyped JSON.
 fn reason(shape: &Shape) -> Option<TokenStream> {
     let reason = match shape {
         Shape::Any(reason) => *reason,

@@ -1,6 +1,6 @@
-//! How each type is read from JSON, where what `serde` derives would take one value for another.
+//! Generates JSON deserialization where `serde`'s derive would misinterpret values.
 //!
-//! The types hand over to the module `reading`, which stands in the generated crate as it is written here.
+//! The implementations delegate to the module `reading`, which is copied verbatim into the generated crate.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +13,7 @@ use super::Json;
 use crate::events::source::ident;
 use crate::render::HEADER;
 
-/// The module `reading`: paths below its name, and texts.
+/// The files of the module `reading`: path suffixes and contents.
 const READING: [(&str, &str); 3] = [
     (".rs", include_str!("reading.rs")),
     ("/number.rs", include_str!("reading/number.rs")),
@@ -28,7 +28,7 @@ impl Json {
         READING.into_iter().map(file)
     }
 
-    /// Reads a struct: member after member, from an object only.
+    /// Deserializes a struct property by property, from an object only.
     pub(super) fn read_object(&self, name: &str, fields: &[Field], rest: Option<&(String, Shape)>) -> TokenStream {
         let (name, reading) = (ident(name), ident(&self.reading));
         let taken: BTreeSet<String> =
@@ -93,7 +93,7 @@ impl Json {
         }
     }
 
-    /// Reads an enum of texts.
+    /// Deserializes a string enum.
     pub(super) fn read_text(&self, name: &str, texts: &[(String, String)]) -> TokenStream {
         let (name, reading) = (ident(name), ident(&self.reading));
         let pairs = texts.iter().map(|(text, variant)| {
@@ -103,7 +103,7 @@ impl Json {
         deserialize(&name, &quote!(crate::#reading::text(deserializer, &[#(#pairs),*])))
     }
 
-    /// Reads a value that has a name of its own.
+    /// Deserializes a newtype.
     pub(super) fn read_wrapper(&self, name: &str, shape: &Shape) -> TokenStream {
         let value = if let Some(seed) = self.seed(shape) {
             quote!(::serde::de::DeserializeSeed::deserialize(#seed, deserializer))
@@ -113,7 +113,7 @@ impl Json {
         deserialize(&ident(name), &quote!(#value.map(Self)))
     }
 
-    /// Reads an enum of branches: each value as the one that it is of.
+    /// Deserializes a union as the branch that matches the value.
     pub(super) fn read_branch(&self, name: &str, variants: &[proc_macro2::Ident], shapes: &[&Shape]) -> TokenStream {
         let (name, reading) = (ident(name), ident(&self.reading));
         let read = shapes.iter().map(|shape| {
@@ -141,7 +141,7 @@ impl Json {
         deserialize(&name, &body)
     }
 
-    /// What values of a type look like, if a branch can be of it.
+    /// The constraints used for branch selection, if the type occurs in a union.
     pub(super) fn form(&self, id: DefinitionId) -> Option<TokenStream> {
         if !self.branches.contains(&id) {
             return None;
@@ -220,7 +220,7 @@ impl Json {
         }
     }
 
-    /// What reads a value with integers in it, which `serde` wants without a fraction.
+    /// The `DeserializeSeed` for a value that contains integers, because `serde` rejects `3.0` as an integer.
     fn seed(&self, shape: &Shape) -> Option<TokenStream> {
         let reading = ident(&self.reading);
         Some(match shape {

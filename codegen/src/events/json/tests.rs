@@ -1,4 +1,4 @@
-//! Numbers as people and programs write them; what types make of whole records is in `tests/`.
+//! Tests JSON number notations. Whole records are tested in `tests/`.
 
 use serde::de::DeserializeSeed;
 use serde::{Deserialize, Deserializer};

@@ -1,7 +1,7 @@
-//! How `prost` writes Protobuf names in Rust.
+//! How `prost` converts Protobuf names to Rust identifiers.
 //!
-//! What it does is not public, and whoever asks whether two names become one has to know it. Tests compare this with
-//! what `prost` generates: they look up every type and every field by the names found here.
+//! The conversion is private to `prost`, but collision detection needs it. Tests compare this copy with `prost`'s
+//! output by looking up every type and field under the names computed here.
 
 use heck::{ToSnakeCase, ToUpperCamelCase};
 

@@ -19,7 +19,7 @@ pub(crate) struct MessageField {
     pub(crate) ident: String,
     /// Its type; of the variant, if it is in a `oneof`.
     pub(crate) rust_type: TokenStream,
-    /// What it is made of.
+    /// The kind of value that it accepts.
     pub(crate) takes: Takes,
     /// Its variant, if it is in a `oneof`: the path, and whether what is in it is boxed.
     pub(crate) variant: Option<(TokenStream, bool)>,
@@ -27,21 +27,21 @@ pub(crate) struct MessageField {
     pub(crate) is_deprecated: bool,
 }
 
-/// What becomes the value of a field.
+/// The kind of value that a field accepts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Takes {
     /// A value of its type.
     Itself,
-    /// What becomes a `String`.
+    /// Any `Into<String>`.
     Text,
     /// A value of an enum, or its number.
     Enum,
-    /// A value of a type that is copied.
+    /// A value of a `Copy` type.
     Copy,
 }
 
 impl Protobuf {
-    /// The fields of a message; `root` is where its modules are for whoever asks.
+    /// The fields of a message; `root` is the caller's path to the generated modules.
     pub(crate) fn fields(&self, full_name: &str, root: &TokenStream) -> Vec<MessageField> {
         let Some((modules, name)) = self.messages.get(full_name) else { return Vec::new() };
         let named = self.fields.get(full_name).map(Vec::as_slice).unwrap_or_default();
@@ -142,7 +142,7 @@ fn takes(field: &syn::Field) -> Takes {
     }
 }
 
-/// What is in an `Option`, or the type itself.
+/// The `T` of an `Option<T>`, or the type itself.
 fn optional(text: &str) -> &str {
     let inner = text.strip_prefix(":: core :: option :: Option < ").and_then(|text| text.strip_suffix(" >"));
     inner.unwrap_or(text)
@@ -163,7 +163,7 @@ fn is_box(rust_type: &Type) -> bool {
         && argument(rust_type).is_some()
 }
 
-/// The modules and the name that a path of one module leads to.
+/// Resolves a type path relative to `modules`.
 fn segments(rust_type: &Type, modules: &[String]) -> Option<Vec<String>> {
     let Type::Path(path) = rust_type else { return None };
     if path.path.leading_colon.is_some() {

@@ -1,10 +1,10 @@
-//! Gives what is declared in Protobuf files names that stay apart in Rust.
+//! Renames Protobuf declarations that would collide in Rust.
 //!
-//! `prost` turns `Foo_Bar` and `FooBar` into one type, puts what is nested in a message into a module named after it,
-//! and makes methods of fields; where two of these names meet, its code does not compile. Here such a declaration gets
-//! a number at its end, in the descriptors that `prost` reads. Who is written as its Rust name keeps it; then the first
-//! in the order of the names. What went by another name before is remembered, because the names in a schema are those
-//! that records and registries know.
+//! `prost` maps `Foo_Bar` and `FooBar` to one type, puts nested declarations in a module named after their message, and
+//! generates methods for fields. If two such names collide, its output does not compile. A colliding declaration
+//! therefore gets a numeric suffix in the descriptors that `prost` reads. A declaration already spelled like its Rust
+//! name has priority, then the first in name order. Original names are recorded, because records and registries use
+//! them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,7 +13,7 @@ use prost_types::{DescriptorProto, EnumDescriptorProto, FieldDescriptorProto, Fi
 
 use super::case::{camel, snake, variant};
 
-/// Modules that would hide what the code beside them means: types of the language, and what the root passes on.
+/// Module names that would shadow primitive types or the root's re-exports.
 const HIDING: [&str; 16] = [
     "bool",
     "char",
@@ -50,7 +50,7 @@ pub(super) fn is_known(name: &str) -> bool {
     name.strip_prefix(KNOWN).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
 }
 
-/// What was renamed, and what became of it.
+/// The mapping between original and new names.
 #[derive(Debug, Default)]
 pub(super) struct Names {
     /// The full names of messages in the schemas, by those in the descriptors.
@@ -67,10 +67,10 @@ pub(super) struct Names {
     values: BTreeMap<String, String>,
 }
 
-/// New names with the old ones.
+/// Pairs of new and original names.
 type Texts = Vec<(String, String)>;
 
-/// Whether fields without a word before them know whether they are there.
+/// Whether singular fields track presence by default.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Presence {
     /// They do: proto2.
@@ -94,7 +94,7 @@ pub(super) struct NamedField {
     pub(super) variant: Option<String>,
 }
 
-/// A module on its way: what is declared in it.
+/// The declarations of a module that is being named.
 #[derive(Default)]
 struct Scope {
     entries: Vec<Entry>,
@@ -108,13 +108,13 @@ struct Entry {
     path: Vec<usize>,
     is_enum: bool,
     name: String,
-    /// Whether it has a module for what is nested in it.
+    /// Whether it has a module for nested declarations.
     has_module: bool,
-    /// The full names of what is around it, old and new, each with a dot before, or empty.
+    /// The old and new full names of its parent, each with a leading dot, or empty.
     around: (String, String),
 }
 
-/// Renames what would meet.
+/// Renames colliding declarations.
 pub(super) fn rename(files: &mut [FileDescriptorProto], known: Origin) -> Names {
     let is_generated = |file: &FileDescriptorProto| known == Origin::Generated || !is_known(file.package());
     let mut names = Names::default();
@@ -137,7 +137,7 @@ pub(super) fn rename(files: &mut [FileDescriptorProto], known: Origin) -> Names 
         let scope = scopes.entry((module.len(), module)).or_default();
         scope.extend(&[number], &file.message_type, &file.enum_type, &around);
     }
-    // What is nested comes after what it is nested in, because that decides the module.
+    // Parents are named first, because their names determine the modules of nested declarations.
     while let Some(((depth, module), mut scope)) = scopes.pop_first() {
         let below: BTreeSet<String> = modules
             .iter()
@@ -232,7 +232,7 @@ fn candidates(name: &str) -> impl Iterator<Item = String> {
     let is_blank = !name.contains(|c: char| c.is_ascii_alphanumeric());
     let name = if is_blank { "Underscore".to_owned() } else { name.to_owned() };
     std::iter::once(name.clone()).chain((2_u64..).map(move |number| {
-        // `V1` and `2` would be another number.
+        // Without a separator, `V1` and `2` would read as `V12`.
         let gap = if name.ends_with(|c: char| c.is_ascii_digit()) { "_" } else { "" };
         format!("{name}{gap}{number}")
     }))
@@ -242,7 +242,7 @@ fn parts(package: &str) -> impl Iterator<Item = &str> {
     package.split('.').filter(|part| !part.is_empty())
 }
 
-/// A package whose modules hide nothing. `mod.rs` would be the module around it.
+/// Renames a package so that its modules shadow nothing. `mod.rs` would denote the parent module.
 fn package(name: &str) -> String {
     let part = |part: &str| {
         let module = snake(part);
@@ -266,7 +266,7 @@ fn has_module(message: &DescriptorProto) -> bool {
     has_one_of || !message.enum_type.is_empty() || message.nested_type.iter().any(|inner| !is_map_entry(inner))
 }
 
-/// The position of the `oneof` that a field is in; `optional` is none.
+/// The index of a field's `oneof`, ignoring the synthetic one of a proto3 `optional`.
 fn one_of(field: &FieldDescriptorProto) -> Option<usize> {
     let position = field.oneof_index.filter(|_| !field.proto3_optional())?;
     usize::try_from(position).ok()
@@ -285,7 +285,7 @@ fn enumeration<'f>(files: &'f mut [FileDescriptorProto], path: &[usize]) -> &'f 
     }
 }
 
-/// Names the values of an enum; of those with one number only the first is a variant. Gives new names with the old.
+/// Names the values of an enum; of aliases, only the first is a variant. Returns pairs of new and original names.
 fn values(declared: &mut EnumDescriptorProto, full_name: &str, renamed: &mut BTreeMap<String, String>) -> Texts {
     let mut texts = Vec::new();
     let enum_type = camel(declared.name());
@@ -405,7 +405,7 @@ fn members(message: &mut DescriptorProto, full_name: &str, presence: Presence, n
     names.fields.insert(original, renamed.into_values().collect());
 }
 
-/// The name of a field in JSON: what the schema says, or its name with a capital letter in the place of each underscore.
+/// The JSON name of a field: the schema's `json_name`, or its name in camel case.
 fn json_name(field: &FieldDescriptorProto) -> String {
     let written = || {
         let mut parts = field.name().split('_');
@@ -419,7 +419,7 @@ fn json_name(field: &FieldDescriptorProto) -> String {
     field.json_name.clone().unwrap_or_else(written)
 }
 
-/// What the methods begin with that `prost` makes of a field; empty for the one that is named like it.
+/// The prefixes of the methods that `prost` generates for a field; empty for the getter.
 fn methods(field: &FieldDescriptorProto, presence: Presence) -> &'static [&'static str] {
     match (field.r#type(), field.label()) {
         (Type::Enum, Label::Repeated) => &["", "push_"],

@@ -1,4 +1,4 @@
-//! Names of schemas where `prost` wrote those that were made for Rust.
+//! Restores schema names where `prost` emitted the renamed ones.
 
 use proc_macro2::{Group, Literal, TokenStream, TokenTree};
 use quote::ToTokens;
@@ -7,7 +7,7 @@ use syn::{Item, ItemImpl, ItemMod, parse_quote};
 use super::names::Names;
 
 impl Names {
-    /// Gives messages and values of enums the names back that records and registries know them by.
+    /// Restores the names of messages and enum values that records and registries use.
     pub(super) fn restore(&self, items: &mut [Item], modules: &[String]) {
         for item in items {
             match item {
@@ -32,7 +32,7 @@ impl Names {
         }
         let Some(new) = super::full_name(implementation) else { return };
         let Some(old) = self.messages.get(&new).filter(|old| **old != new) else { return };
-        // `NAME` is what is behind the package and the messages around; a package may have been renamed, too.
+        // `NAME` is the last segment of the full name. The package may also have been renamed.
         let name = |full: &str| full.rsplit('.').next().unwrap_or(full).to_owned();
         let package = |full: &str| self.packages.get(full).cloned().unwrap_or_default();
         let (old_package, new_package) = package(old);
@@ -47,7 +47,7 @@ impl Names {
     }
 }
 
-/// The same tokens with other texts.
+/// Replaces string literals in the tokens.
 fn replaced(tokens: TokenStream, texts: &[(String, String)]) -> TokenStream {
     let token = |token: TokenTree| match token {
         TokenTree::Group(group) => TokenTree::Group(Group::new(group.delimiter(), replaced(group.stream(), texts))),

@@ -1,6 +1,6 @@
-//! What Serde is told of messages, behind the feature `serde` of the events crate: the names of fields in JSON.
+//! Serde support for messages, behind the `serde` feature of the events crate: the JSON names of fields.
 //!
-//! How values are written is the codec's business, in its module `text::message`.
+//! Values are serialized by the codec's module `text::message`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +11,7 @@ use syn::{Attribute, Item, ItemEnum, ItemMod, ItemStruct, Type, parse_quote};
 use super::names::NamedField;
 use crate::events::source::ident;
 
-/// What is known about the messages of all packages.
+/// The inputs for generating Serde support for all packages.
 pub(super) struct Texts<'a> {
     /// The fields of each message, by its full name.
     pub(super) fields: &'a BTreeMap<String, Vec<NamedField>>,
@@ -23,7 +23,7 @@ pub(super) struct Texts<'a> {
 type Entry = TokenStream;
 
 impl Texts<'_> {
-    /// Puts behind every type what Serde is told of it, and notes the messages of `prost-types` that it holds.
+    /// Appends Serde support after each type, and records the `prost-types` messages that it contains.
     pub(super) fn tell(&self, items: &mut Vec<Item>, known: &mut BTreeSet<String>) {
         let names = super::full_names(items);
         let one_ofs: BTreeMap<String, ItemEnum> = items.iter().flat_map(one_ofs).collect();
@@ -150,19 +150,19 @@ fn one_ofs(item: &Item) -> Vec<(String, ItemEnum)> {
     found.collect()
 }
 
-/// Whether `prost` derives this of its traits for a type.
+/// Whether a type derives the `prost` trait `name`.
 pub(super) fn derives(attributes: &[Attribute], name: &str) -> bool {
     let mut derives = attributes.iter().filter(|attribute| attribute.path().is_ident("derive"));
     derives.any(|attribute| attribute.to_token_stream().to_string().contains(&format!(":: prost :: {name}")))
 }
 
-/// What `prost` is told of a field.
+/// The `#[prost]` attribute of a field, as a string.
 fn prost(attributes: &[Attribute]) -> String {
     let found = attributes.iter().find(|attribute| attribute.path().is_ident("prost"));
     found.map(|attribute| attribute.to_token_stream().to_string()).unwrap_or_default()
 }
 
-/// The names that each field is read by, by its name in JSON: that, and the one in the schema if no other field has it.
+/// The accepted names of each field, by JSON name: that name, and the schema name unless another field uses it.
 fn aliases(fields: &[NamedField]) -> BTreeMap<String, Vec<String>> {
     let mut taken: BTreeSet<&str> = fields.iter().map(|field| field.json.as_str()).collect();
     let names = |field: &NamedField, is_free: bool| {

@@ -1,7 +1,7 @@
-//! Traits that `prost` leaves out: `Eq` and `Hash` of messages and `oneof`s, `Display` and `FromStr` of enums.
+//! Traits that `prost` omits: `Eq` and `Hash` of messages and `oneof`s, `Display` and `FromStr` of enums.
 //!
-//! `prost` derives `Eq` and `Hash` only for some types: a floating-point number, a list of messages or a cycle takes them
-//! away, and with them what somebody has written before the schema got that field.
+//! `prost` does not derive `Eq` and `Hash` for a type with a float, a repeated message or a cycle, so adding such a
+//! field to a schema would break existing user code.
 
 use proc_macro2::{Ident, TokenStream};
 use quote::{ToTokens, quote};
@@ -12,7 +12,7 @@ use crate::events::equality::{self, Holds};
 /// The well-known types that have the traits, of those that `prost-types` has.
 const EXACT: [&str; 4] = ["Any", "Duration", "FieldMask", "Timestamp"];
 
-/// Gives the traits to all types that lack them.
+/// Implements the traits for all types that lack them.
 pub(super) fn complete(items: &mut Vec<Item>) {
     for item in std::mem::take(items) {
         let (item, implementations) = match item {
@@ -57,7 +57,7 @@ fn of_one_of(mut choice: ItemEnum) -> (Item, Option<TokenStream>) {
     (Item::Enum(choice), equality)
 }
 
-/// An enum as text, by the names of the schema.
+/// String conversions of an enum, using the schema's names.
 fn texts(name: &Ident) -> TokenStream {
     let text = name.to_string();
     quote! {

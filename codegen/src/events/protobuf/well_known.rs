@@ -1,4 +1,4 @@
-//! The JSON of well-known types, which are none of the generated crate: the types that it uses, and no others.
+//! The JSON mapping of well-known types, which are foreign to the generated crate. Only types in use get one.
 
 use std::collections::BTreeSet;
 
@@ -43,7 +43,8 @@ pub(super) fn module(messages: &BTreeSet<String>) -> syn::File {
     }
 }
 
-/// A type in a form. `write` sees `value` and `serializer`, `read` the `deserializer`; `others` are further functions.
+/// Implements `Form` for a type. `write` can use `value` and `serializer`, and `read` can use `deserializer`; `others`
+/// are additional functions.
 fn form(rust_type: &TokenStream, write: &TokenStream, read: &TokenStream, others: Option<&TokenStream>) -> TokenStream {
     quote! {
         impl Form<#rust_type> for WellKnown {
@@ -75,7 +76,7 @@ fn field_mask() -> TokenStream {
     form(&quote!(::prost_types::FieldMask), &write, &read, None)
 }
 
-/// What is in it stays in its bytes: its type may be one that nobody here knows.
+/// The payload of an `Any` stays encoded, because its type may be unknown.
 fn any() -> TokenStream {
     let write = quote! {
         let ::prost_types::Any { type_url, value } = value.clone();
@@ -117,7 +118,7 @@ fn null() -> TokenStream {
     form(&quote!(i32), &write, &read, Some(&others))
 }
 
-/// A type without a JSON of its own, as its bytes.
+/// Serializes a type without a JSON mapping as its encoded bytes.
 fn encoded(name: &str) -> TokenStream {
     let name = ident(name);
     let read = quote! {
@@ -128,7 +129,7 @@ fn encoded(name: &str) -> TokenStream {
     form(&quote!(::prost_types::#name), &write, &read, None)
 }
 
-/// The types that are any JSON, which hold each other.
+/// The mutually recursive types that represent arbitrary JSON.
 fn values() -> TokenStream {
     let write = quote! {
         match &value.kind {

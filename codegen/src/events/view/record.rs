@@ -9,7 +9,7 @@ use super::super::doc;
 use super::super::fields::{self, Target};
 use super::super::source::{Scope, ident};
 
-/// The struct, its reading, and its way back to the record; nothing for a record that borrows nothing.
+/// The view struct, its decoding, and its conversion to the record; `None` if the record borrows nothing.
 pub(in super::super) fn definition(scope: &Scope<'_>, id: TypeId, fields: &[Field]) -> Option<TokenStream> {
     if scope.types().is_copy(&RustType::Named(id)) {
         return None;

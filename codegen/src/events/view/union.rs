@@ -8,7 +8,7 @@ use super::super::doc;
 use super::super::source::{Scope, ident};
 use super::super::union::{former_name, reading};
 
-/// The enum, its reading, and its way back to the owned one; nothing for a union that borrows nothing.
+/// The view enum, its decoding, and its conversion to the owned enum; `None` if the union borrows nothing.
 pub(in super::super) fn definition(scope: &Scope<'_>, id: UnionId) -> Option<TokenStream> {
     if scope.types().is_copy(&RustType::Union(id)) {
         return None;

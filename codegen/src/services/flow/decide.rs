@@ -1,4 +1,4 @@
-//! Aggregates: the stage that lets one decide about its commands.
+//! The command-handling stage of an event-sourced aggregate.
 
 use proc_macro2::TokenStream;
 use quote::quote;
@@ -27,7 +27,7 @@ impl Flow<'_> {
         self.stage_function(index, &doc, &self.with_value(from, &body))
     }
 
-    /// The function for events of its history.
+    /// The function that applies a stored event during replay.
     pub(super) fn happen(&self, index: usize) -> TokenStream {
         let stage = &self.processor.flow[index];
         let (store, aggregate) = (self.stages.stage(index), rules::aggregate(self.service));

@@ -14,7 +14,7 @@ use super::Flow;
 /// The stages between a subscriber and one of the stages that it subscribes to.
 #[derive(Default)]
 struct Diamond {
-    /// Those whose rows are computed from the change, without the subscriber.
+    /// The stages whose rows are computed from the change, excluding the subscriber.
     computed: BTreeSet<StageId>,
     /// The inputs of joins that the change does not affect.
     looked_up: BTreeSet<StageId>,

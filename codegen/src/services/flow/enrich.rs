@@ -1,4 +1,5 @@
-//! What other systems say about records: the trait that a person implements, how the runtime calls it, and the stage that takes the answer.
+//! Enrichment from external systems: the trait that the user implements, its registration with the runtime, and the
+//! stage that receives the result.
 
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
@@ -12,7 +13,7 @@ use crate::services::names::{Names, StageNames};
 /// The method of an `enrich`.
 pub(crate) struct Method {
     pub(crate) name: Ident,
-    /// The types of its parameters, and of what it makes.
+    /// The types of its parameters and result.
     pub(crate) key: TokenStream,
     pub(crate) event: TokenStream,
     pub(crate) made: TokenStream,
@@ -39,7 +40,7 @@ impl Method {
 }
 
 impl Flow<'_> {
-    /// The trait of the service, with its name; none where no stage asks anybody.
+    /// The name and definition of the service's trait; `None` without an `enrich` stage.
     pub(in crate::services) fn enricher(&self) -> Option<(Ident, TokenStream)> {
         self.processor.enrichers().next()?;
         let name = head::service_type(&self.service.name);
@@ -61,7 +62,7 @@ impl Flow<'_> {
         Some((name, item))
     }
 
-    /// What tells the runtime to call the variable `handler`.
+    /// The builder calls that register the variable `handler` with the runtime.
     pub(in crate::services) fn enrichments(&self) -> Vec<TokenStream> {
         self.processor.enrichers().filter_map(|(id, enrich)| self.enrichment(id, enrich)).collect()
     }
@@ -72,7 +73,7 @@ impl Flow<'_> {
         let concurrency = at_most(enrich.concurrency);
         let deadline = enrich.deadline.map(head::duration).map_or(quote!(None), |deadline| quote!(Some(#deadline)));
         let value = self.names.topology[topic].tombstones.then(|| quote!(let event = event?;));
-        // By its path, because `Arc` has methods of its own, such as `clone`.
+        // The call is fully qualified because `Arc` has methods of its own, such as `clone`.
         let service = head::service_type(&self.service.name);
         let (call, answer) =
             (self.stages.call(id.0), quote!(async move { #service::#method(&*handler, &key, &event).await }));
@@ -92,7 +93,7 @@ impl Flow<'_> {
         })
     }
 
-    /// What has to hold for a record to come from its source to a stage; none if all do.
+    /// The conjunction of the filters between the source and a stage; `None` if there are none.
     fn conditions(&self, index: usize) -> Option<TokenStream> {
         let (mut conditions, mut is_left_out) = (Vec::new(), false);
         for (id, stage) in self.processor.upstream(&self.processor.flow[index]) {
@@ -105,7 +106,7 @@ impl Flow<'_> {
         (!conditions.is_empty()).then(|| quote!(#(#conditions)&&*))
     }
 
-    /// The function that takes the answer, and the one that says which records are asked about.
+    /// The function that forwards the result of the call, and the predicate that selects the records to enrich.
     pub(super) fn enrich(&self, index: usize, from: StageId) -> TokenStream {
         let stage = &self.processor.flow[index];
         let number = self.processor.enrichers().take_while(|(id, _)| id.0 < index).count();

@@ -1,6 +1,6 @@
-//! The number before every value in a changelog, which differs between bytes that mean different things.
+//! The state fingerprint, which prefixes every changelog value and distinguishes incompatible formats.
 //!
-//! It is part of what is stored: the texts that it is made of never change.
+//! Fingerprints are persisted, so the strings that they are hashed from must never change.
 
 use schema::avro::Type;
 use topology::ir::{Join, Operation, Payload, StageId};
@@ -9,12 +9,12 @@ use super::Flow;
 use crate::services::aggregate::Result;
 
 impl Flow<'_> {
-    /// That of what a stage keeps, if it keeps anything.
+    /// The fingerprint of a stage's state format; `None` for a stateless stage.
     pub(in crate::services) fn form(&self, id: StageId) -> Option<u32> {
         let stage = self.processor.stage(id);
         let value = || self.meaning(stage.value);
         let meaning = match &stage.operation {
-            // Its keys have times.
+            // The keys of a versioned table include a timestamp.
             Operation::Table { history: Some(_), .. } => format!("versions {}", value()),
             Operation::Table { .. } | Operation::Join(Join { on: Some(_), .. }) => value(),
             Operation::Suppress { .. } if self.processor.windows_before(stage).is_some() => {
@@ -37,7 +37,7 @@ impl Flow<'_> {
         Some(number(&meaning))
     }
 
-    /// What decides whether a kept value still means the same.
+    /// The fingerprint input that determines whether a stored value is still compatible.
     fn meaning(&self, payload: Payload) -> String {
         let topology = self.names.topology;
         let schemas = topology.schemas_of(payload).into_iter().map(|schema| match topology[schema].avro_root() {

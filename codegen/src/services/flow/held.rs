@@ -1,4 +1,4 @@
-//! Values that are held back for a while: `suppress`.
+//! `suppress` stages, which buffer updates.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use topology::ir::StageId;
 use super::Flow;
 
 impl Flow<'_> {
-    /// Passes on the last value that each key had in a while, or each key and window.
+    /// Buffers updates for `wait` and emits the latest value per key, or per key and window.
     pub(super) fn suppress(&self, index: usize, from: StageId, wait: Duration) -> TokenStream {
         let (stage, store) = (&self.processor.flow[index], self.stages.stage(index));
         let doc = format!(" Stage `{}`: buffers updates for {wait:?} and emits the latest value per key.", stage.name);
@@ -35,7 +35,7 @@ impl Flow<'_> {
         self.stage_function(index, &doc, &body)
     }
 
-    /// Passes on what a `suppress` has held back for long enough. `note` comes before each.
+    /// Emits the buffered values of a `suppress` whose wait has elapsed. `note` runs before each.
     pub(super) fn held_long_enough(&self, index: usize, from: StageId, note: &TokenStream) -> TokenStream {
         if self.follows_rows(index) {
             let (store, key) = (self.stages.stage(index), self.borrow_key(from, &quote!(key)));

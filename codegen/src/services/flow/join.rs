@@ -1,4 +1,4 @@
-//! Tables, and records that are put beside others of their keys.
+//! Tables and stream-table joins.
 
 use proc_macro2::TokenStream;
 use quote::quote;
@@ -8,7 +8,7 @@ use topology::ir::{Join, JoinKind, Operation, Payload, StageId};
 use super::Flow;
 use crate::services::names::Names;
 
-/// Whether state has its values as they are, because their types say nothing of how they are kept.
+/// Whether values are stored wrapped in `stream::Whole`, because their type has no state encoding of its own.
 pub(in crate::services) fn is_whole(names: &Names<'_>, payload: Payload) -> bool {
     match payload {
         Payload::Schema(schema) => names.topology[schema].format() != Format::Avro,
@@ -18,7 +18,7 @@ pub(in crate::services) fn is_whole(names: &Names<'_>, payload: Payload) -> bool
 }
 
 impl Flow<'_> {
-    /// The type that a store has for values of a payload.
+    /// The state store's value type for a payload.
     pub(super) fn kept_type(&self, payload: Payload) -> TokenStream {
         let owned = self.names.owned(payload);
         if self.is_whole(payload) { quote!(stream::Whole<#owned>) } else { owned }
@@ -28,7 +28,7 @@ impl Flow<'_> {
         is_whole(self.names, payload)
     }
 
-    /// A borrowed value as a store takes it.
+    /// Converts a borrowed value to the store's value type.
     pub(super) fn keep(&self, payload: Payload, value: &TokenStream) -> TokenStream {
         match payload {
             Payload::String | Payload::Bytes => quote!(#value.to_owned()),
@@ -38,7 +38,7 @@ impl Flow<'_> {
         }
     }
 
-    /// The variable `event` as a store takes it that can also remove values.
+    /// Converts the variable `event` to an `Option` of the store's value type, where `None` deletes.
     pub(super) fn held(&self, payload: Payload, has_tombstones: bool) -> TokenStream {
         let kept = self.keep(payload, &quote!(event));
         match payload {
@@ -50,7 +50,7 @@ impl Flow<'_> {
         }
     }
 
-    /// What a store has, an `Option` of a reference, as expressions get it.
+    /// Converts an `Option` of a reference to a stored value into an expression argument.
     pub(super) fn lend(&self, payload: Payload, kept: &TokenStream) -> TokenStream {
         match payload {
             Payload::Int | Payload::Long => quote!(#kept.copied()),
@@ -61,7 +61,7 @@ impl Flow<'_> {
         }
     }
 
-    /// An `Option` of what a store has, as stages get it.
+    /// Borrows an `Option` of a stored value as a stage argument.
     pub(super) fn lend_on(&self, payload: Payload, kept: &TokenStream) -> TokenStream {
         match payload {
             Payload::String | Payload::Bytes => quote!(#kept.as_deref()),
@@ -76,7 +76,7 @@ impl Flow<'_> {
         let kept = self.held(stage.value, self.facts[index].tombstones);
         let is_followed = self.facts[index].readers.iter().any(|reader| self.follows_rows(reader.stage));
         let body = if has_history {
-            // A row that is late changes only what was.
+            // An out-of-order row updates only the history, and is not forwarded.
             let onward = self.onward_change(index, &quote!(key));
             quote! {
                 let Some(change) = state.#store.change(key, output.time(), #kept) else { return Ok(()) };
@@ -122,7 +122,7 @@ impl Flow<'_> {
         }
     }
 
-    /// Puts each record beside what a table has for its key.
+    /// A stream-table join: joins each record with the table's row for its key.
     fn look_up(&self, index: usize, from: StageId, with: StageId, join: &Join) -> TokenStream {
         let table = self.processor.stage(with);
         let store = self.stages.stage(with.0);
@@ -138,7 +138,7 @@ impl Flow<'_> {
         self.joined(index, from, with, join, (&row.unwrap_or_default(), &other))
     }
 
-    /// The function that puts each record beside `other`, an `Option` of a row that `row` looks up.
+    /// The function that joins each record with `other`, an `Option` of the row that `row` looks up.
     pub(super) fn joined(
         &self,
         index: usize,

@@ -28,7 +28,6 @@ impl Flow<'_> {
         }
     }
 
-    /// The new key of a record.
     fn new_key(&self, index: usize, from: StageId) -> NewKey {
         let stage = &self.processor.flow[index];
         match &stage.operation {
@@ -51,7 +50,7 @@ impl Flow<'_> {
         self.stage_function(index, doc, &self.with_value(from, &quote!(#key #onward)))
     }
 
-    /// The function of a new key for rows: a row leaves the group that it was in, and is in none while its key is null.
+    /// `key_by` over a table: a row is retracted from its previous group, and is in no group while its key is null.
     fn regrouped(&self, index: usize, from: StageId, doc: &str) -> TokenStream {
         let lent = self.lent(self.processor.stage(from).value);
         let groups = match self.new_key(index, from) {
@@ -64,7 +63,7 @@ impl Flow<'_> {
         self.stage_function(index, doc, &quote!(change.clone().#groups.try_for_each(|(group, change)| { #onward })))
     }
 
-    /// Puts each record beside a row of a global table.
+    /// Joins each record with a row of a global table.
     pub(super) fn look_up_global(
         &self,
         index: usize,

@@ -10,7 +10,7 @@ use crate::services::made::Value;
 use crate::services::names::ident;
 
 impl Flow<'_> {
-    /// The function of a stage; none for a stage that leads nowhere.
+    /// The function of a stage; `None` if its output is unused.
     pub(super) fn function(&self, index: usize) -> Option<TokenStream> {
         let stage = &self.processor.flow[index];
         let facts = &self.facts[index];
@@ -41,7 +41,7 @@ impl Flow<'_> {
                 let doc = format!(" Stage `{name}`: drops duplicates within {within:?}.");
                 let (store, onward) = (self.stages.stage(index), self.onward(index, &quote!(key), &quote!(event)));
                 let is_known = quote!(!state.#store.is_first(key, output.time()));
-                // What deletes a key is no duplicate of what was there.
+                // A tombstone is never a duplicate of the record that it deletes.
                 let is_known = if facts.tombstones { quote!(event.is_some() && #is_known) } else { is_known };
                 let body = quote! {
                     if #is_known {
@@ -103,7 +103,7 @@ impl Flow<'_> {
                 let others = self.calls(index, left_out, &key, &event);
                 quote!(if #call { #onward } else { #others })
             }
-            // A tombstone goes both ways: who knows where what it deletes has gone.
+            // A tombstone goes to both branches: the deleted record may have taken either.
             (true, false) => {
                 let others = left_out.iter().map(|reader| self.call(*reader, &key, &event));
                 quote! {
@@ -175,7 +175,7 @@ impl Flow<'_> {
         self.stage_function(index, &doc, &body)
     }
 
-    /// What a mapping makes of these arguments.
+    /// An expression that applies a mapping to `arguments`.
     pub(super) fn mapped(
         &self,
         index: usize,
@@ -226,7 +226,7 @@ impl Flow<'_> {
         self.stage_function(index, doc, &self.with_value(from, &body))
     }
 
-    /// A key that a store has given, as stages take it.
+    /// Borrows a key returned by a state store as a stage argument.
     pub(super) fn borrow_key(&self, from: StageId, key: &TokenStream) -> TokenStream {
         match self.processor.stage(from).key {
             Payload::String => quote!(#key.as_str()),
@@ -235,7 +235,7 @@ impl Flow<'_> {
         }
     }
 
-    /// A body that needs a value: tombstones end before it.
+    /// Drops tombstones before a body that needs a value.
     pub(super) fn with_value(&self, from: StageId, body: &TokenStream) -> TokenStream {
         if !self.facts[from.0].tombstones {
             return body.clone();
@@ -252,7 +252,7 @@ impl Flow<'_> {
         quote!(expressions::#function(#arguments))
     }
 
-    /// The key and the event as expressions get them: numbers by value.
+    /// The key and the event as expression arguments. Numbers are passed by value.
     pub(super) fn arguments(&self, from: StageId) -> TokenStream {
         let stage = self.processor.stage(from);
         let key = argument("key", stage.key);
@@ -261,13 +261,13 @@ impl Flow<'_> {
     }
 }
 
-/// A variable as an expression gets it.
+/// A variable as an expression argument.
 pub(super) fn argument(name: &str, payload: Payload) -> TokenStream {
     let name = ident(name);
     if matches!(payload, Payload::Int | Payload::Long) { quote!(*#name) } else { quote!(#name) }
 }
 
-/// An expression in a sentence of documentation.
+/// An expression shortened to one line, for a generated doc comment.
 pub(super) fn one_line(text: &str) -> String {
     let line = text.split_whitespace().collect::<Vec<_>>().join(" ").replace('`', "'");
     if line.chars().count() <= 80 { line } else { line.chars().take(77).chain("...".chars()).collect() }

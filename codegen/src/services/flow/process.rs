@@ -1,4 +1,4 @@
-//! What a person has written: it is called for each record, and when a time has come that it has asked for.
+//! `process` stages: user code that is called for each record, and when a timer that it set fires.
 
 use proc_macro2::TokenStream;
 use quote::quote;
@@ -35,7 +35,7 @@ impl Flow<'_> {
         quote!(#all #one)
     }
 
-    /// Calls for each key whose time has come. `note` comes before each.
+    /// Fires every timer that is due. `note` runs before each.
     pub(super) fn timers(&self, index: usize, from: StageId, note: &TokenStream) -> TokenStream {
         let (store, call) = (self.stages.stage(index), self.stages.call(index));
         let key = self.borrow_key(from, &quote!(due.key));
@@ -47,7 +47,7 @@ impl Flow<'_> {
         }
     }
 
-    /// The function for one call.
+    /// The function that calls the user's code for one record or timer.
     fn call_of_process(&self, index: usize, from: StageId, keeps: Payload) -> TokenStream {
         let (store, call, from) = (self.stages.stage(index), self.stages.call(index), self.processor.stage(from));
         let (key, event) = (self.names.borrowed(from.key), self.names.borrowed(from.value));

@@ -1,6 +1,7 @@
-//! Joins of rows with those that they refer to, which are in other partitions: the two write to each other.
+//! Foreign-key joins. The two sides are in different partitions, and communicate through internal topics.
 //!
-//! A row asks the one that it refers to. That remembers who has asked, and answers now and whenever it changes.
+//! A left row subscribes to the right row that it references. The right side stores the subscription, and responds
+//! immediately and whenever its row changes.
 
 use proc_macro2::TokenStream;
 use quote::quote;
@@ -9,8 +10,7 @@ use topology::ir::{FlowRole, Join, Payload, StageId};
 use super::Flow;
 
 impl Flow<'_> {
-    /// The functions of such a join: for a row that refers to another, for what is asked, for a row that is referred to, and for
-    /// what is answered.
+    /// The functions of a foreign-key join: for left-side changes, subscriptions, right-side changes and responses.
     pub(super) fn refer(&self, index: usize, sides: [StageId; 2], join: &Join) -> TokenStream {
         let [from, with] = sides;
         let functions = [
@@ -33,8 +33,8 @@ impl Flow<'_> {
         let questions = self.stages.constant(FlowRole::Questions(StageId(index)));
         let (store, onward) = (self.stages.stage(index), self.onward_change(index, &quote!(key)));
         let doc = format!(" Stage `{}`: subscribes to the row that a foreign key refers to.", self.name(index));
-        // Every question is answered, as for a left join. A row can leave a reference and return to it while an answer is in
-        // flight, and only a second answer corrects that one.
+        // Every subscription gets a response, as for a left join. A row's foreign key can change and change back while
+        // a response is in flight, and only a second response corrects the stale one.
         let body = quote! {
             let mut awaits_answer = false;
             for (other, question) in stream::operator::foreign_key_join::ask::<#by, _, _>(key, change, stream::Join::Left, |event| { #lent #key }) {
@@ -103,7 +103,7 @@ impl Flow<'_> {
         self.own_reader(FlowRole::Answers(StageId(index)), &doc, "answer", StageId(index), &body)
     }
 
-    /// A function that reads a topic of a reference. It belongs to the part of a stage.
+    /// A function that consumes a subscription or response topic, in the sub-topology of the stage `part`.
     fn own_reader(&self, role: FlowRole, doc: &str, what: &str, part: StageId, body: &TokenStream) -> TokenStream {
         let [referred, by] = self.reference_keys(role.stage());
         let key = self.names.borrowed(if matches!(role, FlowRole::Questions(_)) { referred } else { by });
@@ -111,14 +111,14 @@ impl Flow<'_> {
         self.signature(&quote!(pub(crate) fn #name), doc, &key, (what, &quote!(&#value)), part.0, body)
     }
 
-    /// The keys of the rows that are referred to, and of those that refer.
+    /// The key types of the referenced (right) and the referencing (left) table.
     pub(super) fn reference_keys(&self, stage: StageId) -> [Payload; 2] {
         let stage = self.processor.stage(stage);
         let referred = self.processor.inputs(stage).nth(1).map_or(Payload::Nothing, |asked| asked.key);
         [referred, stage.key]
     }
 
-    /// The type of what is in a topic of a reference.
+    /// The value type of a subscription or response topic.
     pub(super) fn reference_type(&self, role: FlowRole) -> TokenStream {
         if let FlowRole::Questions(_) = role {
             return quote!(stream::operator::foreign_key_join::Subscription);
@@ -128,7 +128,7 @@ impl Flow<'_> {
         quote!(stream::operator::foreign_key_join::SubscriptionResponse<#row>)
     }
 
-    /// What is in such a topic, in words; none for another.
+    /// The doc comment of a subscription or response topic; `None` for other roles.
     pub(super) fn reference_doc(&self, role: FlowRole) -> Option<String> {
         let what = match role {
             FlowRole::Questions(_) => "The subscription topic",

@@ -1,6 +1,6 @@
-//! Stages that read retractions: they get the previous version of a row with the new one.
+//! Stages that consume retractions: they receive the previous version of a row with the new one.
 //!
-//! Whoever looks up a row of a stage that keeps none has it made again from the table that it comes from.
+//! A lookup in a stage that is not materialized recomputes the row from the upstream table.
 
 use proc_macro2::TokenStream;
 use quote::quote;
@@ -10,7 +10,7 @@ use super::operation::argument;
 use super::{Flow, Reader};
 
 impl Flow<'_> {
-    /// Whether a stage gets changes of rows.
+    /// Whether a stage consumes changes, each with the row that it retracts.
     pub(super) fn follows_rows(&self, stage: usize) -> bool {
         self.retractions.are_consumed_by(StageId(stage))
     }
@@ -20,16 +20,16 @@ impl Flow<'_> {
         self.retractions.are_emitted_by(StageId(stage))
     }
 
-    /// The type of a change of the rows that a stage gives.
+    /// The type of the changes that a stage emits.
     pub(super) fn change_type(&self, stage: usize) -> TokenStream {
         let row = self.kept_type(self.processor.flow[stage].value);
         quote!(stream::Change<#row>)
     }
 
-    /// What follows for the variable `change` after a stage.
+    /// Code that forwards the variable `change` downstream.
     pub(super) fn onward_change(&self, index: usize, key: &TokenStream) -> TokenStream {
         let facts = &self.facts[index];
-        // Who passes on what it got has it lent.
+        // A stage that forwards its input unchanged already holds a reference.
         let is_lent = matches!(self.processor.flow[index].operation, Operation::Else | Operation::Peek { .. });
         let change = if is_lent { quote!(change) } else { quote!(&change) };
         let calls = self.change_calls(index, &facts.readers, key, &change);
@@ -41,7 +41,7 @@ impl Flow<'_> {
         if facts.readers.is_empty() { send } else { quote!(#send?; #calls) }
     }
 
-    /// The calls of stages that read one with rows. Those that know no changes get what the row is now.
+    /// The calls that forward a change. Stages that do not consume retractions receive only the new row.
     pub(super) fn change_calls(
         &self,
         index: usize,
@@ -76,7 +76,7 @@ impl Flow<'_> {
         }
     }
 
-    /// A row of a stage as expressions get it, from the variable `event`.
+    /// Rebinds the stored row in the variable `event` to the type that expressions take.
     pub(super) fn lent(&self, payload: Payload) -> TokenStream {
         match payload {
             Payload::String => quote!(let event = event.as_str();),
@@ -86,16 +86,16 @@ impl Flow<'_> {
         }
     }
 
-    /// A value that was made, as a store has it.
+    /// Converts an owned value to the store's value type.
     pub(super) fn stored(&self, payload: Payload, made: &TokenStream) -> TokenStream {
         if self.is_whole(payload) { quote!(stream::Whole(#made)) } else { made.clone() }
     }
 
-    /// What a filter makes of a row: itself or nothing.
+    /// Applies a filter to a row, yielding the row or `None`.
     fn passed(&self, from: StageId, call: &TokenStream) -> TokenStream {
         let lent = self.lent(self.processor.stage(from).value);
         let own = own(self.processor.stage(from).value);
-        // What is copied needs no closure.
+        // A `Copy` value needs no closure.
         let passed = match self.processor.stage(from).value {
             Payload::Int | Payload::Long => quote!(then_some(#own)),
             _ => quote!(then(|| #own)),
@@ -103,14 +103,14 @@ impl Flow<'_> {
         quote!({ let row = event; #lent #call.#passed })
     }
 
-    /// What a map makes of a row.
+    /// Applies a map to a row.
     fn made_of_row(&self, index: usize, from: StageId, mapping: &Mapping, into: Payload) -> TokenStream {
         let lent = self.lent(self.processor.stage(from).value);
         let made = self.stored(into, &self.mapped(index, mapping, into, &self.arguments(from)));
         quote!({ #lent Some(#made) })
     }
 
-    /// What a stage makes of the row `event` that it reads.
+    /// Applies a `filter`, `else` or `map` stage to the input row `event`.
     pub(super) fn then(&self, index: usize, from: StageId) -> Option<TokenStream> {
         let Stage { operation, inputs, .. } = &self.processor.flow[index];
         match operation {
@@ -135,7 +135,7 @@ impl Flow<'_> {
                 #onward
             }
         } else {
-            // A row that goes over to the others leaves the one side before it comes to the other.
+            // A row that switches branches is retracted from one before it is added to the other.
             let (lent, call) = (self.lent(self.processor.stage(from).value), self.call_expression(index, from));
             let others = self.change_calls(index, left_out, &key, &quote!(&change));
             quote! {
@@ -171,7 +171,7 @@ impl Flow<'_> {
         }
     }
 
-    /// Joins two tables: a function for the changes of each, and one for what two rows make.
+    /// A table-table join: a function for the changes of each side, and the value joiner.
     pub(super) fn join_rows(&self, index: usize, sides: [StageId; 2], join: &Join) -> TokenStream {
         if self.subscribes(index) {
             let (subscriber, both) = (self.subscriber(index), self.both_rows(index, sides, join));
@@ -207,7 +207,7 @@ impl Flow<'_> {
         quote!(#(#functions)* #both)
     }
 
-    /// The function that makes a row of two, of which one may be missing.
+    /// The value joiner: combines two rows, one of which may be missing.
     pub(super) fn both_rows(&self, index: usize, [left, right]: [StageId; 2], join: &Join) -> TokenStream {
         let (left, right) = (self.processor.stage(left), self.processor.stage(right));
         let (event, other) = (self.lend(left.value, &quote!(event)), self.lend(right.value, &quote!(other)));
@@ -234,13 +234,13 @@ impl Flow<'_> {
         }
     }
 
-    /// The row of a stage for `key` with its time, as it was at a time.
+    /// Looks up a stage's row for `key` as of `time`, with its timestamp.
     pub(super) fn look_up_row(&self, stage: StageId, time: &TokenStream) -> TokenStream {
         let name = self.stages.row(stage.0);
         quote!(#name(key, #time, state))
     }
 
-    /// The functions that find the rows of stages which others look up.
+    /// The lookup functions of the stages whose rows other stages read.
     pub(super) fn row_functions(&self) -> Vec<TokenStream> {
         let mut wanted = vec![false; self.processor.flow.len()];
         for index in (0..wanted.len()).rev() {
@@ -332,7 +332,7 @@ impl Flow<'_> {
         })
     }
 
-    /// Whether a stage keeps its rows itself.
+    /// Whether a stage is a materialized `table` or `global`.
     pub(super) fn is_plain_table(&self, stage: StageId) -> bool {
         matches!(self.processor.stage(stage).operation, Operation::Table { .. } | Operation::Global { .. })
     }
@@ -346,7 +346,7 @@ impl Flow<'_> {
     }
 }
 
-/// The borrowed row `row` as an own value.
+/// An owned copy of the borrowed variable `row`.
 pub(super) fn own(payload: Payload) -> TokenStream {
     if matches!(payload, Payload::Int | Payload::Long) { quote!(*row) } else { quote!(row.clone()) }
 }

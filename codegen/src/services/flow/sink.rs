@@ -20,7 +20,8 @@ impl Flow<'_> {
         self.stage_function(index, &doc, &body)
     }
 
-    /// Writes a record to the topic that is chosen for it. A tombstone goes to all: who knows where what it deletes has gone.
+    /// Writes a record to a dynamically chosen topic. A tombstone goes to every candidate that allows tombstones, since
+    /// the deleted record may be in any of them.
     fn chosen(&self, index: usize, from: StageId, sink: &Sink, listed: &str) -> TokenStream {
         let unlisted = format!("stage `{}` chose topic `{{other}}`, but can write only to {listed}", self.name(index));
         let names = sink.topics.iter().map(|topic| self.names.topology[topic.value].name.as_str());
@@ -73,14 +74,14 @@ impl Flow<'_> {
     }
 }
 
-/// The ways to send to a topic.
+/// Builds the calls that produce to a topic.
 struct Send {
     constant: Ident,
     key_format: TokenStream,
     value_format: TokenStream,
     key: TokenStream,
     event: TokenStream,
-    /// `send`, or `update` where a record takes the place of the one before it.
+    /// `send`, or `update` if a record supersedes the previous one.
     method: Ident,
 }
 
@@ -158,7 +159,7 @@ impl Send {
     }
 }
 
-/// A record of one schema, or of some, as one of the schemas of a topic.
+/// Converts a record, or an enum of records, to the enum of a multi-schema topic.
 fn one_of(names: &Names<'_>, name: &Ident, given: Payload, choice: ChoiceId) -> TokenStream {
     let target = names.owned(Payload::OneOf(choice));
     let Payload::OneOf(source) = given else { return quote!(&#target::from(::core::clone::Clone::clone(#name))) };

@@ -1,4 +1,4 @@
-//! `state.rs`: what the flow keeps, and the topics of its own.
+//! Generates `state.rs`: the flow's state stores and internal topics.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -23,17 +23,17 @@ use crate::services::names::{Names, StageNames, ident};
 /// The bit in which the fingerprint of an aggregate differs when it retracts results. The runtime reads both fingerprints.
 pub(in crate::services) const RETRACTING: u32 = 1 << 31;
 
-/// What the types of state are called.
+/// The names of the generated state types.
 #[derive(Default)]
 pub(super) struct StateNames {
-    /// What each part keeps, where it keeps anything.
+    /// The state type of each stateful sub-topology.
     pub(super) parts: Vec<Option<Ident>>,
-    /// What each stage keeps for a key.
+    /// The per-key accumulator type of each `aggregate` stage.
     kept: Vec<Option<Ident>>,
 }
 
 impl StateNames {
-    /// What a stage keeps for a key, if it has a type of its own for that.
+    /// The per-key accumulator type of a stage, if it has one.
     pub(super) fn kept(&self, stage: usize) -> Option<&Ident> {
         self.kept[stage].as_ref()
     }
@@ -53,7 +53,7 @@ impl StateNames {
     }
 }
 
-/// The module; none for a flow without state.
+/// The module; `None` for a stateless flow.
 pub(in crate::services) fn module(flow: &Flow<'_>, service: &Service) -> Option<syn::File> {
     if !flow.processor.has_state() {
         return None;
@@ -86,7 +86,7 @@ pub(in crate::services) fn module(flow: &Flow<'_>, service: &Service) -> Option<
 }
 
 impl Flow<'_> {
-    /// The constant of a topic through which the flow hands something on to itself.
+    /// The constant of a repartition, subscription or response topic.
     fn own_topic(&self, service: &Service, topic: &FlowTopic) -> Option<TokenStream> {
         let (constant, name) = (self.stages.constant(topic.role), topic.name.as_str());
         let pins = self.names.topology.partitioning_subjects(service, topic).into_iter().map(|(_, subject)| subject);
@@ -126,7 +126,7 @@ impl Flow<'_> {
         })
     }
 
-    /// What a stage keeps for a key.
+    /// The definition of a stage's per-key accumulator.
     fn kept(&self, index: usize, aggregate: &Aggregate) -> Option<TokenStream> {
         let name = self.state.kept[index].as_ref()?;
         let results = Result::all(self.names, aggregate, self.stages, index);
@@ -138,7 +138,7 @@ impl Flow<'_> {
             let key = self.processor.flow[index].key;
             let merges = results.iter().filter_map(|result| result.merge(&argument("key", key)));
             let borrowed = self.names.borrowed(key);
-            // Only an expression sees the key.
+            // Only the expression of a `fold` uses the key.
             let key = results.iter().any(Result::is_fold).then(|| quote!(key: #borrowed,));
             quote! {
                 impl #name {
@@ -151,7 +151,7 @@ impl Flow<'_> {
         });
         let total = self.total(index, name, &results);
         let doc = format!(" The per-key accumulator of stage `{}`.", self.processor.flow[index].name);
-        // An aggregate without functions keeps that there was a record.
+        // An aggregate without functions stores only that the key had a record.
         let [out, cursor] =
             ["out", "cursor"].map(|name| ident(&if names.is_empty() { format!("_{name}") } else { name.to_owned() }));
         Some(quote! {
@@ -178,7 +178,7 @@ impl Flow<'_> {
         })
     }
 
-    /// What a part keeps for a partition.
+    /// The struct with a sub-topology's state stores for one partition.
     fn part_state(&self, part: &Part, name: &Ident, topics: &[FlowTopic]) -> TokenStream {
         let mut fields = Vec::new();
         let mut news = Vec::new();
@@ -197,7 +197,7 @@ impl Flow<'_> {
             let FlowRole::References(stage) = topic.role else { continue };
             let (store, changelog) = (self.stages.references(stage.0), topic.name.as_str());
             let [referred, by] = self.reference_keys(stage).map(|key| self.names.format(key));
-            // Who refers to whom is known anew when what says it has changed.
+            // The foreign-key index must be rebuilt when the `on` expression changes.
             let on = match &self.processor.stage(stage).operation {
                 Operation::Join(Join { on: Some(on), .. }) => on.words(),
                 _ => String::new(),
@@ -237,7 +237,7 @@ impl Flow<'_> {
         }
     }
 
-    /// Shows a stage to whoever asks what it keeps: with the values that it passes on, or how much is on its way in it.
+    /// Exposes a stage to interactive queries: its output values, or the number of records that it buffers.
     fn queried(&self, id: StageId) -> TokenStream {
         let stage = self.processor.stage(id);
         let (name, store) = (stage.name.as_str(), self.stages.stage(id.0));
@@ -268,7 +268,7 @@ impl Flow<'_> {
         quote!(query.stage(#name, &self.#store).gives::<#format>(#value);)
     }
 
-    /// The number before each value in the changelog of a stage.
+    /// The fingerprint that prefixes each value in the changelog of a stage.
     pub(in crate::services) fn fingerprint(&self, id: StageId) -> Option<u32> {
         Some(self.form(id)? ^ if self.retracts_results(id) { RETRACTING } else { 0 })
     }
@@ -282,7 +282,7 @@ impl Flow<'_> {
             && stage.inputs.iter().all(|input| self.gives[input.value.0] == Gives::Records)
     }
 
-    /// The type of a stage's store, and an empty one.
+    /// The type of a stage's state store, and an expression that creates an empty store.
     fn store(&self, id: StageId) -> Option<(TokenStream, TokenStream)> {
         let stage = self.processor.stage(id);
         let (key, value) = (self.names.format(stage.key), self.kept_type(stage.value));
@@ -348,25 +348,24 @@ impl Flow<'_> {
         })
     }
 
-    /// An empty table.
     fn empty_table(&self, form: &Literal) -> TokenStream {
         let on_disk = self.on_disk();
         quote!(stream::Table::new(#form) #on_disk)
     }
 
-    /// The call that moves a store to disk, if the processor asks for that.
+    /// The call that makes a store disk-backed, if the processor is configured for that.
     fn on_disk(&self) -> Option<TokenStream> {
         self.processor.state.as_ref().is_some_and(|state| state.value == Medium::Disk).then(|| quote!(.on_disk()))
     }
 }
 
-/// Whether somebody who asks a processor can get Protobuf messages, or send it some as commands.
+/// Whether a processor's interactive queries or commands use Protobuf messages.
 pub(in crate::services) fn keeps_messages(topology: &Topology, processor: &Processor) -> bool {
     let all: Vec<StageId> = (0..processor.flow.len()).map(StageId).collect();
     !messages(topology, processor, &all).is_empty()
 }
 
-/// The Protobuf messages among what stages can be asked for and the commands that they take, each with the files that define it.
+/// The Protobuf messages in the queryable state and the commands of `stages`, each with the files that define it.
 fn messages(topology: &Topology, processor: &Processor, stages: &[StageId]) -> BTreeMap<String, Vec<u8>> {
     let stages = stages.iter().map(|stage| processor.stage(*stage));
     let asked = stages.map(|stage| match &stage.operation {
@@ -389,7 +388,7 @@ fn messages(topology: &Topology, processor: &Processor, stages: &[StageId]) -> B
     messages.collect()
 }
 
-/// The store of a kind of windows, and what it is told about them.
+/// The store type and the configuration for a kind of window.
 fn shape(window: &Window) -> (Ident, TokenStream) {
     let grace = milliseconds(window.grace);
     let (store, shape) = match window.shape {

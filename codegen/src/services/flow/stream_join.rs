@@ -8,7 +8,7 @@ use super::Flow;
 use super::operation::argument;
 
 impl Flow<'_> {
-    /// Puts records of two streams beside each other: a function for each side, and one for both.
+    /// Joins two streams: a function for each side, and the value joiner.
     pub(super) fn pairs(&self, index: usize, sides: [StageId; 2], join: &Join) -> TokenStream {
         let stage = &self.processor.flow[index];
         let (store, pair) = (self.stages.stage(index), self.stages.pair(index));
@@ -36,7 +36,7 @@ impl Flow<'_> {
         quote!(#(#functions)* #both)
     }
 
-    /// The function for two records that belong together, or one that has no other.
+    /// The value joiner, called for two matching records or one unmatched record.
     fn pair(&self, index: usize, [left, right]: [StageId; 2], join: &Join) -> TokenStream {
         let (left, right) = (self.processor.stage(left), self.processor.stage(right));
         let lend = |payload, kept: TokenStream| match payload {

@@ -1,10 +1,10 @@
-//! What records come to before they are in the partitions of their new keys.
+//! Partial aggregation (a combiner) before repartitioning.
 //!
-//! A stage that adds up records needs none of them alone. So those that have got new keys are added up before they are written
-//! to the topic between, and one record there stands for several. That is done only where nobody can tell: no stage behind sees
-//! each value that the aggregate has on its way, and each order of adding up comes to the same.
+//! An aggregation does not need the individual records. Re-keyed records are therefore pre-aggregated, and one record
+//! in the repartition topic replaces several. This is done only where it is unobservable: no downstream stage sees
+//! every intermediate result, and the result does not depend on the order of aggregation.
 //!
-//! Subtotals are read wherever they may have been written, by this manifest or by an earlier one.
+//! Partial aggregates are accepted wherever this manifest or an earlier one may have written them.
 
 use proc_macro2::{Ident, Literal, TokenStream};
 use quote::quote;
@@ -16,7 +16,7 @@ use super::form::number;
 use crate::services::aggregate::Result;
 
 impl Flow<'_> {
-    /// The aggregates that can read subtotals from the topic in which a stage hands on its records.
+    /// The aggregations that can read partial aggregates from a stage's repartition topic.
     fn added_up(&self, stage: usize) -> Vec<(usize, &Aggregate)> {
         let is_told_apart = matches!(
             self.processor.flow[stage].value,
@@ -32,8 +32,8 @@ impl Flow<'_> {
         aggregates.collect()
     }
 
-    /// Whether what an aggregate keeps can be added up in any order. That follows from what its form says, so that a stage which
-    /// goes on with what it has kept also reads the subtotals that were on their way to it.
+    /// Whether accumulators can be merged in any order. This depends only on the inputs of the state fingerprint, so a
+    /// stage that resumes from its state can also read the partial aggregates that were in flight.
     fn adds_up(&self, index: usize, aggregate: &Aggregate) -> bool {
         let results = Result::all(self.names, aggregate, self.stages, index);
         let mut functions = results.iter().filter_map(|result| match result.outcome {
@@ -42,7 +42,7 @@ impl Flow<'_> {
         });
         let is_exact = |(function, kept): (Function, String)| match function {
             Function::Count | Function::Min | Function::Max => true,
-            // What is rounded depends on the order.
+            // Floating-point rounding depends on the order.
             Function::Sum => !matches!(kept.as_str(), "f32" | "f64"),
             _ => false,
         };
@@ -50,33 +50,33 @@ impl Flow<'_> {
         is_plain && functions.clone().next().is_some() && functions.all(is_exact)
     }
 
-    /// The aggregate for which a stage writes subtotals instead of records.
+    /// The aggregation for which a stage writes partial aggregates instead of records.
     pub(super) fn subtotal(&self, stage: usize) -> Option<usize> {
         let [(index, aggregate)] = self.added_up(stage)[..] else { return None };
         let facts = &self.facts[stage];
         let on_error = &self.service.reading()?.on_error;
-        // An instance of an earlier release refuses them, and must not go on without them.
+        // An instance of an earlier release rejects partial aggregates, and must stop rather than skip them.
         let stops = on_error.then == Then::Stop && on_error.retry_topics.is_empty();
         let part = self.parts.iter().find(|part| part.stages.contains(&StageId(stage)))?;
         let is_sink = |stage: &StageId| matches!(self.processor.stage(*stage).operation, Operation::Sink(_));
-        // What a topic refuses is given up with the record that it follows from, which nobody knows of a subtotal.
+        // A rejected write fails the input record that caused it, which is unknown for a partial aggregate.
         let can_be_refused = facts.state.is_none() && part.stages.iter().any(is_sink);
         let is_sent = facts.apart.len() == 1 && !facts.tombstones && stops && !can_be_refused;
         (is_sent && takes_plain_values(aggregate) && self.tells_the_last_value(index)).then_some(index)
     }
 
-    /// Whether only the last of several values of a key that a stage gives at once can be seen behind it.
+    /// Whether only the last of several values that a stage emits at once for a key is observable downstream.
     fn tells_the_last_value(&self, stage: usize) -> bool {
         let reads = |index: &usize| self.processor.flow[*index].inputs.iter().any(|input| input.value.0 == stage);
         (0..self.processor.flow.len()).filter(reads).all(|reader| match self.processor.flow[reader].operation {
-            // Which topic is chosen can depend on a value that is passed over.
+            // A dynamically chosen topic can depend on a skipped intermediate value.
             Operation::Sink(Sink { choice: None, .. }) => self.processor.writes_updates(StageId(reader)),
             Operation::Map { .. } => self.tells_the_last_value(reader),
             _ => false,
         })
     }
 
-    /// The function that writes what a record adds to an aggregate.
+    /// The function that writes a record's contribution as a partial aggregate.
     pub(super) fn subtotal_function(&self, stage: usize) -> Option<TokenStream> {
         let index = self.subtotal(stage)?;
         let (function, kept) = (self.stages.subtotal(index), self.state.kept(index)?);
@@ -96,15 +96,15 @@ impl Flow<'_> {
         Some(self.signature(&quote!(fn #function), &doc, &key, event, stage, &self.counting(index, &body)))
     }
 
-    /// The topic in which a stage hands on its records, for whoever reads it.
+    /// A stage's repartition topic as it is consumed, including partial aggregates.
     pub(super) fn handed_on(&self, stage: usize) -> TokenStream {
         let constant = self.stages.constant(FlowRole::Repartition(StageId(stage)));
         let kept = self.added_up(stage).into_iter().filter_map(|(index, _)| self.state.kept(index));
         quote!(state::#constant #(.with_subtotals::<state::#kept>())*)
     }
 
-    /// What is done with what comes from such a topic: its type, and code for the variable `event`. `onward` is what follows for a
-    /// record. None where only records come.
+    /// The value type of a repartition topic, and code that handles the variable `event`. `onward` handles an ordinary
+    /// record. `None` if the topic cannot hold partial aggregates.
     pub(super) fn subtotals(&self, stage: usize, onward: &TokenStream) -> Option<(TokenStream, TokenStream)> {
         let value = self.names.owned(self.processor.flow[stage].value);
         let value = if self.facts[stage].tombstones { quote!(Option<#value>) } else { value };
@@ -112,7 +112,8 @@ impl Flow<'_> {
         self.or_subtotals(stage, (value, quote!(#lent #onward)))
     }
 
-    /// Extends the type of a repartition topic's values, and the code that handles one, by the subtotals that the topic may hold.
+    /// Extends a repartition topic's value type, and the code that handles a value, with the partial aggregates that
+    /// the topic may hold.
     pub(super) fn or_subtotals(
         &self,
         stage: usize,
@@ -139,7 +140,7 @@ impl Flow<'_> {
         }))
     }
 
-    /// Lets what an aggregate keeps for a key be added to what has come before, if it may come so.
+    /// Implements `stream::Total` for an accumulator that may arrive as a partial aggregate.
     pub(super) fn total(&self, index: usize, name: &Ident, results: &[Result<'_>]) -> Option<TokenStream> {
         let is_read = |stage: &usize| self.added_up(*stage).iter().any(|(reader, _)| *reader == index);
         (0..self.processor.flow.len()).find(is_read)?;
@@ -159,7 +160,8 @@ impl Flow<'_> {
     }
 }
 
-/// Whether an aggregate only looks at values: an expression that computes one may fail, and then for one record alone.
+/// Whether all arguments are plain variables or fields. A computed argument may fail, and the failure belongs to a
+/// single record.
 fn takes_plain_values(aggregate: &Aggregate) -> bool {
     aggregate.results.iter().all(|(_, outcome)| match outcome {
         Outcome::Function { argument: Some(argument), .. } => {

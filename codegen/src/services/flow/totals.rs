@@ -1,4 +1,4 @@
-//! What the records of a key come to, over all time or in windows, and those that come too late for that.
+//! Windowed and unwindowed aggregations, and their late records.
 
 use proc_macro2::TokenStream;
 use quote::{ToTokens, quote};
@@ -19,7 +19,7 @@ impl Flow<'_> {
         quote!(#(#functions)* #made)
     }
 
-    /// The function for the records of one of the stages that an aggregate reads.
+    /// The function for one input of an aggregation.
     fn adding(&self, (index, position): (usize, usize), aggregate: &Aggregate, results: &[Result<'_>]) -> TokenStream {
         let (store, from) = (self.stages.stage(index), self.processor.flow[index].inputs[position].value);
         let change = self.accumulate((index, position), results);
@@ -139,7 +139,7 @@ impl Flow<'_> {
         )
     }
 
-    /// What an aggregate does with a record that no window takes.
+    /// Code that handles a late record, which no open window accepts.
     fn when_late(&self, index: usize, from: StageId, lateness: Lateness) -> TokenStream {
         let name = self.processor.flow[index].name.as_str();
         match lateness {
@@ -159,7 +159,7 @@ impl Flow<'_> {
         }
     }
 
-    /// The function for records that `aggregate` leaves out.
+    /// The function for the late records that `aggregate` drops.
     pub(super) fn late(&self, index: usize, aggregate: StageId) -> TokenStream {
         let Stage { name, key, value, .. } = &self.processor.flow[index];
         let aggregate = &self.processor.stage(aggregate).name;
@@ -169,7 +169,7 @@ impl Flow<'_> {
         self.signature(&quote!(fn #function), &doc, &key, ("event", &event), index, &self.counting(index, &onward))
     }
 
-    /// Passes on what an aggregate has come to: `kept`, at a `time`.
+    /// Emits the result of the accumulator `kept`, with the event time `time`.
     pub(super) fn pass_on(&self, index: usize, aggregate: &Aggregate) -> TokenStream {
         let (check, emit) = (self.reject_out_of_range(index), self.emit_result(index, aggregate));
         quote!(#check #emit)
@@ -235,7 +235,7 @@ impl Flow<'_> {
         }
     }
 
-    /// The function that makes what an aggregate passes on of what it keeps. Whoever asks the processor gets that too.
+    /// The function that converts an accumulator to the output value. Interactive queries also use it.
     pub(super) fn made(
         &self,
         index: usize,
@@ -267,7 +267,7 @@ impl Flow<'_> {
         })
     }
 
-    /// Passes on what the windows of an aggregate have come to that are over. `note` comes before each.
+    /// Emits the final results of closed windows. `note` runs before each.
     pub(super) fn finals(
         &self,
         (index, from): (usize, StageId),

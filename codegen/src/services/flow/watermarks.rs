@@ -1,4 +1,5 @@
-//! Event time in generated code: what the runtime is told about watermarks, and a function for each stage that emits by one.
+//! Event time in generated code: the watermark configuration, and a function for each stage that emits when its
+//! watermark advances.
 
 use proc_macro2::TokenStream;
 use quote::quote;
@@ -11,7 +12,7 @@ use super::state::milliseconds;
 use crate::services::head;
 
 impl Flow<'_> {
-    /// The builder calls of a part: its watermarks, and its idle timeout.
+    /// The builder calls of a sub-topology: its watermarks and its idle timeout.
     pub(super) fn watermarks(&self, part: &Part) -> TokenStream {
         let watermarks = self.event_time.watermarks.iter().filter(|watermark| part.stages.contains(&watermark.stage));
         let watermarks = watermarks.filter(|watermark| self.is_reached(watermark.stage.0));
@@ -112,7 +113,7 @@ impl Flow<'_> {
         self.processor.stage(stage).operation.holds_back().is_some() && self.is_reached(stage.0)
     }
 
-    /// The functions of those stages.
+    /// The functions that run when a watermark advances.
     pub(super) fn ticks(&self) -> Vec<TokenStream> {
         let stages = (0..self.processor.flow.len()).filter(|stage| self.fires(StageId(*stage)));
         stages.filter_map(|stage| self.tick(stage)).collect()

@@ -9,7 +9,7 @@ use topology::ir::{FlowRole, Input, Operation, StageId, TopicId};
 use super::Flow;
 
 impl Flow<'_> {
-    /// What tells the runtime which functions read which topics.
+    /// The builder calls that register a function for each input topic.
     pub(in crate::services) fn inputs(&self) -> Vec<TokenStream> {
         let mut flows: BTreeMap<TopicId, TokenStream> = BTreeMap::new();
         let mut parts = Vec::new();
@@ -48,7 +48,7 @@ impl Flow<'_> {
         flows.into_values().chain(parts).chain(self.event_time()).collect()
     }
 
-    /// The history of a stage that decides: the topic of its events, and what they do.
+    /// Registers the event topic of an event-sourced aggregate, and the function that applies its events.
     fn past(&self, stage: StageId) -> Option<TokenStream> {
         matches!(self.processor.stage(stage).operation, Operation::Decide { .. }).then_some(())?;
         let events = self.service.writes().next()?;
@@ -59,7 +59,7 @@ impl Flow<'_> {
         })
     }
 
-    /// The function that reads a topic, whatever number of stages does.
+    /// A single function that passes a topic's records to all of its source stages.
     fn reader(&self, stages: &[StageId], state: Option<&Ident>) -> TokenStream {
         let functions: Vec<_> = stages.iter().map(|stage| self.stages.stage(stage.0)).collect();
         let state = state.map(|_| quote!(state,));
