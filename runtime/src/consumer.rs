@@ -21,6 +21,7 @@ use crate::schema::format::Format;
 use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::context::{Context, ServiceInfo};
+use crate::service::embed;
 
 /// Consumes topics as a member of a consumer group, and passes each record to its topic's handler.
 ///
@@ -112,6 +113,15 @@ impl Consumer {
     /// Runs the consumer until the process is asked to stop (exit code 0) or a failed record stops it (exit code 1).
     pub fn run(self) -> ExitCode {
         self.application.run()
+    }
+
+    /// Starts the consumer on the current Tokio runtime, inside an application; see [`embed`].
+    ///
+    /// # Errors
+    ///
+    /// Fails if the configuration is not valid, or outside a Tokio runtime. The handle reports later errors.
+    pub fn spawn(self, config: embed::Config) -> Result<embed::ServiceHandle, embed::Error> {
+        self.application.spawn(config)
     }
 }
 

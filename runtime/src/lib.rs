@@ -2,7 +2,7 @@
 //!
 //! A service is one call of `run`: [`Consumer::run`], [`Processor::run`] or [`ProducerService::run`]. It reads its settings from the
 //! environment, looks up its schema ids, joins its group, serves `/health`, `/ready` and `/metrics`, and shuts down cleanly on SIGTERM.
-//! [`testing`] runs the same service without a cluster.
+//! [`embed`] runs the same service inside an application, and [`testing`] runs it without a cluster.
 //!
 //! # Delivery
 //!
@@ -84,7 +84,7 @@ pub use record::time::Moment;
 pub use schema::format::Format;
 pub use schema::topic::{self, Topic};
 pub use service::context::{self, Context, ServiceInfo};
-pub use service::own_settings;
+pub use service::{embed, own_settings};
 #[cfg(feature = "outbox")]
 pub use sqlx;
 pub use topology_codec as codec;

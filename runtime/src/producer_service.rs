@@ -12,7 +12,7 @@ use crate::schema::topic::Topic;
 use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::context::{Context, ServiceInfo};
 use crate::service::panics::caught;
-use crate::service::{self, Service, ServiceError, ShutdownDeadline};
+use crate::service::{self, Service, ServiceError, ShutdownDeadline, embed};
 
 /// A service that produces records from its own source, such as a timer, a socket or a file.
 ///
@@ -60,20 +60,45 @@ impl ProducerService {
         Fut: Future<Output = Result<(), HandlerError>> + Send,
     {
         service::run(self.info, async |service| {
-            service.look_up(&self.topics).await?;
-            let config = config::producer_config(&service, &self.topics);
-            let producer = Producer::connect(&config, &self.topics, &service)?;
-            let extensions = self.extensions.iter().map(|factory| factory(&service));
-            let producer = producer.with_extensions(extensions.collect::<Result<_, _>>()?);
-            producer.await_topics(&service).await?;
-            if service.ending().is_set() {
-                return Ok(());
-            }
-            service.readiness().started();
-            let outcome = drive(&service, produce(producer.clone(), service.context())).await;
-            let flushed = tokio::task::block_in_place(|| producer.finish(ShutdownDeadline::FLUSH));
-            outcome.and(flushed)
+            self.serve(&service, async |producer| drive(&service, produce(producer, service.context())).await).await
         })
+    }
+
+    /// Connects a producer for use inside an application; see [`embed`].
+    ///
+    /// # Errors
+    ///
+    /// Fails if the configuration is not valid, if a schema is not registered, or at the connect timeout.
+    pub async fn connect(self, config: embed::Config) -> Result<embed::Connected<Producer>, embed::Error> {
+        embed::connect(self.info, config, async move |service, connected| {
+            let share = async |producer: Producer| {
+                connected.send(producer.clone()).ok();
+                service.ending().wait().await;
+                producer.close();
+                Ok(())
+            };
+            self.serve(&service, share).await
+        })
+        .await
+    }
+
+    /// Connects a producer, passes it to `work`, and flushes it afterwards.
+    async fn serve<F>(&self, service: &Service, work: F) -> Result<(), ServiceError>
+    where
+        F: AsyncFnOnce(Producer) -> Result<(), ServiceError>,
+    {
+        service.look_up(&self.topics).await?;
+        let config = config::producer_config(service, &self.topics);
+        let producer = Producer::connect(&config, &self.topics, service)?;
+        let extensions = self.extensions.iter().map(|factory| factory(service));
+        let producer = producer.with_extensions(extensions.collect::<Result<_, _>>()?);
+        producer.await_topics(service).await?;
+        if service.ending().is_set() {
+            return Ok(());
+        }
+        service.readiness().started();
+        let outcome = work(producer.clone()).await;
+        outcome.and(tokio::task::block_in_place(|| producer.finish(ShutdownDeadline::FLUSH)))
     }
 }
 

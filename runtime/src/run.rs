@@ -3,6 +3,7 @@
 use std::process::ExitCode;
 
 use crate::processor::Processor;
+use crate::service::embed;
 use crate::testing::script;
 
 impl Processor {
@@ -20,6 +21,27 @@ impl Processor {
                 None => self.run_on_cluster(),
             },
             _ => self.application.run(),
+        }
+    }
+
+    /// Starts the processor on the current Tokio runtime, inside an application; see [`embed`].
+    ///
+    /// # Errors
+    ///
+    /// Fails if the configuration is not valid, or outside a Tokio runtime. The handle reports later errors.
+    pub fn spawn(self, config: embed::Config) -> Result<embed::ServiceHandle, embed::Error> {
+        // Joining the group would process live records during a test, or write state during a replay.
+        let refusal =
+            "`topology test`, `replay`, `history` and `aggregates` need a binary that calls `run`, not `spawn`";
+        if script::is_asked_for() {
+            return Err(embed::Error(refusal.to_owned()));
+        }
+        std::cfg_select! {
+            feature = "streams" => match crate::admin::AdminMode::requested() {
+                Some(_) => Err(embed::Error(refusal.to_owned())),
+                None => self.spawn_on_cluster(config),
+            },
+            _ => self.application.spawn(config),
         }
     }
 }

@@ -1,5 +1,6 @@
-//! The process around every service: settings, logs, metrics, readiness, the HTTP port, signals and the exit code.
+//! What every service has around its work: settings, logs, metrics, readiness, HTTP routes and shutdown.
 //!
+//! * [`process`] runs a service as a whole process; [`embed`] runs it inside an application.
 //! * [`settings`], [`own_settings`]: environment variables. [`context`]: the process context passed to handlers.
 //! * [`logging`], [`metrics`], [`stage_counts`], [`readiness`], [`http`]: observability.
 //! * [`look_up`]: schema id lookup at startup. [`error`]: fatal errors.
@@ -8,6 +9,7 @@
 
 pub(crate) mod backoff;
 pub mod context;
+pub mod embed;
 mod error;
 mod http;
 pub(crate) mod logging;
@@ -15,6 +17,7 @@ mod look_up;
 pub(crate) mod metrics;
 pub mod own_settings;
 pub(crate) mod panics;
+mod process;
 pub(crate) mod readiness;
 pub(crate) mod settings;
 mod shutdown;
@@ -22,18 +25,13 @@ pub(crate) mod signal;
 pub(crate) mod stage_counts;
 mod watch;
 
-use std::io;
-use std::io::Write as _;
 use std::net::SocketAddr;
-use std::process::ExitCode;
 use std::sync::{Arc, OnceLock};
-use std::thread;
 use std::time::Duration;
 
 use axum::Router;
 use tokio::runtime::Handle;
 
-use crate::librdkafka;
 use crate::record::error::Chain;
 use crate::schema::registry::Registry;
 use context::{Context, ServiceInfo};
@@ -43,13 +41,8 @@ use settings::{Settings, StateAccess};
 use signal::StopSignal;
 
 pub(crate) use error::ServiceError;
+pub(crate) use process::{failed, run, run_reporting, run_with_routes};
 pub(crate) use shutdown::ShutdownDeadline;
-
-/// The exit code after a second signal, by the shell convention for SIGINT.
-const ABORT_EXIT_CODE: u8 = 130;
-
-/// The minimum number of worker threads, so that one blocking handler does not stall the others.
-const MIN_THREADS: usize = 4;
 
 /// The shared shutdown state: the stop signal, and the first error that caused it.
 #[derive(Clone, Debug)]
@@ -106,6 +99,18 @@ pub(crate) struct Service {
 }
 
 impl Service {
+    /// Creates the resources of a service whose routes are served at `http`.
+    fn new(info: ServiceInfo, settings: Settings, http: SocketAddr) -> Result<Self, ServiceError> {
+        let registry = Registry::new(settings.registry());
+        #[cfg(feature = "tls")]
+        let registry = registry.trusting(settings.security().ca_file.as_deref())?;
+        let (ending, readiness) = (Shutdown::new(), Arc::new(Readiness::new()));
+        let watch = watch::handle().map_err(ServiceError::Threads)?;
+        watch.spawn(watch::report_stopping(ending.clone(), Arc::clone(&readiness)));
+        let context = Context::new(info, settings.instance().to_owned(), ending.stop_signal.clone());
+        Ok(Self { settings, context, ending, readiness, metrics: Metrics::new(), registry, watch, http })
+    }
+
     pub(crate) fn settings(&self) -> &Settings {
         &self.settings
     }
@@ -157,9 +162,6 @@ impl Service {
     }
 }
 
-/// How long to wait for Kafka clients to close. A client held by a stuck handler never closes.
-const CLIENT_CLOSE_TIMEOUT: Duration = Duration::from_millis(500);
-
 /// The properties of the HTTP port that additional routes need.
 pub(crate) struct HttpPort {
     pub(crate) bound: SocketAddr,
@@ -171,120 +173,7 @@ pub(crate) struct HttpPort {
 /// Builds the routes that a service has besides `/health`, `/ready` and `/metrics`.
 pub(crate) type Routes = Box<dyn FnOnce(HttpPort) -> Router + Send>;
 
-/// Runs `body` as a service, with the startup and shutdown that all kinds of service share.
-pub(crate) fn run(info: ServiceInfo, body: impl AsyncFnOnce(Service) -> Result<(), ServiceError>) -> ExitCode {
-    run_reporting(info, failed, body)
-}
-
-/// Reports a fatal error, and returns the exit code.
-pub(crate) type ErrorReporter = fn(&ServiceError) -> ExitCode;
-
-/// Like [`run`], but a fatal error goes to `report` instead of stderr.
-pub(crate) fn run_reporting<F>(info: ServiceInfo, report: ErrorReporter, body: F) -> ExitCode
-where
-    F: AsyncFnOnce(Service) -> Result<(), ServiceError>,
-{
-    run_process(info, Box::new(|_| Router::new()), report, body)
-}
-
-/// Like [`run`], with additional HTTP routes.
-pub(crate) fn run_with_routes<F>(info: ServiceInfo, routes: Routes, body: F) -> ExitCode
-where
-    F: AsyncFnOnce(Service) -> Result<(), ServiceError>,
-{
-    run_process(info, routes, failed, body)
-}
-
-fn run_process<F>(info: ServiceInfo, routes: Routes, report: ErrorReporter, body: F) -> ExitCode
-where
-    F: AsyncFnOnce(Service) -> Result<(), ServiceError>,
-{
-    librdkafka::share_arenas();
-    let settings = match Settings::from_env() {
-        Ok(settings) => settings,
-        Err(error) => return report(&error.into()),
-    };
-    logging::begin(settings.log_filter(), settings.log_format());
-    let threads = thread::available_parallelism().map_or(MIN_THREADS, |cores| cores.get().max(MIN_THREADS));
-    let runtime = match tokio::runtime::Builder::new_multi_thread().worker_threads(threads).enable_all().build() {
-        Ok(runtime) => runtime,
-        Err(error) => return report(&ServiceError::Threads(error)),
-    };
-    let watch = match watch::begin() {
-        Ok(watch) => watch,
-        Err(error) => return report(&ServiceError::Threads(error)),
-    };
-    let ending = Shutdown::new();
-    let watchdog = watch.spawn(shutdown::watchdog(ending.clone()));
-    let code = runtime.block_on(async {
-        match open(info, settings, routes, watch, ending).await {
-            Ok(service) => run_until_ended(service, report, body).await,
-            Err(error) => report(&error),
-        }
-    });
-    // A handler that blocks its thread must not prevent the process from exiting.
-    runtime.shutdown_timeout(Duration::from_millis(200));
-    librdkafka::wait_for_clients(CLIENT_CLOSE_TIMEOUT);
-    watchdog.abort();
-    code
-}
-
-async fn run_until_ended<F>(service: Service, report: ErrorReporter, body: F) -> ExitCode
-where
-    F: AsyncFnOnce(Service) -> Result<(), ServiceError>,
-{
-    let (watch, ending) = (service.watch.clone(), service.ending.clone());
-    watch.spawn(watch::report_stopping(ending.clone(), Arc::clone(&service.readiness)));
-    let second_signal = watch.spawn(watch::second_signal(ending.clone(), Arc::clone(&service.readiness)));
-    let outcome = tokio::select! {
-        outcome = body(service) => outcome,
-        _ = second_signal => return aborted(),
-    };
-    match (ending.error(), outcome) {
-        (Some(error), _) => report(error),
-        (None, Err(error)) => report(&error),
-        (None, Ok(())) => {
-            tracing::info!("ended");
-            ExitCode::SUCCESS
-        }
-    }
-}
-
-async fn open(
-    info: ServiceInfo,
-    settings: Settings,
-    routes: Routes,
-    watch: Handle,
-    ending: Shutdown,
-) -> Result<Service, ServiceError> {
-    let readiness = Arc::new(Readiness::new());
-    let metrics = Metrics::new();
-    let (access, ready) = (settings.http_state().clone(), Arc::clone(&readiness));
-    let routes = move |bound| routes(HttpPort { bound, access, readiness: ready });
-    let serving = http::serve(settings.http_listen().to_owned(), Arc::clone(&readiness), Arc::clone(&metrics), routes);
-    let serving = watch.spawn(serving).await;
-    let address = serving.map_err(|error| ServiceError::Threads(error.into()))??;
-    tracing::info!(
-        topology = info.topology,
-        service = info.name,
-        instance = settings.instance(),
-        "listening on http://{address}"
-    );
-    let registry = Registry::new(settings.registry());
-    #[cfg(feature = "tls")]
-    let registry = registry.trusting(settings.security().ca_file.as_deref())?;
-    let context = Context::new(info, settings.instance().to_owned(), ending.stop_signal.clone());
-    Ok(Service { settings, context, ending, readiness, metrics, registry, watch, http: address })
-}
-
-fn aborted() -> ExitCode {
-    tracing::warn!("aborted by a second signal; in-flight records were not committed");
-    ExitCode::from(ABORT_EXIT_CODE)
-}
-
-/// Prints a fatal error directly to stderr, so that it is visible regardless of `TOPOLOGY_LOG`.
-pub(crate) fn failed(error: &ServiceError) -> ExitCode {
-    // A failed write to stderr cannot be reported anywhere.
-    writeln!(io::stderr(), "error: {}", Chain(error)).ok();
-    ExitCode::FAILURE
+/// The routes of a service without state.
+pub(crate) fn no_routes() -> Routes {
+    Box::new(|_| Router::new())
 }

@@ -19,6 +19,7 @@ mod processors;
 mod replicas;
 mod services;
 mod starts;
+mod storefront;
 mod story;
 mod tables;
 mod tests;
@@ -90,6 +91,10 @@ const CLAIMS: &[Claim] = &[
     (
         "handlers_write_once_run_side_by_side_and_take_many",
         handlers::handlers_write_once_run_side_by_side_and_take_many,
+    ),
+    (
+        "an_application_produces_through_a_generated_client",
+        storefront::an_application_produces_through_a_generated_client,
     ),
     ("a_build_takes_nothing_from_another_checkout", checkouts::a_build_takes_nothing_from_another_checkout),
     ("a_new_project_runs_without_java", ends::a_new_project_runs_without_java),

@@ -112,7 +112,7 @@ pub(crate) fn counts_come_through_kills_on_apache_kafka() {
     interchange::joins_what_we_have_written(&cluster, &told);
 }
 
-fn make_topics(cluster: &dyn Servers) {
+pub(crate) fn make_topics(cluster: &dyn Servers) {
     for topic in ["orders", "counts", BY_CUSTOMER.name()] {
         admin::create(cluster, topic, PARTITIONS, &[]);
     }

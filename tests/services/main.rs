@@ -9,6 +9,7 @@ mod checkpoints;
 mod clusters;
 mod commands;
 mod counts;
+mod embedding;
 mod ends;
 mod failures;
 mod fleet;
@@ -47,6 +48,13 @@ type Claim = (&'static str, fn());
 
 const CLAIMS: &[Claim] = &[
     ("a_setting_that_is_not_understood_ends_a_service", ends::a_setting_that_is_not_understood_ends_a_service),
+    (
+        "embedding::several_services_share_a_process_and_leave_nothing_behind",
+        embedding::several_services_share_a_process_and_leave_nothing_behind,
+    ),
+    ("embedding::a_queued_record_is_delivered_or_reported", embedding::a_queued_record_is_delivered_or_reported),
+    ("embedding::failures_reach_the_application", embedding::failures_reach_the_application),
+    ("embedding::an_outbox_relays_inside_an_application", embedding::an_outbox_relays_inside_an_application),
     ("a_reader_that_was_fenced_ends", ends::a_reader_that_was_fenced_ends),
     (
         "an_instance_that_is_back_in_time_has_its_partitions_again",

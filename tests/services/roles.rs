@@ -35,6 +35,7 @@ pub(crate) fn run(role: &str) -> ExitCode {
     let info = |name| ServiceInfo { topology: "tests", name };
     match role {
         "cluster" => clusters::serve(),
+        "application" => crate::embedding::application(),
         "bank" => outbox::run(),
         "reader" => Consumer::new(info("reader"), "readers").topic(ORDERS, handle).run(),
         "late" => Consumer::new(info("late"), "late").start(Start::Latest).topic(ORDERS, handle).run(),

@@ -11,7 +11,7 @@ use std::fs;
 use crate::shell;
 
 /// The Rust projects in `examples`.
-pub(crate) const EXAMPLES: [&str; 4] = ["shop", "parcels", "warehouse", "bank"];
+pub(crate) const EXAMPLES: [&str; 5] = ["shop", "parcels", "warehouse", "bank", "storefront"];
 
 /// A crate, the crates that it must never reach, and why.
 const RULES: &[(&str, &[&str], &str)] = &[

@@ -81,7 +81,7 @@ fn library(names: &Names<'_>, service: &Service, consumer: &Consumer) -> syn::Fi
         use topology_runtime::{Consumer, OnError, ServiceInfo, Start, Then};
 
         #events
-        pub use topology_runtime::{Context, HandlerError, Message, testing};
+        pub use topology_runtime::{Context, HandlerError, Message, embed, testing};
 
         #constant
 
@@ -106,7 +106,7 @@ fn library(names: &Names<'_>, service: &Service, consumer: &Consumer) -> syn::Fi
             consumer(handler).run()
         }
 
-        /// Builds the service without running it, for example to create a test [`Harness`](testing::Harness).
+        /// Builds the service, to [`spawn`](Consumer::spawn) it in an application or to test it in a [`Harness`](testing::Harness).
         pub fn consumer(handler: impl #handler) -> Consumer {
             let handler = Arc::new(handler);
             Consumer::new(SERVICE, #group)

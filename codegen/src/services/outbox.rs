@@ -62,7 +62,7 @@ pub(super) fn library(names: &Names<'_>, service: &Service, producer: &Producer,
         use topology_runtime::{ServiceInfo, #topic};
 
         #events
-        pub use topology_runtime::{Context, HandlerError, SendError, sqlx, testing};
+        pub use topology_runtime::{Context, HandlerError, SendError, embed, sqlx, testing};
 
         #constant
 
@@ -78,6 +78,15 @@ pub(super) fn library(names: &Names<'_>, service: &Service, producer: &Producer,
         }
 
         impl #handle {
+            /// Connects to the database at this URL and starts the relay, in an application that has its own `main`.
+            ///
+            /// # Errors
+            ///
+            /// Fails if the configuration is not valid, at the connect timeout, or on a current-thread Tokio runtime.
+            pub async fn connect(database: &str, config: embed::Config) -> Result<embed::Connected<Self>, embed::Error> {
+                Ok(producer().connect(database, config).await?.map(|outbox| Self { outbox }))
+            }
+
             #(#methods)*
 
             /// The connection pool. Transactions from any other pool for the same database also work.

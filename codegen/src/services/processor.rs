@@ -101,7 +101,7 @@ fn library(
         use topology_runtime::{OnError, Processor, ServiceInfo, Start, Then};
 
         #events
-        pub use topology_runtime::testing;
+        pub use topology_runtime::{embed, testing};
         #rules
 
         #constant
@@ -121,7 +121,7 @@ fn library(
             processor(#argument).run()
         }
 
-        /// Builds the service without running it, for example to create a test [`Harness`](testing::Harness).
+        /// Builds the service, to [`spawn`](Processor::spawn) it in an application or to test it in a [`Harness`](testing::Harness).
         pub fn processor(#parameter) -> Processor {
             #shared
             Processor::new(SERVICE, #group)

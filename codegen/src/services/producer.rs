@@ -63,7 +63,7 @@ fn library(names: &Names<'_>, service: &Service, producer: &Producer) -> syn::Fi
         use topology_runtime::{Producer, ProducerService, ServiceInfo, format, #topic};
 
         #events
-        pub use topology_runtime::{Context, Delivery, HandlerError, SendError, testing};
+        pub use topology_runtime::{Context, Delivery, HandlerError, SendError, embed, testing};
         #answers
 
         #constant
@@ -77,6 +77,15 @@ fn library(names: &Names<'_>, service: &Service, producer: &Producer) -> syn::Fi
         }
 
         impl #handle {
+            /// Connects from an application that has its own `main` and Tokio runtime.
+            ///
+            /// # Errors
+            ///
+            /// Fails if the configuration is not valid, if a schema is not registered, or at the connect timeout.
+            pub async fn connect(config: embed::Config) -> Result<embed::Connected<Self>, embed::Error> {
+                Ok(producer().connect(config).await?.map(|producer| Self { producer }))
+            }
+
             #(#methods)*
             #(#asks)*
 

@@ -39,7 +39,20 @@ pub(super) fn of(service: &Service) -> Option<TokenStream> {
             /// Reads the settings and passes them to `run`. If any setting is missing or cannot be parsed, reports all
             /// problems at once and returns exit code 1.
             pub fn with(run: impl FnOnce(Self) -> ExitCode) -> ExitCode {
-                topology_runtime::own_settings::read(|own| Self { #(#reads),* }, run)
+                topology_runtime::own_settings::read(Self::read, run)
+            }
+
+            /// Reads the settings of a service inside an application.
+            ///
+            /// # Errors
+            ///
+            /// Fails if any setting is missing or cannot be parsed.
+            pub fn from_config(config: &embed::Config) -> Result<Self, embed::Error> {
+                topology_runtime::own_settings::from_config(config, Self::read)
+            }
+
+            fn read(own: &mut topology_runtime::own_settings::OwnSettings) -> Self {
+                Self { #(#reads),* }
             }
         }
     })

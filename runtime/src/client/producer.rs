@@ -33,7 +33,7 @@ use std::fmt;
 use std::future::poll_fn;
 use std::pin::pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI32, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI32, Ordering};
 use std::time::Duration;
 
 use futures_core::Stream;
@@ -87,6 +87,8 @@ pub(crate) struct Shared {
     max_message_bytes: usize,
     /// Whether records are buffered for transactions.
     is_transactional: bool,
+    /// Whether the last flush has begun.
+    is_closed: AtomicBool,
     /// Clients that higher layers attach, such as those that send commands.
     extensions: Vec<Extension>,
 }
@@ -140,6 +142,7 @@ impl Producer {
             partition_counts,
             max_message_bytes,
             is_transactional,
+            is_closed: AtomicBool::new(false),
             extensions: Vec::new(),
         };
         Self { shared: Arc::new(shared) }
@@ -251,8 +254,7 @@ impl Producer {
     pub(crate) async fn deliver(&self, record: &Outgoing<'_>) -> Result<Delivery, SendError> {
         let (sender, receiver) = oneshot::channel();
         self.write(record, Receipt::Ticket(Box::new(sender))).await?;
-        let closed = || SendError::Closed { topic: self.shared.topics[record.topic].topic.to_owned() };
-        receiver.await.unwrap_or_else(|_| Err(closed()))
+        receiver.await.unwrap_or_else(|_| Err(self.closed(record.topic)))
     }
 
     /// Appends the encoded key and value to `out`. Returns the topic's index and the spans of the key and the value.
@@ -314,11 +316,26 @@ impl Producer {
         record: &Outgoing<'_>,
         receipt: Receipt<Ticket>,
     ) -> Result<Result<(), Receipt<Ticket>>, SendError> {
+        self.check_open(record.topic)?;
         match self.shared.client.write(record, receipt) {
-            Ok(()) => Ok(Ok(())),
+            // A record that races with `close` may have missed the last flush.
+            Ok(()) => self.check_open(record.topic).map(Ok),
             Err(Refused { code: RDKafkaErrorCode::QueueFull, receipt }) => Ok(Err(receipt)),
             Err(Refused { code, .. }) => Err(self.shared.client.refused_at_once(record.topic, code)),
         }
+    }
+
+    /// Refuses all further records, because nothing would flush them.
+    pub(crate) fn close(&self) {
+        self.shared.is_closed.store(true, Ordering::SeqCst);
+    }
+
+    fn check_open(&self, topic: usize) -> Result<(), SendError> {
+        if self.shared.is_closed.load(Ordering::SeqCst) { Err(self.closed(topic)) } else { Ok(()) }
+    }
+
+    fn closed(&self, topic: usize) -> SendError {
+        SendError::Closed { topic: self.shared.topics[topic].topic.to_owned() }
     }
 
     /// Reports the delivery failures of queued records. Each failure is reported once.

@@ -26,7 +26,7 @@ use crate::schema::topic_schemas::TopicSchemas;
 use crate::service::context::ServiceInfo;
 use crate::service::metrics::Metrics;
 use crate::service::stage_counts::StageCounts;
-use crate::service::{self, Service, ServiceError, ShutdownDeadline};
+use crate::service::{self, Service, ServiceError, ShutdownDeadline, embed};
 
 /// What every task of a service is built with.
 #[derive(Clone, Default)]
@@ -248,15 +248,22 @@ impl<R: Clone> Application<R> {
 
 impl Application {
     /// Runs the service until the process is asked to stop (exit code 0) or a record stops it (exit code 1).
-    pub(crate) fn run(mut self) -> ExitCode {
-        service::run(self.info, async move |service| {
-            let producer = self.connect(&self.outputs(), &service).await?;
-            service.look_up_optional(&self.inputs).await?;
-            let membership = self.membership(producer.as_ref(), "", &service)?;
-            let resources = self.take_resources(producer.clone(), Arc::clone(service.metrics()));
-            let outcome = group::run(&service, membership, self.take_routes(&resources)).await;
-            outcome.and(flush(producer))
-        })
+    pub(crate) fn run(self) -> ExitCode {
+        service::run(self.info, async move |service| self.join_group(&service).await)
+    }
+
+    /// Starts the service inside an application.
+    pub(crate) fn spawn(self, config: embed::Config) -> Result<embed::ServiceHandle, embed::Error> {
+        embed::spawn(self.info, config, service::no_routes(), async move |service| self.join_group(&service).await)
+    }
+
+    async fn join_group(mut self, service: &Service) -> Result<(), ServiceError> {
+        let producer = self.connect(&self.outputs(), service).await?;
+        service.look_up_optional(&self.inputs).await?;
+        let membership = self.membership(producer.as_ref(), "", service)?;
+        let resources = self.take_resources(producer.clone(), Arc::clone(service.metrics()));
+        let outcome = group::run(service, membership, self.take_routes(&resources)).await;
+        outcome.and(flush(producer))
     }
 }
 

@@ -9,7 +9,8 @@ use std::time::Duration;
 
 use sqlx::pool::PoolOptions;
 use sqlx::{ConnectOptions as _, Connection as _};
-use tokio::time::timeout;
+use tokio::runtime::{Handle, RuntimeFlavor};
+use tokio::time::{sleep, timeout};
 
 use super::relay::{Relay, answer};
 use super::row::{self, Encoder};
@@ -25,7 +26,7 @@ use crate::service::backoff::Backoff;
 use crate::service::context::{Context, ServiceInfo};
 use crate::service::readiness::Need;
 use crate::service::signal::StopSignal;
-use crate::service::{self, Service, ServiceError, ShutdownDeadline};
+use crate::service::{self, Service, ServiceError, ShutdownDeadline, embed};
 
 /// A service that inserts its records into a database, in its own transactions.
 ///
@@ -68,24 +69,59 @@ impl<D: Storage> OutboxService<D> {
         Fut: Future<Output = Result<(), HandlerError>> + Send,
     {
         service::run(self.info, async |service| {
-            let options = D::options(url).map_err(|error| ServiceError::Database { reason: error.to_string() })?;
             let service = Arc::new(service);
-            await_database::<D>(&service, &options).await;
-            if service.ending().is_set() {
-                return Ok(());
-            }
-            let (shared, finishing) = (self.shared(), StopSignal::new());
-            let database = PoolOptions::new().connect_lazy_with(options.clone());
-            let relay = Relay::<D>::new(&service, &shared, options, finishing.clone());
-            let relay = tokio::spawn(relay.run());
-            service.readiness().started();
-            let outcome = drive(&service, produce(Outbox { shared, database }, service.context())).await;
-            finishing.set();
-            if timeout(ShutdownDeadline::FLUSH, relay).await.is_err() {
+            self.serve(url, &service, async |outbox| drive(&service, produce(outbox, service.context())).await).await
+        })
+    }
+
+    /// Connects to the database at `url` and starts the relay, inside an application; see [`embed`].
+    ///
+    /// # Errors
+    ///
+    /// Fails if the configuration or the URL is not valid, at the connect timeout, or on a current-thread Tokio runtime.
+    pub async fn connect(self, url: &str, config: embed::Config) -> Result<embed::Connected<Outbox<D>>, embed::Error> {
+        if Handle::try_current().is_ok_and(|runtime| runtime.runtime_flavor() == RuntimeFlavor::CurrentThread) {
+            return Err(embed::Error("the relay of an outbox needs a multi-threaded Tokio runtime".to_owned()));
+        }
+        let url = url.to_owned();
+        embed::connect(self.info, config, async move |service, connected| {
+            let service = Arc::new(service);
+            let share = async |outbox| {
+                connected.send(outbox).ok();
+                service.ending().wait().await;
+                Ok(())
+            };
+            self.serve(&url, &service, share).await
+        })
+        .await
+    }
+
+    /// Runs the relay while `work` uses the outbox.
+    async fn serve<F>(self, url: &str, service: &Arc<Service>, work: F) -> Result<(), ServiceError>
+    where
+        F: AsyncFnOnce(Outbox<D>) -> Result<(), ServiceError>,
+    {
+        let options = D::options(url).map_err(|error| ServiceError::Database { reason: error.to_string() })?;
+        await_database::<D>(service, &options).await;
+        if service.ending().is_set() {
+            return Ok(());
+        }
+        let (shared, finishing) = (self.shared(), StopSignal::new());
+        let database = PoolOptions::new().connect_lazy_with(options.clone());
+        let mut relay = tokio::spawn(Relay::<D>::new(service, &shared, options, finishing.clone()).run());
+        service.readiness().started();
+        let outcome = work(Outbox { shared, database }).await;
+        finishing.set();
+        // The application's runtime may be shutting down, and then has no timers.
+        let overdue = service.watch().spawn(async { sleep(ShutdownDeadline::FLUSH).await });
+        tokio::select! {
+            _ = &mut relay => {}
+            _ = overdue => {
+                relay.abort();
                 tracing::warn!("records remain in the outbox; they will be produced when the service runs again");
             }
-            outcome
-        })
+        }
+        outcome
     }
 }
 

@@ -38,6 +38,8 @@ pub(crate) enum ServiceError {
     Trust(#[from] crate::schema::registry::TrustError),
     #[error("{records} records were not acknowledged within {waited:?} and may be lost")]
     Unflushed { records: usize, waited: Duration },
+    #[error("the shutdown has reached its time limit; uncommitted records are processed again after a restart")]
+    ShutdownTimeout,
     #[error(transparent)]
     Lost(SendError),
     #[error("the service's function failed: {reason}")]

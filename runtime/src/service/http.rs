@@ -11,32 +11,41 @@ use axum::routing::get;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 
-use super::ServiceError;
 use super::metrics::Metrics;
-use super::readiness::{Readiness, Report, Stuck};
+use super::readiness::{Need, Readiness, Report, Stuck};
+use super::{HttpPort, Routes, Service, ServiceError};
 
-/// Binds the port, serves requests in the background until the process exits, and returns the bound address. `routes`
-/// are added to the standard routes.
-pub(crate) async fn serve(
-    address: String,
-    readiness: Arc<Readiness>,
-    metrics: Arc<Metrics>,
-    routes: impl FnOnce(SocketAddr) -> Router,
-) -> Result<SocketAddr, ServiceError> {
-    let refused = |cause| ServiceError::Listen { address: address.clone(), cause };
-    let listener = TcpListener::bind(&address).await.map_err(refused)?;
+/// Binds the port, and returns it with its address.
+pub(super) async fn bind(address: &str) -> Result<(TcpListener, SocketAddr), ServiceError> {
+    let refused = |cause| ServiceError::Listen { address: address.to_owned(), cause };
+    let listener = TcpListener::bind(address).await.map_err(refused)?;
     let bound = listener.local_addr().map_err(refused)?;
-    let router = Router::new()
-        .route("/health", get(async || "alive\n"))
-        .route("/ready", get(ready).with_state((readiness, Arc::clone(&metrics))))
+    Ok((listener, bound))
+}
+
+/// Serves requests until the process exits.
+pub(super) async fn serve(listener: TcpListener, router: Router) {
+    if let Err(error) = axum::serve(listener, router).await {
+        tracing::error!("the HTTP server failed: {error}");
+    }
+}
+
+/// The standard routes of a service, and `routes`.
+pub(super) fn router(service: &Service, routes: Routes) -> Router {
+    let (readiness, metrics) = (Arc::clone(&service.readiness), Arc::clone(&service.metrics));
+    Router::new()
+        .route("/health", get(health).with_state(Arc::clone(&readiness)))
+        .route("/ready", get(ready).with_state((Arc::clone(&readiness), Arc::clone(&metrics))))
         .route("/metrics", get(expose).with_state(metrics))
-        .merge(routes(bound));
-    tokio::spawn(async move {
-        if let Err(error) = axum::serve(listener, router).await {
-            tracing::error!("the HTTP server failed: {error}");
-        }
-    });
-    Ok(bound)
+        .merge(routes(HttpPort { bound: service.http, access: service.settings.http_state().clone(), readiness }))
+}
+
+/// A service inside an application cannot exit, so a liveness probe has to notice that it has failed.
+async fn health(State(readiness): State<Arc<Readiness>>) -> (StatusCode, String) {
+    match readiness.reason(Need::Restart) {
+        Some(reason) => (StatusCode::SERVICE_UNAVAILABLE, reason + "\n"),
+        None => (StatusCode::OK, "alive\n".to_owned()),
+    }
 }
 
 async fn ready(State((readiness, metrics)): State<(Arc<Readiness>, Arc<Metrics>)>) -> Response {

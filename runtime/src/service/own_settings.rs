@@ -2,9 +2,11 @@
 //! `TOPOLOGY_SETTING_<NAME>_FILE`.
 
 use std::collections::BTreeMap;
+use std::ffi::OsString;
 use std::process::ExitCode;
 use std::time::Duration;
 
+use super::embed::{Config, Error};
 use super::settings::{Secret, Settings, SettingsError, duration};
 use crate::service;
 
@@ -101,10 +103,7 @@ impl OwnSettings {
 /// Reads the settings and runs the service with them, or reports the problems in the environment.
 #[doc(hidden)]
 pub fn read<S>(settings: impl FnOnce(&mut OwnSettings) -> S, run: impl FnOnce(S) -> ExitCode) -> ExitCode {
-    let text = |(name, value): (std::ffi::OsString, std::ffi::OsString)| {
-        Some((name.into_string().ok()?, value.into_string().ok()?))
-    };
-    let mut own = OwnSettings::of(std::env::vars_os().filter_map(text));
+    let mut own = OwnSettings::of(std::env::vars_os().filter_map(as_strings));
     let settings = settings(&mut own);
     let mut problems = own.into_problems();
     if problems.is_empty() {
@@ -115,6 +114,18 @@ pub fn read<S>(settings: impl FnOnce(&mut OwnSettings) -> S, run: impl FnOnce(S)
         problems.extend(others);
     }
     service::failed(&problems.into())
+}
+
+/// Reads the settings of a service inside an application. Unknown settings may be those of its other services.
+#[doc(hidden)]
+pub fn from_config<S>(config: &Config, settings: impl FnOnce(&mut OwnSettings) -> S) -> Result<S, Error> {
+    let mut own = OwnSettings::of(config.variables.clone().into_iter().filter_map(as_strings));
+    let settings = settings(&mut own);
+    if own.problems.is_empty() { Ok(settings) } else { Err(Error::of(&own.problems.into())) }
+}
+
+fn as_strings((name, value): (OsString, OsString)) -> Option<(String, String)> {
+    Some((name.into_string().ok()?, value.into_string().ok()?))
 }
 
 #[cfg(test)]

@@ -19,6 +19,8 @@ pub(crate) enum Need {
     #[cfg_attr(not(feature = "outbox"), expect(dead_code, reason = "only services with an outbox have it"))]
     Outbox,
     Stop,
+    /// The service has failed, and the application that embeds it is still running.
+    Restart,
 }
 
 /// The reasons why the service is not ready; it is ready when there is none.
@@ -112,6 +114,11 @@ impl Readiness {
     /// Marks a precondition as met. Returns whether it was unmet before.
     pub(crate) fn met(&self, need: Need) -> bool {
         self.state().unmet.remove(&need).is_some()
+    }
+
+    /// Why a precondition is not met, if it is not.
+    pub(crate) fn reason(&self, need: Need) -> Option<String> {
+        self.state().unmet.get(&need).cloned()
     }
 
     /// Marks startup as complete.

@@ -13,6 +13,7 @@ pub(crate) mod near;
 pub(crate) mod properties;
 
 use std::collections::BTreeMap;
+use std::ffi::OsString;
 use std::fmt;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -125,7 +126,12 @@ impl std::error::Error for SettingsError {}
 impl Settings {
     /// Reads the process's environment.
     pub(crate) fn from_env() -> Result<Self, SettingsError> {
-        Self::read(Environment::of_the_process())
+        Self::read(Environment::new(std::env::vars_os()))
+    }
+
+    /// Reads these variables. Every name in `explicit` must be known.
+    pub(crate) fn of(variables: BTreeMap<OsString, OsString>, explicit: Vec<String>) -> Result<Self, SettingsError> {
+        Self::read(Environment::new(variables.into_iter()).with_explicit(explicit))
     }
 
     fn read(mut env: Environment) -> Result<Self, SettingsError> {

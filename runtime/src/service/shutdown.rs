@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 
-use super::{Shutdown, failed};
+use super::{ServiceError, Shutdown, failed};
 use crate::librdkafka;
 
 /// The time limits of a graceful shutdown.
@@ -24,14 +24,14 @@ impl ShutdownDeadline {
     /// From the start of the shutdown until unacknowledged records count as lost.
     pub(crate) const ACKNOWLEDGEMENTS: Duration = Duration::from_millis(19_250);
     /// From the start of the shutdown until the process is terminated. The documented limit is 20 s.
-    const PROCESS: Duration = Duration::from_millis(19_500);
+    pub(super) const PROCESS: Duration = Duration::from_millis(19_500);
 }
 
 /// Terminates the process at the last deadline, with the exit code that it would have had. Runs on the watch thread.
 pub(super) async fn watchdog(ending: Shutdown) {
     ending.wait().await;
     sleep(ShutdownDeadline::PROCESS).await;
-    tracing::warn!("the shutdown has reached its time limit; uncommitted records are processed again after a restart");
+    tracing::warn!("{}", ServiceError::ShutdownTimeout);
     let Some(error) = ending.error() else { librdkafka::exit(0) };
     failed(error);
     librdkafka::exit(1)

@@ -5,7 +5,7 @@
 
 use std::future::pending;
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::Duration;
 
@@ -18,12 +18,17 @@ use super::readiness::{Need, Readiness};
 /// Signals within this time of the first count as duplicates: a terminal and a supervisor often both send one.
 const SIGNAL_DEBOUNCE: Duration = Duration::from_millis(500);
 
-/// Starts the thread, which runs until the process exits. Tasks spawned on it must not block.
-pub(super) fn begin() -> io::Result<Handle> {
+/// The runtime of the thread, which starts on first use and serves all services of the process. Its tasks must not block.
+pub(super) fn handle() -> io::Result<Handle> {
+    static RUNNING: Mutex<Option<Handle>> = Mutex::new(None);
+    let mut running = RUNNING.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(handle) = &*running {
+        return Ok(handle.clone());
+    }
     let runtime = Builder::new_current_thread().enable_all().build()?;
     let handle = runtime.handle().clone();
     thread::Builder::new().name("watch".to_owned()).spawn(move || runtime.block_on(pending::<()>()))?;
-    Ok(handle)
+    Ok(running.insert(handle).clone())
 }
 
 /// Makes the service unready when it shuts down after a failure, as a signal does.

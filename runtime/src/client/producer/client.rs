@@ -15,6 +15,7 @@ use rdkafka::config::{ClientConfig, RDKafkaLogLevel};
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use rdkafka::{ClientContext, Statistics};
 use tokio::sync::Notify;
+use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use super::acks::{AckBatch, AckRegistry};
@@ -46,6 +47,8 @@ pub(crate) struct ProducerClient {
     writer: PolledWriter,
     state: Arc<ClientState>,
     config: ClientConfig,
+    /// Aborted with the client, which an application can outlive.
+    _tasks: JoinSet<()>,
 }
 
 /// The state that the delivery report thread shares with senders.
@@ -85,16 +88,17 @@ impl ProducerClient {
         let resender = config.get("transactional.id").is_none().then_some(resender);
         let callbacks = Callbacks { state: Arc::clone(&state), resender };
         let writer = PolledWriter::new(config, topics, callbacks)?;
+        let mut tasks = JoinSet::new();
         // For a transactional client, the commit thread handles fatal errors, and may replace the client.
         if config.get("transactional.id").is_none() {
-            tokio::spawn(stop_on_fatal_error(
+            tasks.spawn(stop_on_fatal_error(
                 Arc::downgrade(&writer.writer),
                 Arc::clone(&state),
                 service.ending().clone(),
             ));
             service.watch().spawn(fail_when_unacknowledged(Arc::downgrade(&writer.writer), service.ending().clone()));
         }
-        Ok(Self { writer, state, config: config.clone() })
+        Ok(Self { writer, state, config: config.clone(), _tasks: tasks })
     }
 
     /// Creates another transactional client with the same settings.

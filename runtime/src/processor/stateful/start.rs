@@ -16,7 +16,7 @@ use crate::eventsourcing::routes::CommandServer;
 use crate::processor::Processor;
 use crate::record::time::MaxClockSkew;
 use crate::schema::topic_schemas::TopicSchemas;
-use crate::service::{self, HttpPort, Routes, Service, ServiceError, ShutdownDeadline};
+use crate::service::{self, HttpPort, Routes, Service, ServiceError, ShutdownDeadline, embed};
 use crate::streams::checkpoint::{CheckpointGuard, Recovery};
 use crate::streams::operator::global_table::{GlobalTable, Globals};
 use crate::streams::query::address::InstanceAddress;
@@ -43,6 +43,13 @@ impl Processor {
         let (info, endpoints) = (self.application.info, Endpoints::default());
         let routes = endpoints.clone().routes(info.name);
         service::run_with_routes(info, routes, async |service| self.join_group(endpoints, &service).await)
+    }
+
+    /// The same inside an application.
+    pub(crate) fn spawn_on_cluster(self, config: embed::Config) -> Result<embed::ServiceHandle, embed::Error> {
+        let (info, endpoints) = (self.application.info, Endpoints::default());
+        let routes = endpoints.clone().routes(info.name);
+        embed::spawn(info, config, routes, async move |service| self.join_group(endpoints, &service).await)
     }
 
     async fn join_group(self, endpoints: Endpoints, service: &Service) -> Result<(), ServiceError> {

@@ -3,6 +3,7 @@
 //! Each variable is removed when it is read. A variable that remains is either unrelated or misspelt.
 
 use std::collections::BTreeMap;
+use std::ffi::OsString;
 use std::time::Duration;
 
 use ureq::http::Uri;
@@ -25,13 +26,15 @@ pub(super) struct Environment {
     others: Vec<String>,
     /// The names looked up so far. After all settings are read, these are all known names.
     asked: Vec<&'static str>,
+    /// The names that an application has set in code.
+    explicit: Vec<String>,
     problems: Vec<Problem>,
 }
 
 impl Environment {
-    pub(super) fn of_the_process() -> Self {
+    pub(super) fn new(variables: impl Iterator<Item = (OsString, OsString)>) -> Self {
         let mut env = Self::default();
-        for (name, value) in std::env::vars_os() {
+        for (name, value) in variables {
             let Ok(name) = name.into_string() else { continue };
             if name.starts_with(crate::service::own_settings::PREFIX) {
                 // Read by `own_settings`.
@@ -49,12 +52,12 @@ impl Environment {
     /// The environment of a test.
     #[cfg(test)]
     pub(super) fn of(variables: &[(&str, &str)]) -> Self {
-        let (ours, others): (Vec<_>, Vec<_>) = variables.iter().partition(|(name, _)| name.starts_with(PREFIX));
-        Self {
-            variables: ours.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect(),
-            others: others.iter().map(|(name, _)| (*name).to_owned()).collect(),
-            ..Self::default()
-        }
+        Self::new(variables.iter().map(|(name, value)| (name.into(), value.into())))
+    }
+
+    /// Makes it a problem if one of these names is unknown, even if it resembles no known name.
+    pub(super) fn with_explicit(self, explicit: Vec<String>) -> Self {
+        Self { explicit, ..self }
     }
 
     /// Returns all problems, including misspelt names.
@@ -63,6 +66,8 @@ impl Environment {
         for name in unread {
             if let Some(meant) = near::meant(&name, &self.asked, KAFKA_PREFIX) {
                 self.problem(&name, format!("unknown variable; did you mean `{meant}`?"));
+            } else if self.explicit.contains(&name) {
+                self.problem(&name, "unknown variable");
             }
         }
         self.problems

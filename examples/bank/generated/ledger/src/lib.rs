@@ -21,7 +21,7 @@ use std::time::Duration;
 use topology_runtime::{OnError, Processor, ServiceInfo, Start, Then};
 
 pub use bank_events as events;
-pub use topology_runtime::testing;
+pub use topology_runtime::{embed, testing};
 
 /// The names of this service and its topology.
 pub const SERVICE: ServiceInfo = ServiceInfo {
@@ -38,7 +38,7 @@ pub fn run() -> ExitCode {
     processor().run()
 }
 
-/// Builds the service without running it, for example to create a test [`Harness`](testing::Harness).
+/// Builds the service, to [`spawn`](Processor::spawn) it in an application or to test it in a [`Harness`](testing::Harness).
 pub fn processor() -> Processor {
     Processor::new(SERVICE, "bank-ledger")
         .start(Start::Earliest)

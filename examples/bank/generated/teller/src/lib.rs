@@ -15,7 +15,7 @@ use std::process::ExitCode;
 use topology_runtime::{Producer, ProducerService, ServiceInfo, format};
 
 pub use bank_events as events;
-pub use topology_runtime::{Context, Delivery, HandlerError, SendError, testing};
+pub use topology_runtime::{Context, Delivery, HandlerError, SendError, embed, testing};
 pub use topology_runtime::{CommandError, CommandRequest};
 #[doc(hidden)]
 pub use topology_runtime::Asking;
@@ -33,6 +33,17 @@ pub struct Teller {
 }
 
 impl Teller {
+    /// Connects from an application that has its own `main` and Tokio runtime.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the configuration is not valid, if a schema is not registered, or at the connect timeout.
+    pub async fn connect(
+        config: embed::Config,
+    ) -> Result<embed::Connected<Self>, embed::Error> {
+        Ok(producer().connect(config).await?.map(|producer| Self { producer }))
+    }
+
     /// Queues a record for `account-commands`. `.await` resolves once it is queued.
     ///
     /// Commands, keyed by account.

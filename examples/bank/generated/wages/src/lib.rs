@@ -16,7 +16,7 @@ use topology_runtime::producer::outbox::{self, Storage as _};
 use topology_runtime::ServiceInfo;
 
 pub use bank_events as events;
-pub use topology_runtime::{Context, HandlerError, SendError, sqlx, testing};
+pub use topology_runtime::{Context, HandlerError, SendError, embed, sqlx, testing};
 
 /// The names of this service and its topology.
 pub const SERVICE: ServiceInfo = ServiceInfo {
@@ -38,12 +38,22 @@ impl Settings {
     /// Reads the settings and passes them to `run`. If any setting is missing or cannot be parsed, reports all
     /// problems at once and returns exit code 1.
     pub fn with(run: impl FnOnce(Self) -> ExitCode) -> ExitCode {
-        topology_runtime::own_settings::read(
-            |own| Self {
-                database: own.take("database", Some("sqlite://wages.db")),
-            },
-            run,
-        )
+        topology_runtime::own_settings::read(Self::read, run)
+    }
+
+    /// Reads the settings of a service inside an application.
+    ///
+    /// # Errors
+    ///
+    /// Fails if any setting is missing or cannot be parsed.
+    pub fn from_config(config: &embed::Config) -> Result<Self, embed::Error> {
+        topology_runtime::own_settings::from_config(config, Self::read)
+    }
+
+    fn read(own: &mut topology_runtime::own_settings::OwnSettings) -> Self {
+        Self {
+            database: own.take("database", Some("sqlite://wages.db")),
+        }
     }
 }
 
@@ -54,6 +64,18 @@ pub struct Wages {
 }
 
 impl Wages {
+    /// Connects to the database at this URL and starts the relay, in an application that has its own `main`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the configuration is not valid, at the connect timeout, or on a current-thread Tokio runtime.
+    pub async fn connect(
+        database: &str,
+        config: embed::Config,
+    ) -> Result<embed::Connected<Self>, embed::Error> {
+        Ok(producer().connect(database, config).await?.map(|outbox| Self { outbox }))
+    }
+
     /// Inserts a record for `account-commands` as part of `transaction`. `.await` executes the insert.
     ///
     /// Commands, keyed by account.

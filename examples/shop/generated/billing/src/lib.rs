@@ -18,7 +18,7 @@ use std::time::Duration;
 use topology_runtime::{Consumer, OnError, ServiceInfo, Start, Then};
 
 pub use shop_events as events;
-pub use topology_runtime::{Context, HandlerError, Message, testing};
+pub use topology_runtime::{Context, HandlerError, Message, embed, testing};
 
 /// The names of this service and its topology.
 pub const SERVICE: ServiceInfo = ServiceInfo {
@@ -57,7 +57,7 @@ pub fn run(handler: impl Billing) -> ExitCode {
     consumer(handler).run()
 }
 
-/// Builds the service without running it, for example to create a test [`Harness`](testing::Harness).
+/// Builds the service, to [`spawn`](Consumer::spawn) it in an application or to test it in a [`Harness`](testing::Harness).
 pub fn consumer(handler: impl Billing) -> Consumer {
     let handler = Arc::new(handler);
     Consumer::new(SERVICE, "shop-billing")

@@ -15,7 +15,7 @@ use std::process::ExitCode;
 use topology_runtime::{Producer, ProducerService, ServiceInfo, format};
 
 pub use shop_events as events;
-pub use topology_runtime::{Context, Delivery, HandlerError, SendError, testing};
+pub use topology_runtime::{Context, Delivery, HandlerError, SendError, embed, testing};
 
 /// The names of this service and its topology.
 pub const SERVICE: ServiceInfo = ServiceInfo {
@@ -30,6 +30,17 @@ pub struct Checkout {
 }
 
 impl Checkout {
+    /// Connects from an application that has its own `main` and Tokio runtime.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the configuration is not valid, if a schema is not registered, or at the connect timeout.
+    pub async fn connect(
+        config: embed::Config,
+    ) -> Result<embed::Connected<Self>, embed::Error> {
+        Ok(producer().connect(config).await?.map(|producer| Self { producer }))
+    }
+
     /// Queues a record for `orders`. `.await` resolves once it is queued.
     ///
     /// Every order, keyed by its id.

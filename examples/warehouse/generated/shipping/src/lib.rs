@@ -19,7 +19,7 @@ use std::time::Duration;
 use topology_runtime::{OnError, Processor, ServiceInfo, Start, Then};
 
 pub use warehouse_events as events;
-pub use topology_runtime::testing;
+pub use topology_runtime::{embed, testing};
 
 /// The names of this service and its topology.
 pub const SERVICE: ServiceInfo = ServiceInfo {
@@ -50,7 +50,7 @@ pub fn run(handler: impl Shipping) -> ExitCode {
     processor(handler).run()
 }
 
-/// Builds the service without running it, for example to create a test [`Harness`](testing::Harness).
+/// Builds the service, to [`spawn`](Processor::spawn) it in an application or to test it in a [`Harness`](testing::Harness).
 pub fn processor(handler: impl Shipping) -> Processor {
     let handler = std::sync::Arc::new(handler);
     Processor::new(SERVICE, "warehouse-shipping")

@@ -1,0 +1,148 @@
+//! Runs services inside an application that has its own `main`.
+//!
+//! A producer's `connect` returns a [`Connected`] client. [`Consumer::spawn`](crate::Consumer::spawn) and
+//! [`Processor::spawn`](crate::Processor::spawn) return a [`ServiceHandle`]. Handlers run on the application's Tokio runtime.
+//! Nothing here installs a signal handler or a tracing subscriber, opens a port, or exits the process.
+//!
+//! Await [`ServiceHandle::shutdown`] before `main` returns: it reports whether queued records were delivered.
+
+mod config;
+mod handle;
+
+use std::ops::Deref;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+use std::thread;
+
+use tokio::runtime::Handle;
+use tokio::sync::{oneshot, watch};
+use tokio::time::{sleep, timeout};
+
+use super::context::ServiceInfo;
+use super::readiness::{Need, Readiness};
+use super::{Routes, Service, ServiceError, Shutdown, ShutdownDeadline, no_routes, panics};
+use crate::record::error::Chain;
+use handle::StopOnDrop;
+
+pub use config::Config;
+pub use handle::{Health, ServiceHandle};
+
+/// Why a service could not start, or has failed. The message includes the causes.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct Error(pub(crate) String);
+
+impl Error {
+    pub(crate) fn of(error: &ServiceError) -> Self {
+        Self(Chain(error).to_string())
+    }
+}
+
+/// A client with the service behind it. It dereferences to the client, and is cheap to clone.
+#[derive(Clone, Debug)]
+pub struct Connected<C> {
+    client: C,
+    service: ServiceHandle,
+}
+
+impl<C> Connected<C> {
+    /// The handle for health, metrics and shutdown.
+    pub fn service(&self) -> &ServiceHandle {
+        &self.service
+    }
+
+    /// Wraps the client in another type.
+    pub fn map<D>(self, wrap: impl FnOnce(C) -> D) -> Connected<D> {
+        Connected { client: wrap(self.client), service: self.service }
+    }
+}
+
+impl<C> Deref for Connected<C> {
+    type Target = C;
+
+    fn deref(&self) -> &C {
+        &self.client
+    }
+}
+
+/// How a service ended; `None` while it runs.
+type Outcome = Option<Result<(), Error>>;
+
+/// Starts `body` as a service of the current Tokio runtime.
+///
+/// `body` gets a thread, because it calls librdkafka functions that block. The tasks that it spawns run on the runtime.
+pub(crate) fn spawn<F>(info: ServiceInfo, config: Config, routes: Routes, body: F) -> Result<ServiceHandle, Error>
+where
+    F: AsyncFnOnce(Service) -> Result<(), ServiceError> + Send + 'static,
+{
+    let runtime = Handle::try_current()
+        .map_err(|_| Error(format!("cannot start `{}` outside a Tokio runtime; use `run` instead", info.name)))?;
+    let service = config.into_service(info).map_err(|error| Error::of(&error))?;
+    let (publish, outcome) = watch::channel(None);
+    let (finish, finished) = oneshot::channel();
+    let handle = ServiceHandle::new(&service, routes, outcome.clone());
+    service.watch.spawn(supervise(finished, service.ending.clone(), Arc::clone(&service.readiness), publish));
+    stop_with_runtime(&runtime, &service, outcome);
+    let run = move || {
+        let outcome = catch_unwind(AssertUnwindSafe(|| runtime.block_on(body(service))));
+        let panicked = |panic: Box<_>| Err(ServiceError::Panicked { message: panics::message(&*panic) });
+        finish.send(outcome.unwrap_or_else(panicked)).ok();
+    };
+    let thread = thread::Builder::new().name("service".to_owned()).spawn(run);
+    thread.map(|_| handle).map_err(|error| Error::of(&ServiceError::Threads(error)))
+}
+
+/// Starts `body` as a service, and waits for the client that it sends once it has connected.
+pub(crate) async fn connect<C, F>(info: ServiceInfo, config: Config, body: F) -> Result<Connected<C>, Error>
+where
+    C: Send + 'static,
+    F: AsyncFnOnce(Service, oneshot::Sender<C>) -> Result<(), ServiceError> + Send + 'static,
+{
+    let (limit, (sender, client)) = (config.connect_timeout, oneshot::channel());
+    let service = spawn(info, config, no_routes(), async move |service| body(service, sender).await)?;
+    match timeout(limit, client).await {
+        Ok(Ok(client)) => Ok(Connected { client, service }),
+        Ok(Err(_)) => Err(service.early_stop().await),
+        Err(_) => {
+            let Health { reasons, last_error, .. } = service.health();
+            let reasons: Vec<String> = reasons.into_iter().chain(last_error).collect();
+            Err(Error(format!("`{}` did not connect within {limit:?}: {}", info.name, reasons.join("; "))))
+        }
+    }
+}
+
+/// Publishes the outcome of a service, at the latest when its shutdown runs out of time. Runs on the watch thread.
+async fn supervise(
+    finished: oneshot::Receiver<Result<(), ServiceError>>,
+    ending: Shutdown,
+    readiness: Arc<Readiness>,
+    publish: watch::Sender<Outcome>,
+) {
+    let overdue = async {
+        ending.wait().await;
+        sleep(ShutdownDeadline::PROCESS).await;
+    };
+    let outcome = tokio::select! {
+        outcome = finished => outcome.unwrap_or(Ok(())),
+        () = overdue => Err(ServiceError::ShutdownTimeout),
+    };
+    // The service's other threads and tasks end on this signal.
+    match outcome {
+        Ok(()) => ending.stop(),
+        Err(error) => ending.fail(error),
+    }
+    readiness.waits(Need::Stop, "stopping");
+    let error = ending.error().map(Error::of);
+    if let Some(error) = &error {
+        readiness.waits(Need::Restart, format!("failed: {error}"));
+    }
+    publish.send_replace(Some(error.map_or(Ok(()), Err)));
+}
+
+/// Stops the service when its runtime shuts down, and makes the runtime wait for that. Otherwise queued records would be lost
+/// when `main` returns, and a consumer would hold its partitions without any task to process them.
+fn stop_with_runtime(runtime: &Handle, service: &Service, mut outcome: watch::Receiver<Outcome>) {
+    let (guard, watch) = (StopOnDrop(service.ending.clone()), service.watch.clone());
+    runtime.spawn(guard.hold());
+    runtime.spawn_blocking(move || watch.block_on(outcome.wait_for(Option::is_some)).is_ok());
+}

@@ -1,0 +1,140 @@
+//! The handle through which an application observes and stops a service.
+
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Router;
+use tokio::sync::watch;
+use tokio::time::timeout;
+
+use super::{Error, Outcome};
+use crate::service::metrics::Metrics;
+use crate::service::readiness::{Readiness, Report};
+use crate::service::{Routes, Service, Shutdown, http};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// A service that runs inside an application. It is cheap to clone; dropping the last clone starts a graceful shutdown.
+#[derive(Clone)]
+#[must_use = "the service stops when its last handle is dropped"]
+pub struct ServiceHandle(Arc<RunningService>);
+
+struct RunningService {
+    name: &'static str,
+    stop: StopOnDrop,
+    outcome: watch::Receiver<Outcome>,
+    readiness: Arc<Readiness>,
+    metrics: Arc<Metrics>,
+    router: Router,
+}
+
+/// The readiness of a service at one moment.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Health {
+    /// Why the service is not ready; empty if it is.
+    pub reasons: Vec<String>,
+    /// The latest error of a record or a Kafka client.
+    pub last_error: Option<String>,
+    /// The consumer lag of its partitions, in records, if that is known.
+    pub lag: Option<i64>,
+}
+
+impl Health {
+    /// Whether the service is ready.
+    pub fn is_ready(&self) -> bool {
+        self.reasons.is_empty()
+    }
+}
+
+impl ServiceHandle {
+    pub(super) fn new(service: &Service, routes: Routes, outcome: watch::Receiver<Outcome>) -> Self {
+        Self(Arc::new(RunningService {
+            name: service.context.service().name,
+            stop: StopOnDrop(service.ending.clone()),
+            outcome,
+            readiness: Arc::clone(&service.readiness),
+            metrics: Arc::clone(&service.metrics),
+            router: http::router(service, routes),
+        }))
+    }
+
+    /// Waits until the service is ready, however long that takes. Cancel-safe.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the service stops first.
+    pub async fn ready(&self) -> Result<(), Error> {
+        while !self.health().is_ready() {
+            if let Ok(error) = timeout(POLL_INTERVAL, self.early_stop()).await {
+                return Err(error);
+            }
+        }
+        Ok(())
+    }
+
+    /// The current readiness.
+    pub fn health(&self) -> Health {
+        let Report { reasons, last_error, .. } = self.0.readiness.report();
+        Health { reasons, last_error, lag: self.0.metrics.lag() }
+    }
+
+    /// The current metrics, in Prometheus's text format.
+    pub fn metrics(&self) -> String {
+        self.0.metrics.text()
+    }
+
+    /// The routes `/health`, `/ready` and `/metrics`, and a processor's `/state` and `/commands`, for an axum 0.8 application.
+    pub fn router(&self) -> Router {
+        self.0.router.clone()
+    }
+
+    /// Finishes the records in flight, flushes the output, commits offsets and leaves the group. It takes at most 20 s.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the service had failed, or if queued records could not be delivered.
+    pub async fn shutdown(&self) -> Result<(), Error> {
+        self.0.stop.0.stop();
+        self.stopped().await
+    }
+
+    /// Waits until the service has stopped, without asking it to. Cancel-safe.
+    ///
+    /// # Errors
+    ///
+    /// Returns the error with which the service's own process would have exited.
+    pub async fn stopped(&self) -> Result<(), Error> {
+        let mut outcome = self.0.outcome.clone();
+        let outcome = outcome.wait_for(Option::is_some).await.ok().and_then(|outcome| outcome.clone());
+        outcome.expect("the watch thread publishes an outcome before it drops the channel")
+    }
+
+    /// Waits until a service that was expected to become ready has stopped, and returns the reason.
+    pub(super) async fn early_stop(&self) -> Error {
+        self.stopped().await.err().unwrap_or_else(|| Error(format!("`{}` has been shut down", self.0.name)))
+    }
+}
+
+impl fmt::Debug for ServiceHandle {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("ServiceHandle").field(&self.0.name).finish()
+    }
+}
+
+/// Starts a graceful shutdown when it is dropped.
+pub(super) struct StopOnDrop(pub(super) Shutdown);
+
+impl StopOnDrop {
+    /// Holds the guard until the shutdown starts, or until the future is dropped.
+    pub(super) async fn hold(self) {
+        self.0.wait().await;
+    }
+}
+
+impl Drop for StopOnDrop {
+    fn drop(&mut self) {
+        self.0.stop();
+    }
+}

@@ -1,0 +1,189 @@
+//! Services inside an application that has its own Tokio runtime.
+
+use std::collections::BTreeSet;
+use std::process::ExitCode;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use broker::{Fault, Mishap, RequestFault};
+use runtime::embed::{Config, Connected, Error, ServiceHandle};
+use runtime::format::{Long, Nothing, Utf8};
+use runtime::producer::Payload;
+use runtime::producer::outbox::OutboxService;
+use runtime::sqlx::Sqlite;
+use runtime::{Consumer, HandlerError, Producer, ProducerService, SendError, ServiceInfo, Topic};
+use tokio::runtime::{Builder, Runtime};
+use topology_tests::poll;
+
+use crate::admin::{self, Servers};
+use crate::counts::{self, CUSTOMERS};
+use crate::process::Service;
+
+const ORDERS: Topic<Nothing, Utf8> = Topic::new("orders");
+const COUNTS: Topic<Utf8, Long> = Topic::new("counts");
+/// The orders of each customer in one round.
+const ROUND: i64 = 50;
+
+fn info(name: &'static str) -> ServiceInfo {
+    ServiceInfo { topology: "tests", name }
+}
+
+fn tokio(mut builder: Builder) -> Runtime {
+    builder.enable_all().build().expect("a runtime can be built")
+}
+
+async fn connect(config: Config) -> Result<Connected<Producer>, Error> {
+    ProducerService::new(info("checkout")).topic(ORDERS).connect(config).await
+}
+
+async fn queue(producer: &Producer, count: i64) -> Result<(), SendError> {
+    producer.queue_all(&ORDERS, (0..count).map(|number| ((), number.to_string()))).await
+}
+
+/// The application runs in a child process, so that it can inspect its own threads and signal handlers.
+pub(crate) fn several_services_share_a_process_and_leave_nothing_behind() {
+    let (cluster, state) = (admin::cluster(), tempfile::tempdir().expect("a temporary directory can be created"));
+    counts::make_topics(&cluster);
+    let variables = [("TOPOLOGY_STATE_DIR", &*state.path().to_string_lossy())];
+    let mut application = Service::start("application", &cluster, &variables);
+    application.wait_for("round done", 2);
+    assert_eq!(application.wait_end(), 0, "{}", application.said());
+    assert_eq!(application.said().trim(), "round done\nround done", "no tracing subscriber is installed");
+    let counts = admin::committed_pairs(&cluster, "counts");
+    assert_eq!(i64::try_from(counts.len()), Ok(2 * ROUND * CUSTOMERS), "each count is written once");
+}
+
+/// Starts and stops a producer, two instances of a stateful processor and a consumer, on each kind of runtime.
+#[expect(clippy::print_stdout, reason = "the test waits for it")]
+pub(crate) fn application() -> ExitCode {
+    let handled = || {
+        let status = std::fs::read_to_string("/proc/self/status").expect("it is readable");
+        let mask = status.lines().find_map(|line| line.strip_prefix("SigCgt:")).expect("it is listed");
+        // The bits of SIGINT and SIGTERM.
+        u64::from_str_radix(mask.trim(), 16).expect("it is a mask") & 0x4002
+    };
+    for (round, builder) in (0..).zip([Builder::new_current_thread(), Builder::new_multi_thread()]) {
+        tokio(builder).block_on(async {
+            count_orders(round).await.expect("the services work");
+            eventually("the threads of the services end", || {
+                let names = ["rdk:", "service\n", "producer", "consumer", "transactions", "changelogs", "end-offsets"];
+                let threads = std::fs::read_dir("/proc/self/task").expect("it is readable").flatten();
+                let threads = threads.filter_map(|thread| std::fs::read_to_string(thread.path().join("comm")).ok());
+                let left: String = threads.filter(|thread| names.iter().any(|name| thread.starts_with(name))).collect();
+                if left.is_empty() { Ok(()) } else { Err(left) }
+            })
+            .await;
+        });
+        assert_eq!(handled(), 0);
+        println!("round done");
+    }
+    ExitCode::SUCCESS
+}
+
+async fn eventually(what: &'static str, check: impl FnMut() -> Result<(), String> + Send + 'static) {
+    tokio::task::spawn_blocking(move || poll::until(what, 45, check)).await.expect("it happens in time");
+}
+
+async fn count_orders(round: i64) -> Result<(), Box<dyn std::error::Error>> {
+    let config = Config::from_env();
+    let checkout = connect(config.clone()).await?;
+    queue(&checkout, ROUND * CUSTOMERS).await?;
+    let counter = |instance| counts::counter(info("counter")).spawn(config.clone().set("TOPOLOGY_INSTANCE", instance));
+    let seen: Arc<Mutex<BTreeSet<(String, i64)>>> = Arc::default();
+    let collected = Arc::clone(&seen);
+    let board = Consumer::new(info("board"), "board").topic(COUNTS, move |count, _| {
+        collected.lock().expect("no panic").insert((count.key, count.value / 1000));
+        async { Ok(()) }
+    });
+    let services = [checkout.service().clone(), counter("0")?, counter("1")?, board.spawn(config.clone())?];
+    let of_customer = |customer| (1..=ROUND).map(move |count| (format!("customer-{customer}"), round * ROUND + count));
+    let expected: BTreeSet<_> = (0..CUSTOMERS).flat_map(of_customer).collect();
+    eventually("the counts continue from the last round", move || {
+        let seen = seen.lock().expect("no panic");
+        if *seen == expected { Ok(()) } else { Err(format!("{} counts", seen.len())) }
+    })
+    .await;
+    for service in &services {
+        service.ready().await?;
+        service.shutdown().await?;
+        assert!(!service.health().is_ready());
+    }
+    assert!(services[3].metrics().contains("topology_records_consumed_total{topic=\"counts\"} 2000"));
+    Ok(())
+}
+
+pub(crate) fn a_queued_record_is_delivered_or_reported() {
+    let cluster = admin::cluster();
+    admin::create(&cluster, "orders", 3, &[]);
+    // Only a flush sends these records.
+    let config = Config::new(&cluster.servers()).kafka("linger.ms", "60000");
+    let forgotten = tokio(Builder::new_current_thread()).block_on(async {
+        let checkout = connect(config.clone()).await.expect("it connects");
+        queue(&checkout, 100).await.expect("they are queued");
+        checkout
+    });
+    let runtime = tokio(Builder::new_multi_thread());
+    assert!(forgotten.service().metrics().contains("produced_total{topic=\"orders\"} 100"), "the runtime waited");
+    let late = runtime.block_on(forgotten.queue(&ORDERS, Payload::Lent(&()), Payload::Lent("late")));
+    assert!(matches!(late, Err(SendError::Closed { .. })), "{late:?}");
+    assert_eq!(admin::committed_records(&cluster, "orders").len(), 100);
+
+    let refusal = RequestFault::api("Produce", Mishap::Fail { error: "TOPIC_AUTHORIZATION_FAILED".to_owned() });
+    cluster.inject(Fault::Requests(refusal)).expect("it is a fault");
+    let lost = runtime.block_on(async {
+        let checkout = connect(config).await.expect("it connects");
+        queue(&checkout, 1).await.expect("it is queued");
+        checkout.service().shutdown().await
+    });
+    assert!(lost.as_ref().is_err_and(|error| error.to_string().contains("orders")), "{lost:?}");
+}
+
+pub(crate) fn failures_reach_the_application() {
+    let (cluster, runtime) = (admin::cluster(), tokio(Builder::new_multi_thread()));
+    let config = Config::new(&cluster.servers()).connect_timeout(Duration::from_secs(4));
+    let refusal = |config| runtime.block_on(connect(config)).expect_err("it fails").to_string();
+    assert!(refusal(config.clone().set("PASSWORD", "x")).contains("PASSWORD: unknown variable"));
+    let waiting = refusal(config.clone());
+    assert!(waiting.contains("`checkout` did not connect within 4s") && waiting.contains("topic"), "{waiting}");
+
+    admin::create(&cluster, "orders", 1, &[]);
+    admin::write(&cluster, "orders", 0, &["poison"]);
+    let strict = || Consumer::new(info("strict"), "strict").topic(ORDERS, async |_, _| Err(HandlerError::reject("no")));
+    assert!(strict().spawn(config.clone()).is_err_and(|error| error.to_string().contains("outside a Tokio runtime")));
+    let failed = runtime.block_on(async { strict().spawn(config) }).expect("it starts");
+    let error = runtime.block_on(failed.stopped()).expect_err("the record stops it");
+    assert!(error.to_string().contains("orders"), "{error}");
+    assert_eq!(runtime.block_on(failed.ready()), Err(error));
+    assert!(matches!(get(&runtime, &failed, "/health"), Err(ureq::Error::StatusCode(503))));
+    assert_eq!(admin::committed(&cluster, "strict", "orders", 0).unwrap_or(0), 0);
+}
+
+/// Mounts the router of a service, and requests a path of it.
+fn get(runtime: &Runtime, service: &ServiceHandle, path: &str) -> Result<(), ureq::Error> {
+    let listener = runtime.block_on(tokio::net::TcpListener::bind("127.0.0.1:0"))?;
+    let address = listener.local_addr()?;
+    runtime.spawn(axum::serve(listener, axum::Router::new().nest("/kafka", service.router())).into_future());
+    ureq::get(format!("http://{address}/kafka{path}")).call().map(drop)
+}
+
+pub(crate) fn an_outbox_relays_inside_an_application() {
+    let (cluster, folder) = (admin::cluster(), tempfile::tempdir().expect("a temporary directory can be created"));
+    admin::create(&cluster, "orders", 3, &[]);
+    let url = format!("sqlite://{}/shop.db", folder.path().display());
+    let service = || OutboxService::<Sqlite>::new(info("shop"), "shop.outbox").topic(ORDERS);
+    let connect = || service().connect(&url, Config::new(&cluster.servers()));
+    assert!(tokio(Builder::new_current_thread()).block_on(connect()).is_err());
+    let runtime = tokio(Builder::new_multi_thread());
+    let outbox = runtime.block_on(connect()).expect("it connects");
+    runtime.block_on(async {
+        outbox.create_tables().await.expect("the database is writable");
+        let mut transaction = outbox.database().begin().await.expect("it begins");
+        outbox.insert(&mut transaction, &ORDERS, &(), "first").await.expect("it is inserted");
+        transaction.commit().await.expect("it commits");
+    });
+    poll::until("the record is relayed", 60, || match admin::committed_records(&cluster, "orders") {
+        records if records == ["first"] => Ok(()),
+        records => Err(format!("{records:?}")),
+    });
+    runtime.block_on(outbox.service().shutdown()).expect("it stops");
+}
