@@ -4,7 +4,7 @@ use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use records::moment;
 use serde::Serialize;
 use serde_json::{Map, Value};
-use ureq::Agent;
+use ureq::{Agent, RequestBuilder};
 
 use crate::FORMAT_VERSION;
 use crate::failure::Failure;
@@ -106,7 +106,7 @@ pub(crate) fn query(address: &str, query: StateQuery<'_>) -> Result<Value, Failu
     let path = query.stage.map(|stage| format!("/{}", utf8_percent_encode(stage, NON_ALPHANUMERIC)));
     let request = agent().get(format!("http://{address}/state{}", path.unwrap_or_default()));
     let request = request.query_pairs(parameters.into_iter().filter_map(|(name, value)| Some((name, value?))));
-    let mut response = request.call().map_err(|error| unreachable(address, &error))?;
+    let mut response = authorized(request).call().map_err(|error| unreachable(address, &error))?;
     let text = response.body_mut().with_config().limit(u64::MAX).read_to_string();
     let body: Value = serde_json::from_str(&text.map_err(|error| unreachable(address, &error))?).unwrap_or_default();
     match response.status().as_u16() {
@@ -119,6 +119,15 @@ pub(crate) fn query(address: &str, query: StateQuery<'_>) -> Result<Value, Failu
 /// An HTTP client that bypasses proxies and returns error responses like any other.
 pub fn agent() -> Agent {
     Agent::config_builder().http_status_as_error(false).proxy(None).build().into()
+}
+
+/// Adds the first token of `TOPOLOGY_HTTP_TOKEN` to a request for `/state` or `/commands`.
+pub fn authorized<B>(request: RequestBuilder<B>) -> RequestBuilder<B> {
+    let tokens = std::env::var("TOPOLOGY_HTTP_TOKEN").unwrap_or_default();
+    match tokens.split(',').map(str::trim).find(|token| !token.is_empty()) {
+        Some(token) => request.header("Authorization", format!("Bearer {token}")),
+        None => request,
+    }
 }
 
 /// The failure for an instance that does not respond.

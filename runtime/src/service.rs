@@ -2,7 +2,7 @@
 //!
 //! * [`process`] runs a service as a whole process; [`embed`] runs it inside an application.
 //! * [`settings`], [`own_settings`]: environment variables. [`context`]: the process context passed to handlers.
-//! * [`logging`], [`metrics`], [`stage_counts`], [`readiness`], [`http`]: observability.
+//! * [`logging`], [`metrics`], [`stage_counts`], [`readiness`], [`http`]: observability. [`token`]: HTTP authentication.
 //! * [`look_up`]: schema id lookup at startup. [`error`]: fatal errors.
 //! * [`signal`], [`shutdown`]: graceful shutdown. [`watch`]: the thread for HTTP and signals.
 //! * [`backoff`], [`panics`]: retry delays, and panics in user code.
@@ -23,6 +23,7 @@ pub(crate) mod settings;
 mod shutdown;
 pub(crate) mod signal;
 pub(crate) mod stage_counts;
+pub(crate) mod token;
 mod watch;
 
 use std::net::SocketAddr;
@@ -39,6 +40,7 @@ use metrics::Metrics;
 use readiness::{Need, Readiness};
 use settings::{Settings, StateAccess};
 use signal::StopSignal;
+use token::HttpTokens;
 
 pub(crate) use error::ServiceError;
 pub(crate) use process::{failed, run, run_reporting, run_with_routes};
@@ -108,7 +110,9 @@ impl Service {
         let watch = watch::handle().map_err(ServiceError::Threads)?;
         watch.spawn(watch::report_stopping(ending.clone(), Arc::clone(&readiness)));
         let context = Context::new(info, settings.instance().to_owned(), ending.stop_signal.clone());
-        Ok(Self { settings, context, ending, readiness, metrics: Metrics::new(), registry, watch, http })
+        let metrics = Metrics::new();
+        metrics.service.get_or_init(|| (info, Arc::clone(&readiness)));
+        Ok(Self { settings, context, ending, readiness, metrics, registry, watch, http })
     }
 
     pub(crate) fn settings(&self) -> &Settings {
@@ -167,6 +171,7 @@ pub(crate) struct HttpPort {
     pub(crate) bound: SocketAddr,
     /// Who may read state through it.
     pub(crate) access: StateAccess,
+    pub(crate) tokens: HttpTokens,
     pub(crate) readiness: Arc<Readiness>,
 }
 

@@ -33,7 +33,7 @@ const CHANGELOG: &str = "accounts-state-changelog";
 
 const PARTITIONS: i32 = 6;
 /// By murmur2.
-const KEY_OF_EACH_PARTITION: [&str; 6] = ["a0", "a14", "a9", "a2", "a4", "a1"];
+pub(crate) const KEY_OF_EACH_PARTITION: [&str; 6] = ["a0", "a14", "a9", "a2", "a4", "a1"];
 const ACCOUNTS: i64 = 40;
 /// What each account has at first.
 const BEGINNING: i64 = 500;
@@ -231,7 +231,7 @@ pub(crate) fn an_instance_takes_back_nothing_in_partitions_that_it_has_given_up(
     admin::wait_done(&cluster, "accounts", COMMANDS.name());
 }
 
-fn make_topics(cluster: &dyn admin::Servers) {
+pub(crate) fn make_topics(cluster: &dyn admin::Servers) {
     for topic in ["orders", COMMANDS.name(), EVENTS.name()] {
         admin::create(cluster, topic, PARTITIONS, &[]);
     }

@@ -36,6 +36,7 @@ mod secured;
 mod sizes;
 mod slow;
 mod stand_in;
+mod tokens;
 mod topics;
 mod watermarks;
 mod wire;
@@ -55,6 +56,7 @@ const CLAIMS: &[Claim] = &[
     ("embedding::a_queued_record_is_delivered_or_reported", embedding::a_queued_record_is_delivered_or_reported),
     ("embedding::failures_reach_the_application", embedding::failures_reach_the_application),
     ("embedding::an_outbox_relays_inside_an_application", embedding::an_outbox_relays_inside_an_application),
+    ("tokens::state_and_commands_need_the_token", tokens::state_and_commands_need_the_token),
     ("a_reader_that_was_fenced_ends", ends::a_reader_that_was_fenced_ends),
     (
         "an_instance_that_is_back_in_time_has_its_partitions_again",

@@ -10,7 +10,7 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use rdkafka::config::{ClientConfig, FromClientConfigAndContext as _};
+use rdkafka::config::FromClientConfigAndContext as _;
 use rdkafka::consumer::Consumer as _;
 use rdkafka::error::KafkaError;
 use serde_json::Value;
@@ -25,7 +25,8 @@ use crate::producer_service::ProducerService;
 use crate::record::error::SendError;
 use crate::schema::format::Format;
 use crate::schema::topic::Topic;
-use crate::service::ServiceError;
+use crate::service::token::HttpTokens;
+use crate::service::{Service, ServiceError};
 use crate::streams::query::address::InstanceAddress;
 use crate::streams::state::restore::{QuietContext, StandaloneConsumer};
 
@@ -129,7 +130,7 @@ impl<'a> IntoFuture for CommandRequest<'a> {
             let client = self.producer.extensions::<CommandClient>().find(|client| client.topic == self.topic);
             let client =
                 client.ok_or_else(|| unsent("the producer is not connected to a cluster (as in a test)".to_owned()))?;
-            let began = Instant::now();
+            let (began, mut is_in_doubt) = (Instant::now(), false);
             loop {
                 let (pending, request) = (Arc::clone(&client), Arc::clone(&request));
                 let answer = spawn_blocking(move || pending.ask(&request)).await;
@@ -138,8 +139,13 @@ impl<'a> IntoFuture for CommandRequest<'a> {
                     Err(error @ (CommandError::Unsent { .. } | CommandError::Unknown { .. }))
                         if began.elapsed() < RETRY_TIMEOUT =>
                     {
+                        is_in_doubt |= matches!(error, CommandError::Unknown { .. });
                         tracing::debug!(topic = self.topic, "retrying a command: {error}");
                         tokio::time::sleep(RETRY_BACKOFF).await;
+                    }
+                    // An earlier attempt may have been processed.
+                    Err(CommandError::Unsent { reason }) if is_in_doubt => {
+                        return Err(CommandError::Unknown { reason });
                     }
                     answer => return answer,
                 }
@@ -153,6 +159,7 @@ pub(crate) struct CommandClient {
     topic: &'static str,
     client: StandaloneConsumer,
     host: String,
+    tokens: HttpTokens,
     known: Mutex<RoutingCache>,
 }
 
@@ -165,12 +172,13 @@ struct RoutingCache {
 }
 
 impl CommandClient {
-    /// Creates a client for the group in `config`, which consumes `topic`. The client does not join the group.
-    pub(crate) fn of(mut config: ClientConfig, topic: &'static str) -> Result<Arc<Self>, ServiceError> {
+    /// Creates a client for `group`, which consumes `topic`. The client does not join the group.
+    pub(crate) fn of(service: &Service, group: &str, topic: &'static str) -> Result<Arc<Self>, ServiceError> {
+        let (mut config, tokens) = (config::consumer_config(service, group), service.settings().http_tokens().clone());
         config.set("enable.auto.commit", "false").set("statistics.interval.ms", "0");
         let client =
             StandaloneConsumer::from_config_and_context(&config, QuietContext).map_err(ServiceError::client)?;
-        Ok(Arc::new(Self { topic, client, host: config::host_name(), known: Mutex::default() }))
+        Ok(Arc::new(Self { topic, client, host: config::host_name(), tokens, known: Mutex::default() }))
     }
 
     fn known(&self) -> MutexGuard<'_, RoutingCache> {
@@ -183,7 +191,7 @@ impl CommandClient {
         let partition = partition_of(&request.key, self.partitions().map_err(unsent)?);
         let known = self.known().addresses.get(&partition).cloned();
         let address = known.map_or_else(|| self.address(partition), Ok).map_err(unsent)?;
-        let answer = post(&address, request).map_err(|reason| CommandError::Unknown { reason });
+        let answer = post(&address, request, &self.tokens).map_err(|reason| CommandError::Unknown { reason });
         let answer = answer.and_then(|(status, text)| response(&address, status, &text));
         if matches!(answer, Err(CommandError::Unsent { .. } | CommandError::Unknown { .. })) {
             self.known().addresses.remove(&partition);
@@ -274,8 +282,7 @@ impl ProducerService {
     #[must_use]
     pub fn asks<K: Format, V: Format>(mut self, topic: Topic<K, V>, group: &'static str) -> Self {
         let topic = topic.name();
-        self.extensions
-            .push(Box::new(move |service| Ok(CommandClient::of(config::consumer_config(service, group), topic)?)));
+        self.extensions.push(Box::new(move |service| Ok(CommandClient::of(service, group, topic)?)));
         self
     }
 }

@@ -7,6 +7,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD as BASE64;
 use ureq::Agent;
 
 use super::gateway::Command;
+use crate::service::token::HttpTokens;
 
 /// The timeout of the request. The owner's own timeout for the reply is slightly shorter.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(12);
@@ -16,7 +17,7 @@ pub(crate) const RECORD_CONTENT_TYPE: &str = "application/octet-stream";
 
 /// Forwards a command, and returns the status and body of the response. The error is a phrase that gives the reason.
 /// Blocks.
-pub(crate) fn post(address: &str, command: &Command) -> Result<(u16, String), String> {
+pub(crate) fn post(address: &str, command: &Command, tokens: &HttpTokens) -> Result<(u16, String), String> {
     let unreachable = |error: ureq::Error| format!("the owning instance at {address} does not respond ({error})");
     let config = Agent::config_builder().timeout_global(Some(REQUEST_TIMEOUT)).http_status_as_error(false).proxy(None);
     let mut request =
@@ -24,7 +25,7 @@ pub(crate) fn post(address: &str, command: &Command) -> Result<(u16, String), St
     request = request.query("here", BASE64.encode(&command.key));
     request = request.query("id", &command.id);
     request = request.query_pairs(command.version.map(|version| ("version", version.to_string())));
-    let mut response = request.send(&command.value[..]).map_err(unreachable)?;
+    let mut response = tokens.authorize(request).send(&command.value[..]).map_err(unreachable)?;
     let text = response.body_mut().read_to_string().map_err(unreachable)?;
     Ok((response.status().as_u16(), text.trim_end().to_owned()))
 }

@@ -135,7 +135,7 @@ impl CommandServer {
             return Err(rebalancing());
         }
         let address = owner.from(&own.host).map_err(HttpError::unavailable)?;
-        let (status, text) = post(address, request).map_err(unknown_outcome)?;
+        let (status, text) = post(address, request, &self.server.tokens).map_err(unknown_outcome)?;
         match StatusCode::from_u16(status).unwrap_or(StatusCode::BAD_GATEWAY) {
             StatusCode::SERVICE_UNAVAILABLE => Err(rebalancing()),
             status => Ok((status, text)),

@@ -33,11 +33,12 @@ pub(super) async fn serve(listener: TcpListener, router: Router) {
 /// The standard routes of a service, and `routes`.
 pub(super) fn router(service: &Service, routes: Routes) -> Router {
     let (readiness, metrics) = (Arc::clone(&service.readiness), Arc::clone(&service.metrics));
+    let (access, tokens) = (service.settings.http_state().clone(), service.settings.http_tokens().clone());
     Router::new()
         .route("/health", get(health).with_state(Arc::clone(&readiness)))
         .route("/ready", get(ready).with_state((Arc::clone(&readiness), Arc::clone(&metrics))))
         .route("/metrics", get(expose).with_state(metrics))
-        .merge(routes(HttpPort { bound: service.http, access: service.settings.http_state().clone(), readiness }))
+        .merge(routes(HttpPort { bound: service.http, access, tokens, readiness }))
 }
 
 /// A service inside an application cannot exit, so a liveness probe has to notice that it has failed.

@@ -6,8 +6,11 @@ pub(crate) mod watermarks;
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicI64, AtomicU64};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
+
+use super::context::ServiceInfo;
+use super::readiness::Readiness;
 
 /// Upper bounds of the handler histogram in microseconds: 100 µs to 60 s.
 const BUCKET_BOUNDS_MICROS: [u64; 13] = [
@@ -17,6 +20,8 @@ const BUCKET_BOUNDS_MICROS: [u64; 13] = [
 /// All series of a service.
 #[derive(Debug, Default)]
 pub(crate) struct Metrics {
+    /// The service and its readiness; absent without a cluster.
+    pub(super) service: OnceLock<(ServiceInfo, Arc<Readiness>)>,
     consumed: Series<&'static str, ConsumedTopic>,
     produced: Series<&'static str, ProducedTopic>,
     lag: Series<(&'static str, i32), Lag>,

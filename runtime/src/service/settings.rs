@@ -22,6 +22,7 @@ use std::time::Duration;
 use tracing_subscriber::EnvFilter;
 
 use super::logging::LogFormat;
+use super::token::HttpTokens;
 use environment::Environment;
 
 pub(crate) use crate::record::secret::Secret;
@@ -37,6 +38,7 @@ pub(crate) struct Settings {
     kafka: BTreeMap<String, Secret>,
     http_listen: String,
     http_state: StateAccess,
+    http_tokens: HttpTokens,
     instance: String,
     rejoin_within: Option<Duration>,
     stuck_after: Option<Duration>,
@@ -142,6 +144,7 @@ impl Settings {
             security: env.security(),
             http_listen: env.http_listen(),
             http_state: env.http_state(),
+            http_tokens: env.http_tokens(),
             instance: env.take("TOPOLOGY_INSTANCE").unwrap_or_else(|| "0".to_owned()),
             rejoin_within: env.rejoin_within(),
             stuck_after: env.stuck_after(),
@@ -183,6 +186,10 @@ impl Settings {
 
     pub(crate) fn http_state(&self) -> &StateAccess {
         &self.http_state
+    }
+
+    pub(crate) fn http_tokens(&self) -> &HttpTokens {
+        &self.http_tokens
     }
 
     pub(crate) fn instance(&self) -> &str {

@@ -69,7 +69,7 @@ fn post(args: &AggregatesSendArgs, address: &str) -> Result<(u16, Value), Failur
         request = request.query_pairs(value.map(|value| (name, value.as_str())));
     }
     let silent = |error| instance::unreachable(address, &error);
-    let mut response = request.send(args.command.as_str()).map_err(silent)?;
+    let mut response = instance::authorized(request).send(args.command.as_str()).map_err(silent)?;
     let text = response.body_mut().read_to_string().map_err(silent)?;
     Ok((response.status().as_u16(), serde_json::from_str(&text).unwrap_or_default()))
 }

@@ -103,8 +103,8 @@ impl Processor {
 
 impl Endpoints {
     fn routes(self, service: &'static str) -> Routes {
-        Box::new(move |HttpPort { bound, access, readiness }| {
-            let server = Arc::new(QueryServer { service, access, bound, queries: self.queries, readiness });
+        Box::new(move |HttpPort { bound, access, tokens, readiness }| {
+            let server = Arc::new(QueryServer { service, access, tokens, bound, queries: self.queries, readiness });
             let commands = CommandServer { server: Arc::clone(&server), gateway: self.gateway };
             query_routes::router(server).merge(command_routes::router(commands))
         })

@@ -99,6 +99,12 @@ impl Metrics {
 impl Collector for Metrics {
     fn encode(&self, encoder: DescriptorEncoder<'_>) -> fmt::Result {
         let out = &mut Families(encoder);
+        if let Some((info, readiness)) = self.service.get() {
+            // Kubernetes service discovery often sets the label `service` itself.
+            let labels = [("topology", info.topology), ("name", info.name)];
+            let is_ready = i64::from(readiness.report().reasons.is_empty());
+            out.gauges("topology_service_ready", "1 if this instance is ready.", [(labels, is_ready)])?;
+        }
         self.encode_topics(out)?;
         self.encode_latency(out)?;
         self.encode_lag(out)?;

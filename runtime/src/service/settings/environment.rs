@@ -10,6 +10,7 @@ use ureq::http::Uri;
 
 use super::{OnGap, Problem, RegistrySettings, Secret, Security, StateAccess, log_filter, near, properties};
 use crate::service::logging::LogFormat;
+use crate::service::token::HttpTokens;
 
 /// The prefix of all the runtime's variables.
 const PREFIX: &str = "TOPOLOGY_";
@@ -186,6 +187,14 @@ impl Environment {
                 StateAccess::On(Some(text))
             }
         }
+    }
+
+    /// Unlike other variables, an empty one is a problem: an empty Secret must not turn authentication off.
+    pub(super) fn http_tokens(&mut self) -> HttpTokens {
+        const TOKEN: &str = "TOPOLOGY_HTTP_TOKEN";
+        self.asked.push(TOKEN);
+        let Some(list) = self.variables.remove(TOKEN) else { return HttpTokens::default() };
+        HttpTokens::parse(&list).map_err(|expected| self.problem(TOKEN, expected)).unwrap_or_default()
     }
 
     pub(super) fn rejoin_within(&mut self) -> Option<Duration> {

@@ -27,6 +27,7 @@ use super::{Keys, QueryFilter, QueryableStage, Rows};
 use crate::librdkafka::partitions::partition_of;
 use crate::service::readiness::Readiness;
 use crate::service::settings::{StateAccess, near};
+use crate::service::token::HttpTokens;
 use parameters::Parameters;
 use results::{QueryResults, shown, size_line};
 
@@ -41,6 +42,7 @@ pub(crate) struct QueryServer {
     pub(crate) service: &'static str,
     /// Which clients may query the state.
     pub(crate) access: StateAccess,
+    pub(crate) tokens: HttpTokens,
     /// Where the port is bound.
     pub(crate) bound: SocketAddr,
     pub(crate) queries: Arc<Queries>,
@@ -181,7 +183,14 @@ impl QueryServer {
             let error = "state queries are disabled: the port is open to other machines, or `/state` is turned off";
             return Err(HttpError::new(StatusCode::FORBIDDEN, error, help));
         }
-        let host = headers.get(header::HOST).and_then(|host| host.to_str().ok()).unwrap_or_default();
+        let value =
+            |name: header::HeaderName| headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default();
+        if !self.tokens.accept(value(header::AUTHORIZATION)) {
+            let error = format!("the bearer token for `{}` is missing or wrong", self.service);
+            let help = "set TOPOLOGY_HTTP_TOKEN to the service's token, or send `Authorization: Bearer TOKEN`";
+            return Err(HttpError::new(StatusCode::UNAUTHORIZED, error, help));
+        }
+        let host = value(header::HOST);
         if self.access == StateAccess::Local && !is_local_host(host) {
             let error =
                 format!("state queries are allowed only from this machine, but the request is for host `{host}`");

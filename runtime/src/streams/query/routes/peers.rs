@@ -131,8 +131,8 @@ impl QueryServer {
         let unreachable = |error: ureq::Error| format!("its last known owner at {address} does not respond ({error})");
         let config =
             Agent::config_builder().timeout_global(Some(REQUEST_TIMEOUT)).http_status_as_error(false).proxy(None);
-        let mut answer =
-            Agent::from(config.build()).get(format!("http://{address}{path}")).call().map_err(unreachable)?;
+        let request = Agent::from(config.build()).get(format!("http://{address}{path}"));
+        let mut answer = self.tokens.authorize(request).call().map_err(unreachable)?;
         let text = answer.body_mut().with_config().limit(u64::MAX).read_to_string().map_err(unreachable)?;
         if answer.status().as_u16() == StatusCode::OK.as_u16() {
             return QueryResults::read(&text, self.service)
