@@ -6,9 +6,11 @@
 FROM rust:1.95-trixie AS build
 WORKDIR {{folder}}
 COPY . /build
-RUN --mount=type=cache,target=/usr/local/cargo/registry \
-    --mount=type=cache,target={{folder}}/target \
-    cargo build --release --workspace --bins \
+# Cargo compares modification times, which COPY preserves. Without `touch`, it could reuse the build of another checkout.
+RUN --mount=type=cache,sharing=locked,target=/usr/local/cargo/registry \
+    --mount=type=cache,sharing=locked,id=topology-{{name}},target={{folder}}/target \
+    find /build -path {{folder}}/target -prune -o -type f -exec touch {} + \
+    && cargo build --release --workspace --bins \
     && mkdir /services \
     && find target/release -maxdepth 1 -type f -executable -exec cp {} /services/ \;
 

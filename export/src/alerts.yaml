@@ -7,6 +7,11 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations: { summary: "Some metadata cannot be read from the cluster or the registry; the console shows details" }
+      - alert: ConsoleDown
+        expr: absent(kminion_exporter_up)
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "Prometheus does not scrape `topology console`, so the alerts on brokers and consumer groups cannot fire" }
       - alert: BrokerDown
         expr: topology_broker_up == 0
         for: 1m
@@ -50,6 +55,11 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations: { summary: "{{ $labels.process }} is not ready" }
+      - alert: InstanceNotReady
+        expr: topology_service_ready == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations: { summary: "Instance {{ $labels.instance }} of {{ $labels.name }} is not ready; its /ready gives the reason" }
       - alert: ServiceRestarts
         expr: increase(topology_process_restarts_total[10m]) > 3
         labels: { severity: warning }

@@ -11,7 +11,7 @@ use crate::image::{ImagePattern, image};
 use crate::resources::{Resources, TopicSpec};
 use crate::service::{self, SecretScope, Value, Variable};
 use crate::shell::quoted;
-use crate::{Deployment, File, registration};
+use crate::{Credentials, Deployment, File, registration};
 
 const KAFKA: &str = "apache/kafka:4.3.1";
 /// The host port of the first broker; the others use consecutive ports.
@@ -43,6 +43,7 @@ struct System<'t> {
     environment: &'t Environment,
     resources: &'t Resources,
     image: Option<&'t ImagePattern>,
+    credentials: Credentials,
     build: &'t BuildContext,
     /// The number of broker containers.
     brokers: u32,
@@ -54,14 +55,15 @@ struct System<'t> {
 
 /// Renders `compose.yaml`.
 pub fn file(deployment: Deployment<'_>, build: &BuildContext) -> File {
-    let Deployment { topology, environment, resources, image } = deployment;
+    let Deployment { topology, environment, resources, image, credentials } = deployment;
     let topology = &*topology.with_environment(Some(environment.name.as_str()));
     let brokers = match &environment.cluster {
         Cluster::External(_) => 0,
         cluster => service::brokers(cluster),
     };
     let (configs, services, volumes) = (Map::new(), Map::new(), Map::new());
-    let mut system = System { topology, environment, resources, image, build, brokers, configs, services, volumes };
+    let mut system =
+        System { topology, environment, resources, image, credentials, build, brokers, configs, services, volumes };
     system.kafka();
     system.registry();
     let crates = service_crates(topology);
@@ -244,7 +246,10 @@ impl System<'_> {
             container["depends_on"] = waits;
         }
         let mut volumes = Vec::new();
-        if service::has_state(service) {
+        if service::has_sqlite(service) {
+            container["working_dir"] = service::STATE.into();
+        }
+        if service::has_volume(service) {
             volumes.push(json!(format!("{}:{}", service.name, service::STATE)));
             self.volumes.insert(service.name.to_string(), json!({}));
         }
@@ -274,6 +279,7 @@ impl System<'_> {
             variables.push(Variable::text("HTTP_STATE", "on"));
             variables.push(Variable::state_dir(service::STATE));
         }
+        variables.extend(self.credentials.http_token(self.topology, service));
         if service.command().is_some_and(|command| command.ready.is_some()) {
             variables.push(Variable::text("HTTP_LISTEN", format!("0.0.0.0:{}", service::HTTP_PORT)));
         }
@@ -282,7 +288,11 @@ impl System<'_> {
             Value::Literal(text) => (name, literal(&text).into()),
             Value::External(owner, key) => {
                 let owner = match owner {
+                    SecretScope::Cluster if self.credentials.has_own_logins(self.topology) => {
+                        &format!("{}_kafka", service.name)
+                    }
                     SecretScope::Cluster => "kafka",
+                    SecretScope::Http => "topology_http",
                     SecretScope::Registry => "schema_registry",
                     SecretScope::Service => service.name.as_str(),
                 };

@@ -10,8 +10,8 @@ use crate::File;
 use crate::image::{ImagePattern, image};
 
 const TEXT: &str = include_str!("Dockerfile");
-/// Build output and local state, which are excluded from the build context.
-const IGNORED: &str = "**/target\n**/.topology\n**/.git\n";
+/// Build output, local state and secrets, which are excluded from the build context.
+const IGNORED: &str = "**/target\n**/.topology\n**/.git\n**/.env\n";
 /// The workspace directory in the build stage.
 const ROOT: &str = "/build";
 

@@ -3,10 +3,18 @@
 use serde_json::{Value, json};
 use topology::Topology;
 
-use crate::File;
+use crate::{File, name};
 
-/// The alert rules are the same for every system, because groups, topics and services are metric labels.
+/// The alert rules that are the same for every system.
 const ALERTS: &str = include_str!("alerts.yaml");
+
+/// One more rule for each service. A dead service has no metrics, so the rule has to name it.
+const SERVICE_DOWN: &str = r#"      - alert: ServiceDown
+        expr: absent(topology_service_ready{topology="TOPOLOGY", name="SERVICE"} == 1)
+        for: 5m
+        labels: { severity: critical, topology: "TOPOLOGY", name: "SERVICE" }
+        annotations: { summary: "No instance of SERVICE is ready, or Prometheus does not scrape it" }
+"#;
 
 /// A time series panel: title, unit, query and legend format.
 type Panel = (&'static str, &'static str, &'static str, &'static str);
@@ -84,13 +92,16 @@ const SIZE: (usize, usize) = (12, 8);
 /// Renders `dashboard.json` and `alerts.yaml`.
 pub fn files(topology: &Topology) -> [File; 2] {
     let dashboard = format!("{:#}\n", dashboard(topology.name.value.as_str()));
-    [File::new("dashboard.json", dashboard), File::new("alerts.yaml", ALERTS)]
+    let down = topology.generated_services().map(|service| {
+        SERVICE_DOWN.replace("TOPOLOGY", topology.name.value.as_str()).replace("SERVICE", service.name.as_str())
+    });
+    [File::new("dashboard.json", dashboard), File::new("alerts.yaml", ALERTS.to_owned() + &down.collect::<String>())]
 }
 
 fn dashboard(system: &str) -> Value {
     let panels: Vec<Value> = PANELS.iter().enumerate().map(panel).collect();
     json!({
-        "uid": format!("topology-{system}"),
+        "uid": name::dashboard(&format!("topology-{system}")),
         "title": system,
         "tags": ["kafka", "topology"],
         "schemaVersion": 39,

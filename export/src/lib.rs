@@ -27,7 +27,7 @@ pub mod shell;
 
 use topology::Topology;
 use topology::ir::Environment;
-use topology::name::PrincipalName;
+use topology::name::{PrincipalName, ServiceName};
 
 pub use self::image::ImagePattern;
 use self::resources::Resources;
@@ -43,6 +43,17 @@ pub struct Deployment<'a> {
     pub resources: &'a Resources,
     /// How images are named. Default: `TOPOLOGY-SERVICE:latest`.
     pub image: Option<&'a ImagePattern>,
+    /// Which secrets the services get.
+    pub credentials: Credentials,
+}
+
+/// Exceptions to the secrets that a deployment has by default.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Credentials {
+    /// Whether all services use one Kafka login, even if `access` gives each its own principal.
+    pub shared_login: bool,
+    /// Whether `/state` and `/commands` need no token.
+    pub no_http_token: bool,
 }
 
 /// An exported file.
@@ -77,6 +88,12 @@ pub enum Error {
     /// A DENY ACL has no equivalent in a `KafkaUser`.
     #[error("Strimzi cannot express the denial `{0}`; omitting it would widen access")]
     UnsupportedDenial(String),
+    /// Strimzi's quotas are 32-bit integers.
+    #[error("a quota of `{0}` exceeds Strimzi's maximum of 2,147,483,647")]
+    QuotaTooLarge(PrincipalName),
+    /// Pods do not share a volume.
+    #[error("`{0}` has an SQLite outbox and several instances, but each pod would have its own database")]
+    ReplicatedSqlite(ServiceName),
 }
 
 impl Error {
@@ -84,6 +101,8 @@ impl Error {
     pub fn help(&self) -> &'static str {
         match self {
             Self::UnsupportedMechanism { .. } => "set `mechanism: scram-sha-512`",
+            Self::QuotaTooLarge(_) => "lower the quota to less than 2GiB, or remove it",
+            Self::ReplicatedSqlite(_) => "set `instances: 1` in this environment, or use `outbox: postgres`",
             Self::UnsupportedPrincipal(_) => {
                 "use only lower-case letters, digits, `-` and `.` in `principal`, and start and end with a letter or digit"
             }

@@ -1,4 +1,4 @@
-//! Converts manifest names into valid Kubernetes names.
+//! Converts manifest names into names that are valid for Kubernetes, Grafana and Linux.
 //!
 //! A valid name is unchanged. Otherwise, disallowed characters are replaced and a hash of the original is appended to
 //! avoid collisions.
@@ -6,6 +6,8 @@
 /// The maximum length of a DNS label and of a label value.
 const LABEL: usize = 63;
 const CLUSTER: usize = 36;
+const DASHBOARD: usize = 40;
+const USER: usize = 31;
 /// Leaves room for the pod and revision suffixes that Kubernetes appends within a label.
 const WORKLOAD: usize = 52;
 /// The maximum length of a resource name.
@@ -14,6 +16,22 @@ const RESOURCE: usize = 253;
 /// The name of a Kafka cluster, short enough for Strimzi's suffixes.
 pub(crate) fn cluster(name: &str) -> String {
     sanitize(name, CLUSTER, |_| false)
+}
+
+/// The name of a node pool. Strimzi names a pod `CLUSTER-POOL-ID`, which must be a DNS label.
+pub(crate) fn node_pool(cluster: &str, role: &str) -> String {
+    let fits = format!("{cluster}-{cluster}-controllers-0").len() <= LABEL;
+    if fits { format!("{cluster}-{role}s") } else { format!("{role}s-{:08x}", hash(cluster)) }
+}
+
+/// The `uid` of a Grafana dashboard.
+pub(crate) fn dashboard(name: &str) -> String {
+    sanitize(name, DASHBOARD, |_| false)
+}
+
+/// The name of a Linux user.
+pub(crate) fn user(name: &str) -> String {
+    sanitize(name, USER, |_| false)
 }
 
 /// The name of a workload and its related resources.

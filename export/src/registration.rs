@@ -9,11 +9,29 @@ use crate::resources::Resources;
 /// The image that runs the script.
 pub(crate) const IMAGE: &str = "curlimages/curl:8.15.0";
 
+/// The start of the script. The credentials reach curl through a file descriptor, so they are in no process list.
+const HEAD: &str = r#"set -eu
+cd "$(dirname "$0")"
+REGISTRY=${REGISTRY%/}
+login=
+if [ -n "${REGISTRY_USERNAME:-}" ]; then
+  login="Authorization: Basic $(printf '%s:%s' "$REGISTRY_USERNAME" "$REGISTRY_PASSWORD" | base64 | tr -d '\n')"
+fi
+request() {
+  curl --silent --show-error --retry 60 --retry-connrefused --retry-delay 2 -H @/dev/fd/3 "$@" 3<<END
+$login
+END
+}
+ask() {
+  request --fail-with-body -X "$1" -H 'Content-Type: application/json' --data "@$3" "$REGISTRY$2"
+  echo
+}
+"#;
+
 /// Shell functions that pin the current id of a key subject (`$2`) in a partitioning subject (`$1`), unless that exists. They run
 /// before any schema is registered. Any answer other than a version or 404 ends the script.
 const PIN: &str = r#"latest_id() {
-  answer=$(curl --silent --show-error --retry 60 --retry-connrefused --retry-delay 2 --write-out ' %{http_code}' \
-    "$REGISTRY/subjects/$1/versions/latest") || exit 1
+  answer=$(request --write-out ' %{http_code}' "$REGISTRY/subjects/$1/versions/latest") || exit 1
   case "$answer" in
     *' 200') printf '%s\n' "$answer" | sed -n 's/.*"id" *: *\([0-9][0-9]*\).*/\1/p' ;;
     *' 404') ;;
@@ -35,9 +53,7 @@ pub(crate) struct Part {
 
 /// The request bodies, followed by the script that sends them to `$REGISTRY`. The script is idempotent.
 pub(crate) fn parts(topology: &Topology, resources: &Resources) -> Vec<Part> {
-    let mut script = "set -eu\ncd \"$(dirname \"$0\")\"\nask() {\n  curl --silent --show-error --fail-with-body --retry 60 --retry-connrefused \
-                      --retry-delay 2 \\\n    -X \"$1\" -H 'Content-Type: application/json' --data \"@$3\" \"$REGISTRY$2\"\n  echo\n}\n"
-        .to_owned();
+    let mut script = HEAD.to_owned();
     let mut parts = Vec::new();
     if !resources.pins.is_empty() {
         script += PIN;

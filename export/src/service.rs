@@ -6,10 +6,13 @@
 use std::num::NonZeroU32;
 
 use topology::Topology;
-use topology::ir::{Cluster, Environment, Registry, SaslMechanism, Security, SecurityProtocol, Service, SettingKind};
+use topology::ir::{
+    Cluster, Database, Environment, Registry, SaslMechanism, Security, SecurityProtocol, Service, ServiceKind,
+    SettingKind,
+};
 use topology::template::Template;
 
-use crate::client;
+use crate::{Credentials, client};
 
 /// The HTTP port of a service in its container.
 pub(crate) const HTTP_PORT: u16 = 8080;
@@ -47,6 +50,8 @@ pub(crate) enum SecretScope {
     Cluster,
     /// The schema registry credentials.
     Registry,
+    /// The token for `/state` and `/commands`.
+    Http,
     /// The settings of one service.
     Service,
 }
@@ -107,6 +112,23 @@ pub(crate) fn variables(
     variables
 }
 
+impl Credentials {
+    /// The token variable of a service that serves `/state` and `/commands`, or sends commands.
+    pub(crate) fn http_token(self, topology: &Topology, service: &Service) -> Option<Variable> {
+        let asks =
+            matches!(&service.kind, ServiceKind::Producer(producer) if topology.asked(producer).next().is_some());
+        let is_needed = !self.no_http_token && (asks || has_state(service));
+        is_needed.then(|| Variable::external("HTTP_TOKEN", SecretScope::Http, "token"))
+    }
+
+    /// Whether each service needs its own Kafka login, because ACLs are granted to different principals.
+    pub(crate) fn has_own_logins(self, topology: &Topology) -> bool {
+        let mut principals = topology.deployed_services().map(|service| topology.principal(service));
+        let differ = principals.next().is_some_and(|first| principals.any(|other| other != first));
+        !self.shared_login && topology.access.is_some() && differ
+    }
+}
+
 /// The variables for Kafka authentication and encryption.
 fn login(security: &Security) -> Vec<Variable> {
     let protocol = match security.protocol {
@@ -133,7 +155,7 @@ pub(crate) fn mechanism(mechanism: SaslMechanism) -> &'static str {
 }
 
 /// The variables for the schema registry; `local` is the URL of the exported one.
-fn registry(environment: &Environment, local: &str) -> Vec<Variable> {
+pub(crate) fn registry(environment: &Environment, local: &str) -> Vec<Variable> {
     match &environment.registry {
         Registry::Absent => Vec::new(),
         Registry::Local => vec![Variable::text("SCHEMA_REGISTRY_URL", local)],
@@ -211,6 +233,16 @@ pub(crate) fn ready_path(service: &Service) -> Option<&str> {
 /// Whether a service is stateful.
 pub(crate) fn has_state(service: &Service) -> bool {
     service.processor().is_some_and(topology::ir::Processor::has_state)
+}
+
+/// Whether a service has an SQLite outbox. Unlike a state store, its file cannot be restored from Kafka.
+pub(crate) fn has_sqlite(service: &Service) -> bool {
+    matches!(&service.kind, ServiceKind::Producer(producer) if producer.outbox == Some(Database::Sqlite))
+}
+
+/// Whether a service writes files that should survive a restart.
+pub(crate) fn has_volume(service: &Service) -> bool {
+    has_state(service) || has_sqlite(service)
 }
 
 /// The CA file for the brokers' certificates, if the environment has one.

@@ -104,6 +104,12 @@ impl System<'_> {
         if service::has_state(service) {
             add(&format!("StateDirectory={system}/{name}{suffix}"));
         }
+        if service::has_sqlite(service) {
+            // A dynamic user with a fixed name lets the instances share the database.
+            let user = crate::name::user(&format!("{system}-{name}"));
+            add("# Give the SQLite database a relative path, so that it is stored in the state directory.");
+            add(&format!("User={user}\nStateDirectory={system}/{name}\nWorkingDirectory=%S/{system}/{name}"));
+        }
         // A producer may finish and exit successfully.
         add(if service.reading().is_none() { "Restart=on-failure" } else { "Restart=always" });
         text += SANDBOX;

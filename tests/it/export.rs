@@ -1,5 +1,7 @@
 //! What `topology export` writes for those who run a system elsewhere.
 
+mod deployments;
+
 use std::fs;
 use std::path::Path;
 use std::process::Command;
@@ -55,7 +57,7 @@ fn exported(folder: &Path, words: &[&str]) -> String {
 #[test]
 fn a_system_is_written_for_each_place_that_it_can_run_in() {
     let folder = manifest(SECURED);
-    insta::assert_snapshot!("export_kubernetes", exported(folder.path(), &["kubernetes"]));
+    insta::assert_snapshot!("export_kubernetes", exported(folder.path(), &["kubernetes", "--namespace", "shop"]));
     insta::assert_snapshot!("export_systemd", exported(folder.path(), &["systemd"]));
     insta::assert_snapshot!("export_dockerfile", exported(folder.path(), &["dockerfile"]));
     let local = manifest(&SECURED.replace("elsewhere:", "elsewhere: { cluster: { provider: embedded } }\n  other:"));
@@ -122,12 +124,12 @@ fn kubernetes_compose_keda_and_strimzi_take_what_is_written_for_them() {
         return;
     };
     let (secured, written) = (manifest(&format!("{SECURED}{QUOTAS}")), tempfile::tempdir().expect("it can be made"));
-    let shop = repository().join("examples/shop");
-    let systems = [(secured.path(), "prod"), (secured.path(), "elsewhere"), (&*shop, "kafka")];
+    let [shop, bank] = ["examples/shop", "examples/bank"].map(|example| repository().join(example));
+    let systems = [(secured.path(), "prod"), (secured.path(), "elsewhere"), (&*shop, "kafka"), (&*bank, "local")];
     for (folder, environment) in systems {
         let to = written.path().join(environment);
-        for format in ["kubernetes", "compose"] {
-            exported(folder, &[format, "--env", environment, "-o", &to.to_string_lossy()]);
+        for format in [&["kubernetes", "--namespace", "shop", "--allow-from", "monitoring"][..], &["compose"]] {
+            exported(folder, &[format, &["--env", environment, "-o", &to.to_string_lossy()]].concat());
         }
     }
     let tests = repository().join("tests");
@@ -141,7 +143,10 @@ fn kubernetes_compose_keda_and_strimzi_take_what_is_written_for_them() {
     java.args(["-XX:TieredStopAtLevel=1", "-cp"]).arg(jars::strimzi().join("*"));
     let (strimzi, _) = printed(java.arg(tests.join("java/strimzi/Resources.java")).arg(&list));
     let kinds = [
-        (checked, &["Deployment", "StatefulSet", "Service", "Job", "compose"][..]),
+        (
+            checked,
+            &["Deployment", "StatefulSet", "Service", "Job", "NetworkPolicy", "PodDisruptionBudget", "compose"][..],
+        ),
         (keda, &["ScaledObject", "TriggerAuthentication"]),
         (strimzi, &["Kafka", "KafkaNodePool", "KafkaTopic", "KafkaUser"]),
     ];
@@ -152,7 +157,8 @@ fn kubernetes_compose_keda_and_strimzi_take_what_is_written_for_them() {
 
 #[test]
 fn systemd_finds_nothing_against_the_units() {
-    let (folder, units) = (manifest(SECURED), tempfile::tempdir().expect("it can be made"));
+    let with_outbox = SECURED.replace("instances: 2", "instances: 2, outbox: sqlite");
+    let (folder, units) = (manifest(&with_outbox), tempfile::tempdir().expect("it can be made"));
     exported(folder.path(), &["systemd", "-o", &units.path().to_string_lossy()]);
     let files: Vec<_> = fs::read_dir(units.path()).expect("it is there").flatten().map(|file| file.path()).collect();
     for file in &files {

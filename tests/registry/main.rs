@@ -14,6 +14,7 @@ mod crash;
 mod encrypted;
 mod every_call;
 mod every_request;
+mod exported;
 mod faults;
 mod fleet;
 mod foreign;

@@ -3,7 +3,8 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
-use export::ImagePattern;
+use export::kubernetes::Namespace;
+use export::{Credentials, ImagePattern};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ExportCommand {
@@ -14,9 +15,17 @@ pub(crate) enum ExportCommand {
         folder: PathBuf,
     },
     /// Write Kubernetes resources: workloads, KEDA autoscaling, and Strimzi clusters, topics and users
-    #[command(after_help = "Examples:\n  topology export kubernetes | kubectl apply -f -\n  \
+    #[command(after_help = "Examples:\n  topology export kubernetes --namespace shop | kubectl apply -f -\n  \
                             topology export kubernetes --env prod --image registry.example.com/shop/{service}:1.4.0 -o deploy")]
     Kubernetes {
+        /// Namespace of the resources. Autoscaling needs it if the brokers have a short Service name.
+        #[arg(short, long, value_name = "NAME")]
+        namespace: Option<Namespace>,
+        /// Write network policies that admit only the services themselves and this namespace, such as Prometheus's. Repeatable.
+        #[arg(long, value_name = "NAMESPACE")]
+        allow_from: Vec<Namespace>,
+        #[command(flatten)]
+        credentials: ExportCredentials,
         #[command(flatten)]
         image: ExportImage,
         #[command(flatten)]
@@ -31,6 +40,8 @@ pub(crate) enum ExportCommand {
     },
     /// Write a Docker Compose file for the services, plus Kafka and a registry unless they are external
     Compose {
+        #[command(flatten)]
+        credentials: ExportCredentials,
         #[command(flatten)]
         image: ExportImage,
         #[command(flatten)]
@@ -74,4 +85,20 @@ pub(crate) struct ExportOutput {
     /// Directory to write the files to; existing files are overwritten. Default: print to stdout.
     #[arg(short = 'o', long = "output", value_name = "DIR")]
     pub(crate) folder: Option<PathBuf>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct ExportCredentials {
+    /// Give all services one Kafka login, even if `access` grants ACLs to a principal for each.
+    #[arg(long)]
+    shared_login: bool,
+    /// Do not require a token for `/state` and `/commands`.
+    #[arg(long)]
+    no_http_token: bool,
+}
+
+impl ExportCredentials {
+    pub(crate) fn get(&self) -> Credentials {
+        Credentials { shared_login: self.shared_login, no_http_token: self.no_http_token }
+    }
 }

@@ -22,13 +22,16 @@ pub(crate) fn run(command: &ExportCommand, scope: &Scope) -> Result<ExitStatus, 
     let unsupported = |error: export::Error| Failure::findings(error.to_string()).help(error.help());
     match command {
         ExportCommand::Grafana { folder } => write(folder, &grafana::files(topology), scope)?,
-        ExportCommand::Kubernetes { image, output } => {
+        ExportCommand::Kubernetes { namespace, allow_from, credentials, image, output } => {
             let environment = environment()?;
             let resources = &resources::of(topology, environment);
-            let deployment = Deployment { topology, environment, resources, image: image.name.as_ref() };
-            put(&kubernetes::files(deployment).map_err(unsupported)?, output, scope)?;
+            let (image, credentials) = (image.name.as_ref(), credentials.get());
+            let deployment = Deployment { topology, environment, resources, image, credentials };
+            let placement = kubernetes::Placement { namespace: namespace.as_ref(), allow_from };
+            let exported = kubernetes::export(deployment, placement).map_err(unsupported)?;
+            put(&exported.files, output, scope)?;
             warn_of_external_topics(topology, environment, scope);
-            for what in kubernetes::skipped(topology, environment).map_err(unsupported)? {
+            for what in exported.skipped {
                 scope.terminal.report(&format!("skipped: {what}"));
             }
         }
@@ -42,10 +45,11 @@ pub(crate) fn run(command: &ExportCommand, scope: &Scope) -> Result<ExitStatus, 
             files.extend(output.folder.as_ref().map(|_| dockerfile::ignore_file()));
             put(&files, output, scope)?;
         }
-        ExportCommand::Compose { image, output } => {
+        ExportCommand::Compose { credentials, image, output } => {
             let environment = environment()?;
             let resources = &resources::of(topology, environment);
-            let deployment = Deployment { topology, environment, resources, image: image.name.as_ref() };
+            let (image, credentials) = (image.name.as_ref(), credentials.get());
+            let deployment = Deployment { topology, environment, resources, image, credentials };
             put(&[compose::file(deployment, &dockerfile::context(topology, &project.root))], output, scope)?;
             warn_of_external_topics(topology, environment, scope);
         }

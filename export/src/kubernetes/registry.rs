@@ -1,15 +1,24 @@
-//! Renders a schema registry, for environments without an external one.
+//! Renders a schema registry for environments without an external one, and the Job that registers the schemas.
 
 use serde_json::{Map, Value, json};
 use topology::yaml::Document;
 
 use super::System;
-use crate::service::{self, REGISTRY_IMAGE};
+use super::secrets::{REGISTRY_LOGIN, from_secret, literal};
+use crate::service::{self, REGISTRY_IMAGE, Variable};
 use crate::{name, registration};
 
 /// The header of `registry.yaml`.
 pub(super) const HEADER: &str = "\
 A schema registry, and a Job that registers the schemas of the manifest.";
+
+/// The header of `schemas.yaml`.
+pub(super) const SCHEMAS_HEADER: &str = "\
+A Job that registers the schemas of the manifest in the existing registry. Omit it if you run `topology apply`.";
+
+/// Why the Job is omitted. It refers to the latest version of a subject, which in a shared registry may be another one.
+pub(super) const REFERENCES: &str =
+    "the registration of the schemas, because some have references\n    help: register them with `topology apply`";
 
 const PORT: u16 = 8081;
 
@@ -68,25 +77,38 @@ impl System<'_> {
 
     /// A `ConfigMap` with the schemas and the script, and the Job that runs it. A Job runs only once, so their name
     /// includes a hash of the content.
-    fn registration(&self) -> [Document; 2] {
+    pub(super) fn registration(&self) -> [Document; 2] {
         let parts = registration::parts(self.topology, self.resources);
         let texts: String = parts.iter().map(|part| part.text.as_str()).collect();
         let data: Map<String, Value> = parts.into_iter().map(|part| (part.name, part.text.into())).collect();
-        let name = self.name(&format!("schemas-{:08x}", name::hash(&texts)));
+        let variables = service::registry(self.environment, &self.registry_url());
+        let variables: Value = variables.iter().map(|variable| self.script_variable(variable)).collect();
+        let name = self.name(&format!("schemas-{:08x}", name::hash(&format!("{texts}{variables}"))));
         let container = json!({
             "name": "register",
             "image": registration::IMAGE,
             "command": ["sh", "/schemas/register.sh"],
-            "env": [{ "name": "REGISTRY", "value": self.registry_url() }],
+            "env": variables,
             "volumeMounts": [{ "name": "schemas", "mountPath": "/schemas", "readOnly": true }],
         });
         let volume = json!({ "name": "schemas", "configMap": { "name": name } });
         let pod = json!({ "restartPolicy": "OnFailure", "containers": [container], "volumes": [volume] });
         let template = json!({ "metadata": { "labels": self.labels("schemas", "registry") }, "spec": pod });
-        let metadata = json!({ "name": name, "labels": self.labels("schemas", "registry") });
+        let mut metadata = self.metadata("schemas", "registry");
+        metadata["name"] = name.into();
         let job =
             json!({ "apiVersion": "batch/v1", "kind": "Job", "metadata": metadata, "spec": { "template": template } });
         let schemas = json!({ "apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data });
         [Document::new(schemas), Document::new(job)]
+    }
+
+    /// A service's registry variable under the name that the script reads.
+    fn script_variable(&self, Variable { name, value }: &Variable) -> Value {
+        let name = name.trim_start_matches("TOPOLOGY_SCHEMA_").trim_end_matches("_URL");
+        match value {
+            service::Value::Literal(text) => json!({ "name": name, "value": literal(text) }),
+            service::Value::Address(_, key) => self.address_variable(name, key),
+            service::Value::External(_, key) => from_secret(name, &self.name(REGISTRY_LOGIN), key),
+        }
     }
 }

@@ -19,6 +19,35 @@ const LAG_THRESHOLD: &str = "1000";
 impl System<'_> {
     /// The minimum and maximum replica counts of a service; `None` if it is not autoscaled.
     pub(super) fn replica_range(&self, service: &Service) -> Option<(u32, u32)> {
+        self.scalable_range(service).filter(|_| self.brokers_for_keda().is_some())
+    }
+
+    /// The trigger parameter with the brokers, and its value. KEDA runs in its own namespace, where the short name of a Service
+    /// does not resolve; `None` if the namespace that completes the name is unknown.
+    fn brokers_for_keda(&self) -> Option<(&'static str, String)> {
+        if self.bootstrap_key().is_some() {
+            return Some(("bootstrapServersFromEnv", service::BOOTSTRAP_SERVERS.to_owned()));
+        }
+        let qualified = |server: &str| match server.rsplit_once(':') {
+            Some((host, port)) if !host.contains(['.', ':']) => {
+                Some(format!("{host}.{}.svc:{port}", self.placement.namespace?.as_str()))
+            }
+            _ => Some(server.to_owned()),
+        };
+        let servers: Option<Vec<String>> = self.bootstrap_servers().split(',').map(qualified).collect();
+        Some(("bootstrapServers", servers?.join(",")))
+    }
+
+    /// Why services that could be autoscaled are not.
+    pub(super) fn skipped_scaling(&self) -> Option<String> {
+        let is_wanted = self.topology.deployed_services().any(|service| self.scalable_range(service).is_some());
+        (is_wanted && self.brokers_for_keda().is_none()).then(|| {
+            let servers = self.bootstrap_servers();
+            format!("autoscaling, because KEDA cannot resolve `{servers}` from its own namespace\n    help: pass `--namespace`")
+        })
+    }
+
+    fn scalable_range(&self, service: &Service) -> Option<(u32, u32)> {
         let max = service::max_instances(self.topology, service)?.get();
         let min = service.instances.get();
         (min < max).then_some((min, max))
@@ -56,10 +85,7 @@ impl System<'_> {
     fn trigger(&self, service: &Service, topic: &str) -> Json {
         let reading = service.reading();
         let is_latest = reading.is_some_and(|reading| reading.start == Start::Latest);
-        let (parameter, brokers) = match self.bootstrap_key() {
-            Some(_) => ("bootstrapServersFromEnv", service::BOOTSTRAP_SERVERS.to_owned()),
-            None => ("bootstrapServers", self.bootstrap_servers()),
-        };
+        let (parameter, brokers) = self.brokers_for_keda().expect("nothing is autoscaled without them");
         let mut metadata = json!({
             parameter: brokers,
             "consumerGroup": reading.map(|reading| reading.group.to_string()),

@@ -5,7 +5,7 @@
 
 mod acls;
 
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 use topology::Topology;
 use topology::access::DeclaredAcl;
 use topology::ir::{Clients, Cluster, Environment, Limit, SaslMechanism, Security, SecurityProtocol, Trait, Usage};
@@ -13,6 +13,7 @@ use topology::name::PrincipalName;
 use topology::yaml::Document;
 
 use self::acls::principals;
+use super::Namespace;
 use crate::resources::TopicSpec;
 use crate::{Error, name, service};
 
@@ -23,7 +24,9 @@ const API: &str = "kafka.strimzi.io/v1";
 pub(super) struct Kafka {
     /// The name of the resource.
     pub(super) name: String,
-    /// The namespace, if the address names one.
+    /// Whether the address is that of a Service, rather than of an ingress or a load balancer.
+    is_internal: bool,
+    /// The namespace that the address names, or else that of the services.
     namespace: Option<String>,
     port: u16,
     /// The security settings of clients.
@@ -35,10 +38,23 @@ pub(super) struct Kafka {
 
 impl Kafka {
     /// The cluster that the environment's address names. A local environment gets a new cluster.
-    pub(super) fn of(topology: &Topology, environment: &Environment) -> Result<Option<Self>, Error> {
+    pub(super) fn of(
+        topology: &Topology,
+        environment: &Environment,
+        namespace: Option<&Namespace>,
+    ) -> Result<Option<Self>, Error> {
+        let namespace = namespace.map(|namespace| namespace.as_str().to_owned());
         let (own, brokers) = (name::cluster(topology.name.value.as_str()), service::brokers(&environment.cluster));
         let Cluster::External(cluster) = &environment.cluster else {
-            return Ok(Some(Self { name: own, namespace: None, port: 9092, security: None, is_own: true, brokers }));
+            return Ok(Some(Self {
+                name: own,
+                is_internal: true,
+                namespace,
+                port: 9092,
+                security: None,
+                is_own: true,
+                brokers,
+            }));
         };
         // Which cluster an address with variables names is not known until it is deployed.
         if cluster.servers().variables().next().is_some() {
@@ -55,12 +71,14 @@ impl Kafka {
             let mechanism = if sasl.mechanism == SaslMechanism::Plain { "plain" } else { "scram-sha-256" };
             return Err(Error::UnsupportedMechanism { environment: environment.name.to_string(), mechanism });
         }
+        let (second, is_internal) = (labels.next(), labels.next().is_none_or(|third| third == "svc"));
         Ok(Some(Self {
             name: name.to_owned(),
-            namespace: labels.next().map(str::to_owned),
+            is_internal,
+            namespace: second.filter(|_| is_internal).map(str::to_owned).or(namespace),
             port: port.parse().unwrap_or(9092),
             security: (security.protocol != SecurityProtocol::Plaintext).then(|| security.clone()),
-            is_own: name == own,
+            is_own: is_internal && name == own,
             brokers,
         }))
     }
@@ -81,9 +99,10 @@ impl Kafka {
             .is_some_and(|security| matches!(security.protocol, SecurityProtocol::Ssl | SecurityProtocol::SaslSsl))
     }
 
-    /// The Secret with the cluster's CA certificate.
+    /// The Secret with the cluster's CA certificate, unless `ca_file` names that of an external listener.
     pub(super) fn ca_secret(&self) -> Option<String> {
-        self.is_encrypted().then(|| format!("{}-cluster-ca-cert", self.name))
+        let has_other = !self.is_internal && self.security.as_ref()?.ca_file.is_some();
+        (self.is_encrypted() && !has_other).then(|| format!("{}-cluster-ca-cert", self.name))
     }
 
     fn resource(&self, kind: &str, name: &str, spec: &Value) -> Value {
@@ -106,7 +125,7 @@ impl Kafka {
             let volume = json!({ "id": 0, "type": "persistent-claim", "size": size, "kraftMetadata": "shared" });
             let storage = json!({ "type": "jbod", "volumes": [volume] });
             let spec = json!({ "replicas": replicas, "roles": [role], "storage": storage });
-            Document::new(self.resource("KafkaNodePool", &format!("{}-{role}s", self.name), &spec))
+            Document::new(self.resource("KafkaNodePool", &name::node_pool(&self.name, role), &spec))
         };
         let size = "/spec/storage/volumes/0/size";
         vec![
@@ -209,7 +228,10 @@ impl Kafka {
             spec["authorization"] = json!({ "type": "simple", "acls": rules });
         }
         if let Some(quota) = quota(topology, principal) {
-            spec["quotas"] = quota;
+            if quota.values().filter_map(Value::as_f64).any(|limit| limit > f64::from(i32::MAX)) {
+                return Err(Error::QuotaTooLarge(principal.clone()));
+            }
+            spec["quotas"] = quota.into();
         }
         let mut document = Document::new(self.resource("KafkaUser", &user_name(principal)?, &spec));
         if topology.access.is_some() {
@@ -247,7 +269,7 @@ pub(super) fn user_name(principal: &PrincipalName) -> Result<String, Error> {
 }
 
 /// The user quota of a principal. Strimzi has no client id quotas.
-fn quota(topology: &Topology, principal: &PrincipalName) -> Option<Value> {
+fn quota(topology: &Topology, principal: &PrincipalName) -> Option<Map<String, Value>> {
     let clients = clients(principal)?;
     let mut quotas = topology.access.iter().flat_map(|access| &access.quotas);
     let quota = quotas.find(|quota| quota.value.clients == clients)?;

@@ -1,6 +1,7 @@
 //! Renders the workload of a service: a Deployment, or a `StatefulSet` if it is stateful.
 //!
-//! State is backed by changelog topics. The volume only saves a new pod from restoring all of it.
+//! State is backed by changelog topics. The volume only saves a new pod from restoring all of it. The volume of an
+//! SQLite outbox has the only copy of its data, and is never deleted.
 
 use serde_json::{Value as Json, json};
 use topology::ir::{Medium, Service};
@@ -18,7 +19,9 @@ const USER: u32 = 10_001;
 
 const RESOURCES_NOTE: &str = "These are starting values. Adjust them to the measured usage.";
 const STATE_API_NOTE: &str =
-    "Enables interactive queries. They are not authenticated: anyone who can reach the port can read the state.";
+    "Without TOPOLOGY_HTTP_TOKEN, any client that reaches the port can read state and send commands.";
+const SQLITE_NOTE: &str =
+    "Give the SQLite database of the outbox a relative path, so that it is stored on this volume.";
 const SCALING_NOTE: &str = "`replicas` is omitted because a ScaledObject scales this workload on consumer lag.";
 const PRODUCER_NOTE: &str =
     "A Deployment restarts a producer that exits. Use a Job if this producer is meant to finish.";
@@ -27,7 +30,10 @@ impl System<'_> {
     /// The resources of a service.
     pub(super) fn service(&self, service: &Service) -> Result<Vec<Document>, Error> {
         let name = service.name.as_str();
-        let has_state = service::has_state(service);
+        let (has_volume, has_sqlite) = (service::has_volume(service), service::has_sqlite(service));
+        if has_sqlite && service.instances.get() > 1 {
+            return Err(Error::ReplicatedSqlite(service.name.clone()));
+        }
         let mut metadata = self.metadata(name, service.noun());
         if let Some(doc) = &service.doc {
             metadata["annotations"] = json!({ "kubernetes.io/description": doc });
@@ -38,19 +44,21 @@ impl System<'_> {
             spec["replicas"] = service.instances.get().into();
         }
         spec["selector"] = json!({ "matchLabels": self.selector(name) });
-        if has_state {
+        if has_volume {
             spec["serviceName"] = self.name(name).into();
             spec["podManagementPolicy"] = "Parallel".into();
         }
         spec["template"] = self.pod(service)?;
         let environment = spec["template"]["spec"]["containers"][0]["env"].as_array();
         let open = environment.and_then(|known| known.iter().position(|known| known["name"] == "TOPOLOGY_HTTP_STATE"));
-        if has_state {
+        if service::has_state(service) {
             // The volume is only a cache, and is useless once its partitions are assigned to other pods.
             spec["persistentVolumeClaimRetentionPolicy"] = json!({ "whenDeleted": "Delete", "whenScaled": "Delete" });
+        }
+        if has_volume {
             spec["volumeClaimTemplates"] = json!([claim(service)]);
         }
-        let kind = if has_state { "StatefulSet" } else { "Deployment" };
+        let kind = if has_volume { "StatefulSet" } else { "Deployment" };
         let workload = json!({ "apiVersion": "apps/v1", "kind": kind, "metadata": metadata, "spec": spec });
         let mut document = Document::new(workload).note("/spec/template/spec/containers/0/resources", RESOURCES_NOTE);
         if service.reading().is_none() {
@@ -62,11 +70,28 @@ impl System<'_> {
         if let Some(open) = open {
             document = document.note(&format!("/spec/template/spec/containers/0/env/{open}"), STATE_API_NOTE);
         }
+        if has_sqlite {
+            document = document.note("/spec/volumeClaimTemplates", SQLITE_NOTE);
+        }
         let mut documents = vec![document];
-        if has_state {
+        if has_volume {
             documents.push(self.address(service));
         }
+        if service.instances.get() > 1 || self.replica_range(service).is_some() {
+            documents.push(self.disruption_budget(service));
+        }
         Ok(documents)
+    }
+
+    /// Lets a node drain evict one pod at a time. A pod that is not ready does not block the drain.
+    fn disruption_budget(&self, service: &Service) -> Document {
+        let selector = json!({ "matchLabels": self.selector(service.name.as_str()) });
+        Document::new(json!({
+            "apiVersion": "policy/v1",
+            "kind": "PodDisruptionBudget",
+            "metadata": self.metadata(service.name.as_str(), service.noun()),
+            "spec": { "maxUnavailable": 1, "unhealthyPodEvictionPolicy": "AlwaysAllow", "selector": selector },
+        }))
     }
 
     /// The headless Service that gives stateful pods their DNS names.
@@ -93,6 +118,9 @@ impl System<'_> {
         if service::is_generated(service) {
             container["livenessProbe"] =
                 json!({ "httpGet": { "path": "/health", "port": "http" }, "initialDelaySeconds": 10 });
+        }
+        if service::has_sqlite(service) {
+            container["workingDir"] = STATE.into();
         }
         container["resources"] = resources(service);
         container["securityContext"] = json!({
@@ -158,7 +186,7 @@ impl System<'_> {
     fn mounts(&self, service: &Service) -> Vec<Json> {
         let authorities =
             self.ca_volume().map(|_| json!({ "name": "kafka-ca", "mountPath": CA_PATH, "readOnly": true }));
-        let state = service::has_state(service).then(|| json!({ "name": "state", "mountPath": STATE }));
+        let state = service::has_volume(service).then(|| json!({ "name": "state", "mountPath": STATE }));
         let temporary = service.command().map(|_| json!({ "name": "tmp", "mountPath": "/tmp" }));
         authorities.into_iter().chain(state).chain(temporary).collect()
     }

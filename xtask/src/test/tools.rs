@@ -8,7 +8,9 @@ use std::process::{Command, Stdio};
 use crate::shell;
 
 /// Programs that single tests run: each with a question that it answers, and what the names of its tests hold.
-const CLIENTS: [(&str, &str, &[&str]); 7] = [
+const CLIENTS: [(&str, &str, &[&str]); 9] = [
+    ("curl", "--version", &["the_exported_job"]),
+    ("promtool", "--version", &["in_promtool"]),
     ("kcat", "-V", &["kcat"]),
     ("npm", "--version", &["nodes_registry_clients", "in_a_browser"]),
     ("initdb", "--version", &["in_postgres"]),

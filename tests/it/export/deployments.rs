@@ -1,0 +1,89 @@
+//! Properties that an export needs in order to run, beyond being valid.
+
+use std::fs;
+use std::process::Command;
+
+use serde_json::Value;
+use topology_tests::binary::{repository, run};
+use topology_tests::project::manifest;
+
+use super::{SECURED, exported, printed};
+
+fn resources(text: &str, words: &[&str]) -> Vec<Value> {
+    let all = exported(manifest(text).path(), &[&["kubernetes"], words].concat());
+    all.split("\n---\n").skip(1).map(|document| serde_yaml::from_str(document).expect("it is YAML")).collect()
+}
+
+#[track_caller]
+fn find<'a>(resources: &'a [Value], kind: &str, name: &str) -> &'a Value {
+    resources.iter().find(|it| it["kind"] == kind && it["metadata"]["name"] == name).expect("it is exported")
+}
+
+#[test]
+fn services_are_autoscaled_only_if_keda_can_resolve_the_brokers() {
+    let placed = resources(SECURED, &["--namespace", "sales"]);
+    assert!(placed.iter().all(|resource| resource["metadata"]["namespace"] == "sales"));
+    let trigger = &find(&placed, "ScaledObject", "shop-billing")["spec"]["triggers"][0];
+    assert_eq!(trigger["metadata"]["bootstrapServers"], "shop-kafka-bootstrap.sales.svc:9093");
+
+    assert_eq!(find(&resources(SECURED, &[]), "Deployment", "shop-billing")["spec"]["replicas"], 1);
+    let unplaced = run(manifest(SECURED).path(), &["export", "kubernetes"]).expect_code(0);
+    assert!(!unplaced.stdout.contains("ScaledObject") && unplaced.stderr.contains("pass `--namespace`"));
+}
+
+#[test]
+fn each_principal_has_a_login_and_state_needs_a_token() {
+    let folder = manifest(SECURED);
+    for (format, own, shared) in [
+        ("kubernetes", "name: shop-billing-kafka-login", "name: shop-kafka-login"),
+        ("compose", "${BILLING_KAFKA_PASSWORD:", "${KAFKA_PASSWORD:"),
+    ] {
+        let has = |flags: &[&str]| {
+            let text = exported(folder.path(), &[&[format, "--env", "elsewhere"], flags].concat());
+            let has_token = text.lines().any(|line| line.contains("TOPOLOGY_HTTP_TOKEN") && !line.contains('#'));
+            [text.contains(own), text.contains(shared), has_token]
+        };
+        assert_eq!(has(&[]), [true, false, true], "{format}");
+        assert_eq!(has(&["--shared-login", "--no-http-token"]), [false, true, false], "{format}");
+    }
+}
+
+#[test]
+fn an_sqlite_outbox_has_a_volume_that_is_retained() {
+    let all = resources(&SECURED.replace("instances: 2", "outbox: sqlite"), &[]);
+    let spec = &find(&all, "StatefulSet", "shop-checkout")["spec"];
+    assert!(spec["volumeClaimTemplates"].is_array() && spec["persistentVolumeClaimRetentionPolicy"].is_null());
+    let container = &spec["template"]["spec"]["containers"][0];
+    assert_eq!([&container["workingDir"], &container["volumeMounts"][1]["mountPath"]], ["/var/lib/topology"; 2]);
+    let replicated = manifest(&SECURED.replace("instances: 2", "instances: 2, outbox: sqlite"));
+    assert!(run(replicated.path(), &["export", "kubernetes"]).expect_code(1).stderr.contains("its own database"));
+    assert!(exported(replicated.path(), &["compose"]).contains("checkout:/var/lib/topology"));
+}
+
+#[test]
+fn names_and_numbers_stay_within_the_limits_of_strimzi() {
+    let cluster = "customer-loyalty-platform";
+    let all = resources(&SECURED.replace("shop", cluster), &[]);
+    let pools = all.iter().filter(|it| it["kind"] == "KafkaNodePool").filter_map(|it| it["metadata"]["name"].as_str());
+    assert_eq!(pools.filter(|pool| format!("{cluster}-{pool}-10").len() <= 63).count(), 2);
+    let large = manifest(&format!("{SECURED}  quotas: [{{ user: analytics, consumer_byte_rate: 4GiB }}]\n"));
+    assert!(run(large.path(), &["export", "kubernetes"]).expect_code(1).stderr.contains("Strimzi's maximum"));
+}
+
+#[test]
+fn the_domain_of_an_ingress_is_not_a_namespace() {
+    let text =
+        SECURED.replace("b1.example.com", "main-kafka-bootstrap.example.com").replace("plain,", "scram-sha-512,");
+    let all = resources(&text, &["--env", "elsewhere"]);
+    assert!(find(&all, "KafkaTopic", "invoices")["metadata"]["namespace"].is_null());
+    let volume = &find(&all, "Deployment", "shop-billing")["spec"]["template"]["spec"]["volumes"][0];
+    assert_eq!(volume["configMap"]["name"], "shop-kafka-ca");
+}
+
+#[test]
+fn alerts_fire_for_a_dead_service_in_promtool() {
+    let folder = manifest(SECURED);
+    exported(folder.path(), &["grafana", "."]);
+    fs::copy(repository().join("tests/fixtures/alerts.test.yaml"), folder.path().join("test.yaml")).expect("it exists");
+    printed(Command::new("promtool").args(["test", "rules", "test.yaml"]).current_dir(folder.path()));
+}
