@@ -75,7 +75,7 @@ pub(crate) fn carry_out(
         terminal.result(&(document + "\n"));
     }
     if let Some(why) = report.not_claimed.as_ref().filter(|_| is_release && !plan.external_uses.is_empty()) {
-        return Err(Failure::world(format!("the records of the external topics were not removed: {why}"))
+        return Err(Failure::world(format!("the dependencies of other manifests were not updated: {why}"))
             .help(format!("check the Write ACL on topic {CLAIMS_TOPIC}, and run the command again")));
     }
     let status = outcome(&report, terminal)?;

@@ -65,6 +65,7 @@ impl Plan {
     fn external_use_changes(&self) -> impl Iterator<Item = String> {
         let uses = [("now", &self.external_uses.added), ("no longer", &self.external_uses.removed)];
         uses.into_iter().filter_map(|(when, uses)| {
+            let uses: Vec<_> = uses.iter().filter(|used| !used.unowned).collect();
             let topics: Vec<String> = uses.iter().map(|used| used.topic.clone()).collect();
             let manifest = &uses.first()?.manifest;
             Some(format!("To record on the cluster: manifest {manifest} {when} depends on {}", in_line(&topics)))

@@ -26,6 +26,12 @@ fn cluster() -> Cluster {
     Cluster::builder().brokers(1).start().expect("a cluster starts")
 }
 
+fn only_run(team: &Team<'_>) -> String {
+    let runs = binary::run(team.folder(), &["runs", "--format", "json"]).expect_code(0).stdout;
+    let runs: serde_json::Value = serde_json::from_str(&runs).expect("it is JSON");
+    runs["runs"][0]["id"].as_str().expect("a run").to_owned()
+}
+
 #[test]
 fn plan_verifies_an_external_topic() {
     let cluster = cluster();
@@ -60,11 +66,52 @@ fn an_owner_is_told_who_depends_on_its_topic() {
     other.says(APPLY, 0, &[]);
     reader.says(&["adopt", "--yes"], 0, &["No changes"]);
     owner.says(&["adopt", "--yes"], 0, &["(none) -> sales"]);
-    owner.says(DESTROY, 1, &["declared as external by `audit`, `reports`"]);
+    owner.says(DESTROY, 1, &["also declared by `audit`, `reports`"]);
     reader.says(DESTROY, 0, &["reports no longer depends on orders"]);
-    owner.says(DESTROY, 1, &["declared as external by `audit`\n", "--declared-by audit"]);
+    owner.says(DESTROY, 1, &["also declared by `audit`\n", "--declared-by audit"]);
     owner.says(&["release", "orders", "--declared-by", "audit", "--yes"], 0, &["audit no longer depends"]);
     owner.says(DESTROY, 0, &["- topic orders"]);
+}
+
+#[test]
+fn a_declaration_protects_a_topic_while_it_has_no_owner() {
+    let cluster = cluster();
+    let servers = cluster.bootstrap_servers();
+    let [owner, early, late] = ["sales", "audit", "reports"].map(|name| Team::new(name, &servers, ORDERS));
+    owner.says(APPLY, 0, &[]);
+    early.says(APPLY, 0, &[]);
+    owner.says(&["release", "--all", "--yes"], 0, &[]);
+    late.says(&["plan", "--detailed-exitcode"], 0, &["No changes"]);
+    late.says(APPLY, 0, &[]);
+    owner.says(&["adopt", "--yes"], 0, &[]);
+    owner.says(DESTROY, 1, &["also declared by `audit`, `reports`"]);
+    early.says(DESTROY, 0, &[]);
+    owner.says(&["release", "orders", "--declared-by", "reports", "--yes"], 0, &["reports no longer depends"]);
+    owner.says(DESTROY, 0, &["- topic orders"]);
+}
+
+#[test]
+fn a_rename_names_the_readers_of_the_old_topic() {
+    let cluster = cluster();
+    let servers = cluster.bootstrap_servers();
+    let owner = Team::new("sales", &servers, ORDERS);
+    owner.says(APPLY, 0, &[]);
+    Team::new("reports", &servers, READER).says(APPLY, 0, &[]);
+    owner.declare(&ORDERS.replace("orders: {", "purchases: { was: orders,"));
+    owner.says(APPLY, 0, &["risk: Manifest `reports` still declares the old name `orders`"]);
+}
+
+#[test]
+fn a_namesake_cannot_undo_or_release() {
+    let cluster = cluster();
+    let servers = cluster.bootstrap_servers();
+    let (team, namesake) = (Team::new("shop", &servers, ORDERS), Team::new("shop", &servers, ""));
+    team.says(APPLY, 0, &[]);
+    team.says(&["topic", "produce", "orders", "--key", "a", "one"], 0, &[]);
+    let undo = ["undo", &only_run(&team), "--yes", "--accept-loss", "orders"];
+    namesake.says(&undo, 1, &["appears to be named `shop` too"]);
+    namesake.says(&["release", "--all", "--yes"], 1, &["appears to be named `shop` too"]);
+    Team::new("shop", &servers, ORDERS).says(&undo, 0, &["- topic orders"]);
 }
 
 #[test]
@@ -75,7 +122,7 @@ fn a_reader_keeps_the_record_of_its_namesake() {
     owner.says(APPLY, 0, &[]);
     Team::new("reports", &servers, READER).says(APPLY, 0, &["reports now depends on orders"]);
     Team::new("reports", &servers, "").says(APPLY, 0, &[]);
-    owner.says(DESTROY, 1, &["declared as external by `reports`"]);
+    owner.says(DESTROY, 1, &["also declared by `reports`"]);
 }
 
 #[test]
@@ -84,10 +131,8 @@ fn a_topic_that_becomes_external_is_released_and_never_deleted() {
     let servers = cluster.bootstrap_servers();
     let team = Team::new("sales", &servers, ORDERS);
     team.says(APPLY, 0, &[]);
-    let runs = binary::run(team.folder(), &["runs", "--format", "json"]).expect_code(0).stdout;
-    let runs: serde_json::Value = serde_json::from_str(&runs).expect("it is JSON");
     team.declare(READER);
-    team.says(&["undo", runs["runs"][0]["id"].as_str().expect("a run"), "--yes"], 0, &["it is declared as external"]);
+    team.says(&["undo", &only_run(&team), "--yes"], 0, &["it is declared as external"]);
     team.says(&["drift"], 0, &["owns no resources"]);
     team.says(&["plan", "--destroy"], 0, &["sales -> (none)", "0 to destroy"]);
     team.says(&["apply", "--delete", "--yes"], 0, &["sales -> (none)", "0 to destroy"]);
@@ -237,6 +282,9 @@ fn schemas_of_external_topics_are_checked_and_never_registered() {
         "0 to add, 2 to change, 0 to destroy",
     );
     says(("reports", &written), &both, 0, "No changes");
+
+    says(("notes", "topics: { notes: { value: string } }\n"), id, 0, "+ topic notes");
+    says(("intruder", &owned.replace("orders", "notes")), id, 0, "risk: Manifest `notes` owns topic `notes`");
 
     let by_record = |text: &str| text.replace("orders: {", "carts: { subject_name_strategy: record,");
     says(("carts", &by_record(owned)), id, 0, "+ subject Order");

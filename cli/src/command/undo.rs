@@ -1,5 +1,6 @@
 //! `undo`: plans and applies the reverse of an earlier run.
 
+use provision::claims::Deletion;
 use provision::{Desired, Invocation, Purpose};
 
 use crate::args::UndoArgs;
@@ -19,8 +20,9 @@ pub(crate) fn run(args: &UndoArgs, scope: &Scope) -> Result<ExitStatus, Failure>
     let environment = project::environment(topology, &scope.global)?;
     let (connection, target) = connect::target(&project, environment, &args.execution.endpoints, scope)?;
     let accepted = args.accept_loss.iter().cloned().collect();
-    let external = Desired::of(topology).external;
-    let desired = Desired { external, ..Desired::default() }.claimed_by(topology).deleting(accepted);
+    let Desired { external, origin, .. } =
+        planning::goal(&project, topology, environment, Some(Deletion { everything: true, ..Deletion::default() }));
+    let desired = Desired { external, origin, ..Desired::default() }.claimed_by(topology).deleting(accepted);
     let (plan, run) = unresponsive::block_on(&connection, scope.terminal, async {
         let remembered = provision::runs(&connection).await?;
         let run = planning::find_run(&remembered, &args.run)?;

@@ -115,12 +115,13 @@ async fn carry_out(
     } else {
         journal.skip(plan.steps.iter().filter(|step| step.change.destroys()), STILL_NEEDED);
     }
+    // Before the claims: releasing a topic deletes the list of dependents that these records replace.
+    let recorded =
+        if plan.external_uses.is_empty() { Ok(()) } else { cluster.write_external_uses(&plan.external_uses).await };
     memory.settle(cluster, work.notes, journal).await;
     Box::pin(replicas::finish(cluster, &mut throttler, reassigned, journal)).await;
     memory.settle(cluster, Vec::new(), journal).await;
-    if !plan.external_uses.is_empty()
-        && let Err(error) = cluster.write_external_uses(&plan.external_uses).await
-    {
+    if let Err(error) = recorded {
         journal.not_claimed.get_or_insert_with(|| error.to_string());
     }
 }

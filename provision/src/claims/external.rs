@@ -1,4 +1,4 @@
-//! Records which manifests declare a topic as external, so that its owner cannot delete it unawares.
+//! Records which manifests declare a topic as external or while it has no owner, so that an owner cannot delete it unawares.
 //!
 //! Each pair of a topic and a manifest has a record of its own beside the claims. It therefore needs no claim, never
 //! confers ownership, and cannot overwrite another manifest's record. Earlier releases skip its key.
@@ -10,8 +10,8 @@ use serde::{Deserialize, Serialize};
 /// The version of the stored form. It is not called `format_version`: earlier releases take that for a claim's version.
 const EXTERNAL_FORMAT: u32 = 1;
 
-/// A manifest's declaration of a topic with `external: true`.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+/// A manifest's declaration of a topic with `external: true`, or of one that has no owner.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct ExternalUse {
     /// The topic.
@@ -24,6 +24,9 @@ pub struct ExternalUse {
     /// The subjects of the schemas that it declares for the topic. Not every strategy names them after the topic.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub subjects: BTreeSet<String>,
+    /// Whether it is declared without `external`. Once the topic has a claim, that lists the manifest instead.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unowned: bool,
 }
 
 /// The record key: a topic and a manifest. Its stored form never changes.
@@ -39,14 +42,21 @@ struct Value {
     origin: Option<String>,
     #[serde(default)]
     subjects: BTreeSet<String>,
+    #[serde(default)]
+    unowned: bool,
 }
 
 impl ExternalUse {
+    /// The record of a manifest that declares a topic without an owner.
+    pub(crate) fn of_unowned(topic: &str, manifest: &str) -> Self {
+        Self { topic: topic.to_owned(), manifest: manifest.to_owned(), unowned: true, ..Self::default() }
+    }
+
     /// Parses a record; `None` if it is of another kind. The key alone protects the topic if the value is damaged.
     pub(crate) fn read(key: &[u8], value: &[u8]) -> Option<Self> {
         let Key::External(topic, manifest) = serde_json::from_slice(key).ok()?;
-        let Value { origin, subjects, .. } = serde_json::from_slice(value).unwrap_or_default();
-        Some(Self { topic, manifest, origin, subjects })
+        let Value { origin, subjects, unowned, .. } = serde_json::from_slice(value).unwrap_or_default();
+        Some(Self { topic, manifest, origin, subjects, unowned })
     }
 
     pub(crate) fn key(&self) -> Vec<u8> {
@@ -54,8 +64,8 @@ impl ExternalUse {
     }
 
     pub(crate) fn value(&self) -> Vec<u8> {
-        let value =
-            Value { external_format: EXTERNAL_FORMAT, origin: self.origin.clone(), subjects: self.subjects.clone() };
+        let Self { origin, subjects, unowned, .. } = self.clone();
+        let value = Value { external_format: EXTERNAL_FORMAT, origin, subjects, unowned };
         serde_json::to_vec(&value).expect("strings and numbers serialize")
     }
 }

@@ -11,7 +11,7 @@ use topology::name::TopicName;
 use super::change::{Change, DeleteSubject, DeleteTopic, ProtectTopic, RegisterSchema};
 use super::findings::{Findings, Notice, Problem, Step};
 use super::handover::not_known;
-use super::origin::{Lineage, changes_namesake, name_shared};
+use super::origin::{Lineage, name_shared};
 use super::{quotas, renames, users};
 use crate::claims::{Applied, Claim, ClaimLog, Claimant, Claimed, Claims, Deletion, TopicUse};
 use crate::desired::{Desired, DesiredAccess, DesiredTopic, Subject};
@@ -69,7 +69,9 @@ pub(super) fn compare(
     }
     view.hand_on(findings);
     view.release_external(findings);
-    view.warn_of_ownership(findings);
+    view.warn_of_namesake(findings);
+    view.warn_of_unowned(findings);
+    view.warn_of_foreign_schemas(findings);
     view.keep_declared_subjects(findings);
     view.name_dependents(findings);
     findings.external_uses = view.external_uses();
@@ -130,10 +132,7 @@ impl View<'_> {
             findings.steps.iter().filter(|step| !step.change.adds()).map(|step| step.change.subject_matter()).collect();
         for claimed in &changed {
             findings.problems.extend(self.other(claimed).map(|manifest| not_ours(claimed, manifest)));
-            let is_namesakes = self.ours(claimed).is_some_and(|claim| self.lineage.is_foreign(claim));
-            if is_namesakes && claimed.is_declared(self.desired) {
-                findings.problems.push(changes_namesake(&self.claimant.manifest, claimed));
-            }
+            findings.problems.extend(self.namesake_conflict(claimed).filter(|_| claimed.is_declared(self.desired)));
             findings.problems.extend(self.claims.damaged.get(claimed).map(damaged));
         }
         let topics = self.desired.topics.keys().map(|name| Claimed::Topic(name.to_string()));

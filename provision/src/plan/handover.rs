@@ -6,7 +6,7 @@ use super::Plan;
 use super::change::{Change, HandOver};
 use super::claims::{View, about, step};
 use super::findings::{Findings, Notice, Problem, Step};
-use crate::claims::{Applied, ClaimLog, Claimed, Claims};
+use crate::claims::{Applied, ClaimLog, Claimed, Claims, ExternalUse};
 use crate::desired::Desired;
 use crate::observed::Observed;
 
@@ -42,6 +42,13 @@ pub fn adopt(desired: &Desired, observed: &Observed, claims: &Claims, adoption: 
             if before.as_ref() == Some(&view.claimant.manifest) {
                 findings.unchanged += 1;
             } else if before.is_none() || before == adoption.from {
+                // The claim replaces this manifest's record of the topic, under its current and its previous name.
+                let is_replaced = |used: &&ExternalUse| {
+                    used.unowned
+                        && matches!(&claimed, Claimed::Topic(topic) if *topic == used.topic)
+                        && manifest.iter().chain(&adoption.from).any(|name| *name == used.manifest)
+                };
+                findings.external_uses.removed.extend(claims.external.iter().filter(is_replaced).cloned());
                 findings.steps.push(hand_over(claimed, before, Some(view.claimant.manifest.clone())));
             } else if let Some(manifest) = before {
                 findings.notices.push(Notice::MadeByOther { manifest, things: vec![claimed.to_string()] });
@@ -61,6 +68,15 @@ pub fn release(desired: &Desired, observed: &Observed, claims: &Claims, names: &
                 findings.problems.push(unknown(name, "is not owned by this manifest"));
             }
         }
+        findings
+            .problems
+            .extend(ours.iter().find_map(|claimed| view.namesake_conflict(claimed)).filter(|_| names.is_empty()));
+        // The claim is deleted with its list of the other manifests that declare the topic.
+        for claimed in &ours {
+            let Claimed::Topic(topic) = claimed else { continue };
+            let others = view.claimed[*claimed].needed_by.iter();
+            findings.external_uses.added.extend(others.map(|other| ExternalUse::of_unowned(topic, other)));
+        }
         let released = ours.into_iter().map(|claimed| hand_over(claimed.clone(), Some(manifest.clone()), None));
         findings.steps.extend(released);
     })
@@ -79,7 +95,8 @@ pub fn release_external(
         let undeclared = names.iter().filter(|name| uses.iter().all(|used| used.topic != **name));
         let why = format!("is not recorded as an external topic of manifest `{manifest}`");
         findings.problems.extend(undeclared.map(|name| unknown(name, &why)));
-        findings.external_uses.removed = uses;
+        // A plan does not list the routine changes to records of unowned topics, but these are what was asked for.
+        findings.external_uses.removed = uses.into_iter().map(|used| ExternalUse { unowned: false, ..used }).collect();
     })
 }
 

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use sha2::{Digest as _, Sha256};
 
+use super::claims::View;
 use super::findings::Problem;
 use crate::claims::{Claim, Claimant, Claimed};
 use crate::desired::Desired;
@@ -58,7 +59,7 @@ impl Origin {
         self.id == id || self.alias.as_deref() == Some(id)
     }
 
-    /// Adds the declarations of the manifest, for a plan that destroys it.
+    /// Adds the declarations of the manifest, for a plan whose desired state omits them: `destroy` and `undo`.
     #[must_use]
     pub fn destroying(self, declared: Desired) -> Self {
         Self { destroyed: Some(Box::new(declared)), ..self }
@@ -106,10 +107,16 @@ impl Lineage {
     }
 }
 
-pub(super) fn changes_namesake(manifest: &str, claimed: &Claimed) -> Problem {
-    Problem {
-        what: format!("another manifest appears to be named `{manifest}` too, and this plan would change what it owns"),
-        ..name_shared(manifest, vec![claimed.to_string()])
+impl View<'_> {
+    /// The problem with changing a resource, if another manifest of the same name owns it.
+    pub(super) fn namesake_conflict(&self, claimed: &Claimed) -> Option<Problem> {
+        let manifest = &self.claimant.manifest;
+        self.lineage.is_foreign(self.ours(claimed)?).then(|| Problem {
+            what: format!(
+                "another manifest appears to be named `{manifest}` too, and this plan would change what it owns"
+            ),
+            ..name_shared(manifest, vec![claimed.to_string()])
+        })
     }
 }
 

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::change::{AlterConfig, Change};
+use super::change::{AlterConfig, Change, CopyRecords, CreateTopic};
 use super::claims::View;
 use super::findings::{Findings, Notice, Problem, Step};
 use super::handover::hand_over;
@@ -35,24 +35,32 @@ impl ExternalUses {
 }
 
 impl View<'_> {
-    /// The records that differ from the manifest's external topics.
+    /// The records that differ from the manifest's external and unowned topics.
     pub(super) fn external_uses(&self) -> ExternalUses {
-        let (manifest, external) = (&self.claimant.manifest, &self.desired.external);
-        let recorded = self.claims.external.iter().filter(|used| used.manifest == *manifest);
-        let known: BTreeMap<&str, _> = recorded.clone().map(|used| (used.topic.as_str(), used)).collect();
-        let added = external.topics.iter().filter(|(name, topic)| {
-            let is_current = |used: &&ExternalUse| used.subjects == topic.subjects || !self.is_own(used);
-            !self.desired.destroys() && !known.get(name.as_str()).is_some_and(is_current)
-        });
-        let added = added.map(|(name, topic)| ExternalUse {
+        let recorded = self.claims.external.iter().filter(|used| used.manifest == self.claimant.manifest);
+        let mut recorded: BTreeMap<&str, &ExternalUse> = recorded.map(|used| (used.topic.as_str(), used)).collect();
+        let is_new = |wanted: &ExternalUse| {
+            let differs = |used: &ExternalUse| (&used.subjects, used.unowned) != (&wanted.subjects, wanted.unowned);
+            recorded.remove(wanted.topic.as_str()).is_none_or(|used| differs(used) && self.is_own(used))
+        };
+        let added = self.dependencies().filter(|_| !self.desired.destroys()).filter(is_new).collect();
+        ExternalUses { added, removed: recorded.into_values().filter(|used| self.is_own(used)).cloned().collect() }
+    }
+
+    /// The records that the manifest should have.
+    fn dependencies(&self) -> impl Iterator<Item = ExternalUse> {
+        let external = self.desired.external.topics.iter().map(|(name, topic)| ExternalUse {
             topic: name.to_string(),
-            manifest: manifest.clone(),
+            manifest: self.claimant.manifest.clone(),
             origin: self.lineage.current.clone(),
             subjects: topic.subjects.clone(),
+            unowned: false,
         });
-        let removed = recorded.filter(|used| self.is_own(used));
-        let removed = removed.filter(|used| self.desired.destroys() || !external.has_topic(&used.topic));
-        ExternalUses { added: added.collect(), removed: removed.cloned().collect() }
+        let unowned = self.desired.topics.keys().filter(|name| self.is_unowned(&Claimed::Topic(name.to_string())));
+        external.chain(unowned.map(|name| ExternalUse {
+            origin: self.lineage.current.clone(),
+            ..ExternalUse::of_unowned(name.as_str(), &self.claimant.manifest)
+        }))
     }
 
     /// A record from another origin may be that of a namesake, and removing it would expose that manifest's topic.
@@ -65,10 +73,17 @@ impl View<'_> {
 
     /// The other manifests that declare a topic as external.
     fn external_users<'v>(&'v self, topic: &'v str) -> impl Iterator<Item = &'v String> {
-        let first =
-            ExternalUse { topic: topic.to_owned(), manifest: String::new(), origin: None, subjects: BTreeSet::new() };
+        let first = ExternalUse { topic: topic.to_owned(), ..ExternalUse::default() };
         let uses = self.claims.external.range(first..).take_while(move |used| used.topic == topic);
-        uses.filter(|used| !self.is_own(used)).map(|used| &used.manifest)
+        // A manifest may have adopted the topic from another directory, and must not be stopped by its own record.
+        let is_adopted = |used: &ExternalUse| used.unowned && used.manifest == self.claimant.manifest;
+        uses.filter(move |used| !self.is_own(used) && !is_adopted(used)).map(|used| &used.manifest)
+    }
+
+    /// All other manifests that declare a topic, apart from its owner.
+    fn dependents<'v>(&'v self, topic: &'v str) -> impl Iterator<Item = &'v String> {
+        let sharing = self.ours(&Claimed::Topic(topic.to_owned())).into_iter().flat_map(|claim| &claim.needed_by);
+        self.external_users(topic).chain(sharing)
     }
 
     /// The topics that a subject belongs to: by its name, or by the declarations of other manifests.
@@ -95,7 +110,7 @@ impl View<'_> {
         let names: Vec<String> = users.iter().map(|manifest| format!("`{manifest}`")).collect();
         Some(Problem {
             about: format!("topic/{topic}"),
-            what: format!("topic `{topic}` cannot be deleted: it is declared as external by {}", names.join(", ")),
+            what: format!("topic `{topic}` cannot be deleted: it is also declared by {}", names.join(", ")),
             why: "The services of these manifests read or write it.".into(),
             help: format!(
                 "have these teams remove the topic from their manifests and apply; to override one, run `topology \
@@ -117,7 +132,7 @@ impl View<'_> {
             findings.problems.extend(self.topics_of(subject.as_str()).into_iter().filter_map(declared).map(
                 |(topic, problem)| Problem {
                     about: format!("subject/{subject}"),
-                    what: format!("subject `{subject}` cannot be deleted: its topic is declared as external elsewhere"),
+                    what: format!("subject `{subject}` cannot be deleted: another manifest declares its topic"),
                     details: self.external_users(topic).map(|manifest| format!("manifest `{manifest}`")).collect(),
                     ..problem
                 },
@@ -125,21 +140,26 @@ impl View<'_> {
         }
     }
 
-    /// Names the other manifests that declare a topic whose settings or schemas change.
+    /// Names the other manifests that declare a topic whose name, settings or schemas change.
     pub(super) fn name_dependents(&self, findings: &mut Findings) {
         let mut affected: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-        for step in findings.steps.iter().filter(|step| modifies(&step.change)) {
-            let claimed = step.change.subject_matter();
-            let topics = match &claimed {
-                Claimed::Topic(name) => BTreeSet::from([name.as_str()]),
-                Claimed::Subject(name) => self.topics_of(name),
-                _ => continue,
+        for step in &mut findings.steps {
+            let (claimed, replaced) = (step.change.subject_matter(), self.replaced_topic(&step.change));
+            let mut topics = match &claimed {
+                Claimed::Topic(name) if modifies(&step.change) => BTreeSet::from([name.as_str()]),
+                Claimed::Subject(name) if modifies(&step.change) || step.change.adds() => self.topics_of(name),
+                _ => BTreeSet::new(),
             };
+            topics.extend(replaced);
             for topic in topics {
-                let sharing =
-                    self.ours(&Claimed::Topic(topic.to_owned())).into_iter().flat_map(|claim| &claim.needed_by);
-                for manifest in self.external_users(topic).chain(sharing) {
-                    affected.entry(manifest.clone()).or_default().insert(topic.to_owned());
+                for manifest in self.dependents(topic) {
+                    let is_first = affected.entry(manifest.clone()).or_default().insert(topic.to_owned());
+                    step.risks.extend((is_first && replaced == Some(topic)).then(|| {
+                        format!(
+                            "Manifest `{manifest}` still declares the old name `{topic}`. Its services exchange no records \
+                             with yours until that team changes it."
+                        )
+                    }));
                 }
             }
         }
@@ -147,8 +167,32 @@ impl View<'_> {
         findings.notices.extend(affected.into_iter().map(notice));
     }
 
-    /// Adds a risk to each step that changes what no manifest owns, or what a manifest of the same name may own.
-    pub(super) fn warn_of_ownership(&self, findings: &mut Findings) {
+    /// The old name of the topic that a step of a rename creates or fills.
+    fn replaced_topic(&self, change: &Change) -> Option<&str> {
+        let (Change::CreateTopic(CreateTopic { topic, .. }) | Change::CopyRecords(CopyRecords { topic, .. })) = change
+        else {
+            return None;
+        };
+        Some(self.desired.renamed.get(topic)?.as_str())
+    }
+
+    /// Adds a risk to each step that registers the first schema for a topic of another manifest.
+    pub(super) fn warn_of_foreign_schemas(&self, findings: &mut Findings) {
+        for step in findings.steps.iter_mut().filter(|step| step.change.adds()) {
+            let Claimed::Subject(subject) = step.change.subject_matter() else { continue };
+            for topic in self.topics_of(&subject).into_iter().filter(|topic| self.desired.topic(topic).is_some()) {
+                step.risks.extend(self.other(&Claimed::Topic(topic.to_owned())).map(|owner| {
+                    format!(
+                        "Manifest `{owner}` owns topic `{topic}` and has not registered this schema, so its consumers may \
+                         be unable to read these records. Declare the topic with `external: true` to verify its format."
+                    )
+                }));
+            }
+        }
+    }
+
+    /// Adds a risk to each step that changes what a manifest of the same name may own.
+    pub(super) fn warn_of_namesake(&self, findings: &mut Findings) {
         for step in findings.steps.iter_mut().filter(|step| modifies(&step.change) || step.change.destroys()) {
             let claimed = step.change.subject_matter();
             if self.ours(&claimed).is_some_and(|claim| self.lineage.is_doubtful(claim)) {
@@ -158,7 +202,15 @@ impl View<'_> {
                      `external: true`.",
                     self.claimant.manifest
                 ));
-            } else if self.manifest(&claimed).is_none() && self.exists(&claimed) {
+            }
+        }
+    }
+
+    /// Adds a risk to each step that changes what no manifest owns.
+    pub(super) fn warn_of_unowned(&self, findings: &mut Findings) {
+        for step in findings.steps.iter_mut().filter(|step| modifies(&step.change) || step.change.destroys()) {
+            let claimed = step.change.subject_matter();
+            if self.is_unowned(&claimed) {
                 step.risks.push(format!(
                     "This manifest does not own {claimed}. If another team manages it, declare the topic with \
                      `external: true`, and it is left unchanged."
@@ -184,6 +236,10 @@ impl View<'_> {
             ),
             details,
         })
+    }
+
+    fn is_unowned(&self, claimed: &Claimed) -> bool {
+        self.manifest(claimed).is_none() && self.exists(claimed)
     }
 
     /// Whether a resource is an existing topic or subject.

@@ -15,9 +15,10 @@ use super::change::{
 use super::claims::{View, step};
 use super::findings::{Findings, Notice, Step};
 use super::handover::not_known;
+use super::origin::Lineage;
 use super::quotas::limits_of;
 use super::{Plan, PlannedClaim, Reassign, ReplicaChange};
-use crate::claims::{Claim, Claimed, Claims};
+use crate::claims::{Claim, Claimant, Claimed, Claims};
 use crate::desired::{Desired, Subject};
 use crate::observed::{Observed, ObservedAccess, ObservedRight, ObservedSubject};
 use crate::runs::{Fate, Outcome, Owner, Run, RunStep};
@@ -41,7 +42,12 @@ pub fn undo(run: &Run, desired: &Desired, observed: &Observed, claims: &Claims) 
     let mut findings = Findings::default();
     let mut planned = Vec::new();
     match View::of(desired, observed, claims) {
-        Some(view) => Undo { run, view, findings: &mut findings, planned: &mut planned, left: Vec::new() }.plan(),
+        Some(view) => {
+            // Any run can be named, so accepting the loss of its topics is no evidence that they are this manifest's.
+            let claimant = Claimant { deletion: None, ..view.claimant.clone() };
+            let view = View { lineage: Lineage::of(desired, &claimant, view.claimed), ..view };
+            Undo { run, view, findings: &mut findings, planned: &mut planned, left: Vec::new() }.plan();
+        }
         None => findings.problems.push(not_known(&claims.log)),
     }
     Plan { undoes: Some(run.id.clone()), ..findings.into_plan(desired, observed, claims, planned) }
@@ -57,12 +63,18 @@ struct Undo<'a> {
 
 impl Undo<'_> {
     fn plan(mut self) {
-        // The last change goes back first.
+        let conflict =
+            self.run.steps.iter().find_map(|step| self.view.namesake_conflict(&step.change.subject_matter()));
+        if let Some(conflict) = conflict {
+            return self.findings.problems.push(conflict);
+        }
+        // The last change is reverted first.
         let steps = replicas::with_settings_apart(&self.run.steps);
         for done in steps.iter().rev().filter(|step| step.may_have_changed()) {
             self.undo(done);
         }
         replicas::settle(&mut self.findings.steps, self.view.observed);
+        self.view.warn_of_namesake(self.findings);
         self.view.keep_declared_subjects(self.findings);
         if !self.left.is_empty() {
             self.findings.notices.push(Notice::NotUndone { things: self.left });
