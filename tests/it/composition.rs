@@ -103,6 +103,17 @@ fn findings_name_files_from_the_working_directory() {
     write(folder.path(), "teams/sales/order.avsc", &ORDER.replace("string", "strnig"));
     let found = binary::run(&folder.path().join("teams"), &words).expect_code(1).stdout;
     assert!(found.contains("file=../teams/sales/order.avsc,line=1"), "{found}");
+    let found = binary::run_with(&folder.path().join("teams"), &words, &[("GITHUB_WORKSPACE", "..")]).stdout;
+    assert!(found.contains("file=teams/sales/order.avsc,line=1"), "{found}");
+}
+
+#[test]
+fn against_finds_a_changed_primitive_format() {
+    let folder = project::manifest("topology: shop\nversion: 1\ntopics: { notes: { key: string, value: string } }\n");
+    commit(folder.path());
+    project::edit(&folder.path().join("topology.yaml"), "key: string, value: string", "key: long, value: bytes");
+    let found = binary::run(folder.path(), &["lint", "--against", "HEAD"]).transcript();
+    assert!(found.contains("the key format of topic `notes`") && !found.contains("the value format"), "{found}");
 }
 
 #[test]

@@ -8,6 +8,7 @@ mod abandoned;
 mod against;
 mod audience;
 mod declared;
+mod formats;
 mod partitioning;
 mod progress;
 mod state;
@@ -24,12 +25,14 @@ pub use abandoned::TOPIC_ABANDONED;
 pub use against::{NOT_COMPARED, Promise, ROLL_OUT, SUBJECT_REMOVED, against};
 pub use audience::{Audience, audiences};
 pub use declared::{Compared, Declared};
+pub use formats::PRIMITIVE_CHANGED;
 pub use partitioning::KEYS_MOVE;
 pub use progress::STARTS_OVER;
 pub use state::{AGGREGATES_MOVED, STATE_CHANGED, STATE_LEFT_BEHIND};
 
 /// What only a comparison with an earlier revision finds, and a manifest may allow.
-pub(crate) const CODES: [&str; 8] = [
+pub(crate) const CODES: [&str; 9] = [
+    PRIMITIVE_CHANGED,
     ROLL_OUT,
     SUBJECT_REMOVED,
     STARTS_OVER,

@@ -16,7 +16,8 @@ fn line(sources: &Sources, diagnostic: &Diagnostic) -> String {
     };
     let place = diagnostic.labels.first().map(|label| {
         let (start, end) = (sources.line_column(label.location), sources.end_line_column(label.location));
-        let file = property(&sources.get(label.location.file).name);
+        let file = &sources.get(label.location.file).name;
+        let file = property(in_workspace(file).as_ref().unwrap_or(file));
         // GitHub ignores columns of a range over several lines.
         let columns = if start.line == end.line {
             format!(",col={},endColumn={}", start.column, end.column)
@@ -33,6 +34,12 @@ fn line(sources: &Sources, diagnostic: &Diagnostic) -> String {
         property(diagnostic.code),
         data(&message.join("\n"))
     )
+}
+
+/// A path relative to the checkout of a workflow, which is how GitHub finds the file from any working directory.
+fn in_workspace(file: &str) -> Option<String> {
+    let workspace = std::fs::canonicalize(std::env::var_os("GITHUB_WORKSPACE")?).ok()?;
+    Some(std::fs::canonicalize(file).ok()?.strip_prefix(workspace).ok()?.to_str()?.to_owned())
 }
 
 fn data(text: &str) -> String {

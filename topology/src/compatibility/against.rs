@@ -57,6 +57,7 @@ pub fn against(
         found.extend(changed(&new, &old, promised, &audience, old_file));
     }
     found.extend(removed(new, &now, &Declared::of(old)));
+    found.extend(super::formats::changes(new, old));
     found.extend(left_behind(new, old));
     found.extend(state_changes(new, old));
     found.extend(super::abandoned::topics(new, old));

@@ -31,6 +31,15 @@ pub(super) const RULES: &[Rule] = &[
         fix: "",
     },
     Rule {
+        code: crate::compatibility::PRIMITIVE_CHANGED,
+        severity: Severity::Warning,
+        summary: "A key or value that was `string`, `int` or `long` in an earlier revision, and has another format now.",
+        why: "Existing records keep the old format, and a key in another format goes to another partition. `plan` cannot \
+              detect this.",
+        example: "",
+        fix: "",
+    },
+    Rule {
         code: crate::compatibility::FORMAT_CHANGED,
         severity: Severity::Error,
         summary: "A schema that replaces a schema of a different format.",

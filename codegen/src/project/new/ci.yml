@@ -48,11 +48,13 @@ jobs:
       - name: comment on the pull request
         if: ${{ !cancelled() }} # a blocked plan fails the job, and is worth a comment too
         env:
+          TOPOLOGY_ENV: ${{ vars.TOPOLOGY_PLAN_ENV }}
           GH_TOKEN: ${{ github.token }}
           ISSUES: repos/${{ github.repository }}/issues
           NUMBER: ${{ github.event.pull_request.number }}
         run: |
-          test -s plan.md || exit 0
+          # Without a plan, the comment of an earlier run must not stay as if it were current.
+          test -s plan.md || printf '%s\n' "<!-- topology-plan: {{name}} $TOPOLOGY_ENV -->" "The plan failed; see the log." > plan.md
           # The first line of the plan is a hidden marker, which identifies the comment of an earlier run.
           export MARKER="$(head -n 1 plan.md)"
           id=$(gh api --paginate "$ISSUES/$NUMBER/comments" \

@@ -1,0 +1,32 @@
+//! Finds topics whose keys or values change from a primitive format to another format.
+//!
+//! Neither the brokers nor the registry know a primitive format, so only an earlier revision can reveal the change.
+
+use std::collections::BTreeMap;
+
+use crate::diagnostic::Diagnostic;
+use crate::ir::{Payload, Side, Topic, Topology};
+
+/// The code for such a change.
+pub const PRIMITIVE_CHANGED: &str = "topic::format-changed";
+
+pub(super) fn changes(new: &Topology, old: &Topology) -> Vec<Diagnostic> {
+    let earlier: BTreeMap<_, &Topic> = old.topics.iter().map(|topic| (&topic.name, topic)).collect();
+    let finding = |(topic, side): (&Topic, Side)| {
+        let (before, now) = (earlier.get(&topic.name)?.payload(side).value, topic.payload(side));
+        let format = match before {
+            Payload::String => "string",
+            Payload::Int => "int",
+            Payload::Long => "long",
+            Payload::Nothing | Payload::Bytes | Payload::Schema(_) | Payload::OneOf(_) => return None,
+        };
+        let message = format!("the {} format of topic `{}` has changed", side.as_str(), topic.name);
+        (now.value != before && now.value != Payload::Bytes).then(|| {
+            Diagnostic::warning(PRIMITIVE_CHANGED, message)
+                .label(now.location, format!("this was `{format}`"))
+                .note("Existing records keep the old format. Consumers fail to decode them, or decode wrong values.")
+                .help("write the new format to a new topic, unless this one is empty in every environment")
+        })
+    };
+    new.managed_topics().flat_map(|topic| [(topic, Side::Key), (topic, Side::Value)]).filter_map(finding).collect()
+}
