@@ -71,7 +71,7 @@ pub fn service_variables(topology: &Topology, service: &Service) -> Vec<(String,
     }
     if Role::Producer.is_needed_by(service) {
         variables.push(("OUTPUT_TOPICS", topic_names(topology, service.writes()).join(",")));
-        variables.push(("PRODUCER_CONFIG", config(librdkafka_producer())));
+        variables.push(("PRODUCER_CONFIG", config(librdkafka_producer(topology, service))));
     }
     variables.extend(transactional_id_prefix(service).map(|prefix| ("TRANSACTIONAL_ID_PREFIX", prefix)));
     variables.into_iter().map(|(name, value)| (format!("TOPOLOGY_{name}"), value)).collect()
@@ -89,7 +89,7 @@ impl ClientSettings<'_> {
             "service": self.service.name,
             "environment": self.environment.name.as_str(),
             "consumer": client(Role::Consumer, consumer(self.service)),
-            "producer": client(Role::Producer, librdkafka_producer()),
+            "producer": client(Role::Producer, librdkafka_producer(self.topology, self.service)),
             "transactional_id_prefix": transactional_id_prefix(self.service),
             "schema_registry": registry,
             "secret_variables": object(self.secret_variables()),
@@ -185,8 +185,19 @@ fn consumer(service: &Service) -> Vec<Property> {
     ])
 }
 
-fn librdkafka_producer() -> Vec<Property> {
-    owned(&[("partitioner", "murmur2_random"), ("enable.idempotence", "true"), ("acks", "all")])
+fn librdkafka_producer(topology: &Topology, service: &Service) -> Vec<Property> {
+    let mut properties = owned(&[("partitioner", "murmur2_random"), ("enable.idempotence", "true"), ("acks", "all")]);
+    properties.extend(largest_record(topology, service).map(|bytes| ("message.max.bytes", bytes.to_string())));
+    properties
+}
+
+/// The largest `max.message.bytes` of the output topics, if clients would not allow it by default.
+fn largest_record(topology: &Topology, service: &Service) -> Option<u32> {
+    /// The default and the maximum of librdkafka's `message.max.bytes`.
+    const CLIENT_LIMITS: (u32, u32) = (1_000_000, 1_000_000_000);
+    let limits = service.writes().filter_map(|id| topology[id.value].config.get("max.message.bytes"));
+    let largest: u32 = limits.filter_map(|limit| limit.value.parse().ok()).max()?;
+    (largest > CLIENT_LIMITS.0).then_some(largest.min(CLIENT_LIMITS.1))
 }
 
 /// The prefix of the transactional ids that the service's ACLs allow.

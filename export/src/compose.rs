@@ -1,5 +1,7 @@
 //! Renders a Docker Compose file with the services, plus Kafka and a registry unless the environment has external ones.
 
+use std::collections::BTreeMap;
+
 use codegen::crates::{ServiceCrates, service_crates};
 use serde_json::{Map, Value as Json, json};
 use topology::Topology;
@@ -11,7 +13,7 @@ use crate::image::{ImagePattern, image};
 use crate::resources::{Resources, TopicSpec};
 use crate::service::{self, SecretScope, Value, Variable};
 use crate::shell::quoted;
-use crate::{Credentials, Deployment, File, registration};
+use crate::{Credentials, Deployment, Error, File, registration};
 
 const KAFKA: &str = "apache/kafka:4.3.1";
 /// The host port of the first broker; the others use consecutive ports.
@@ -54,7 +56,7 @@ struct System<'t> {
 }
 
 /// Renders `compose.yaml`.
-pub fn file(deployment: Deployment<'_>, build: &BuildContext) -> File {
+pub fn file(deployment: Deployment<'_>, build: &BuildContext) -> Result<File, Error> {
     let Deployment { topology, environment, resources, image, credentials } = deployment;
     let topology = &*topology.with_environment(Some(environment.name.as_str()));
     let brokers = match &environment.cluster {
@@ -64,6 +66,7 @@ pub fn file(deployment: Deployment<'_>, build: &BuildContext) -> File {
     let (configs, services, volumes) = (Map::new(), Map::new(), Map::new());
     let mut system =
         System { topology, environment, resources, image, credentials, build, brokers, configs, services, volumes };
+    system.check_secrets()?;
     system.kafka();
     system.registry();
     let crates = service_crates(topology);
@@ -77,7 +80,7 @@ pub fn file(deployment: Deployment<'_>, build: &BuildContext) -> File {
             document[section] = entries.into();
         }
     }
-    File::new("compose.yaml", Document::new(document).note("", HEADER).to_string())
+    Ok(File::new("compose.yaml", Document::new(document).note("", HEADER).to_string()))
 }
 
 /// Escapes Compose's variable interpolation.
@@ -286,20 +289,39 @@ impl System<'_> {
         let value = |Variable { name, value }| match value {
             Value::Address(template, _) => (name, service::substituted(&template, required).into()),
             Value::Literal(text) => (name, literal(&text).into()),
-            Value::External(owner, key) => {
-                let owner = match owner {
-                    SecretScope::Cluster if self.credentials.has_own_logins(self.topology) => {
-                        &format!("{}_kafka", service.name)
-                    }
-                    SecretScope::Cluster => "kafka",
-                    SecretScope::Http => "topology_http",
-                    SecretScope::Registry => "schema_registry",
-                    SecretScope::Service => service.name.as_str(),
-                };
-                let given = format!("{owner}_{key}").replace('-', "_").to_uppercase();
-                (name, required(&given).into())
-            }
+            Value::External(scope, key) => (name, required(&secret(self.prefix(service, scope), &key)).into()),
         };
         variables.into_iter().map(value).collect::<Map<String, Json>>().into()
     }
+
+    /// What precedes the key in the variable of a secret: the service, unless the secret is shared, and its kind.
+    fn prefix<'s>(&self, service: &'s Service, scope: SecretScope) -> [Option<&'s str>; 2] {
+        let own = Some(service.name.as_str());
+        match scope {
+            SecretScope::Cluster => [own.filter(|_| self.credentials.has_own_logins(self.topology)), Some("kafka")],
+            SecretScope::Http => [None, Some("topology_http")],
+            SecretScope::Registry => [None, Some("schema_registry")],
+            SecretScope::Service => [own, None],
+        }
+    }
+
+    /// Fails if two secrets would be read from one variable.
+    fn check_secrets(&self) -> Result<(), Error> {
+        let mut prefixes = BTreeMap::new();
+        for service in self.topology.deployed_services() {
+            for variable in service::variables(self.topology, self.environment, service, ("", "")) {
+                let Value::External(scope, key) = variable.value else { continue };
+                let prefix = self.prefix(service, scope);
+                if prefixes.insert(secret(prefix, &key), prefix).is_some_and(|other| other != prefix) {
+                    return Err(Error::NameCollision(secret(prefix, &key)));
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The variable that holds a secret.
+fn secret(prefix: [Option<&str>; 2], key: &str) -> String {
+    prefix.into_iter().flatten().chain([key]).collect::<Vec<_>>().join("_").replace('-', "_").to_uppercase()
 }

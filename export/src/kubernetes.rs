@@ -37,6 +37,18 @@ struct System<'t> {
     kafka: Option<Kafka>,
 }
 
+/// Every file that an export can have.
+pub const FILE_NAMES: [&str; 8] = [
+    "kafka.yaml",
+    "topics.yaml",
+    "users.yaml",
+    "registry.yaml",
+    "schemas.yaml",
+    "services.yaml",
+    "scaling.yaml",
+    "network.yaml",
+];
+
 /// The files of an export, and what they omit.
 #[derive(Debug)]
 pub struct Exported {

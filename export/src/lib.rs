@@ -91,6 +91,9 @@ pub enum Error {
     /// Strimzi's quotas are 32-bit integers.
     #[error("a quota of `{0}` exceeds Strimzi's maximum of 2,147,483,647")]
     QuotaTooLarge(PrincipalName),
+    /// Two different things would get the same name.
+    #[error("the export would use the name `{0}` for two different services or secrets")]
+    NameCollision(String),
     /// Pods do not share a volume.
     #[error("`{0}` has an SQLite outbox and several instances, but each pod would have its own database")]
     ReplicatedSqlite(ServiceName),
@@ -101,6 +104,7 @@ impl Error {
     pub fn help(&self) -> &'static str {
         match self {
             Self::UnsupportedMechanism { .. } => "set `mechanism: scram-sha-512`",
+            Self::NameCollision(_) => "rename one of the services or settings",
             Self::QuotaTooLarge(_) => "lower the quota to less than 2GiB, or remove it",
             Self::ReplicatedSqlite(_) => "set `instances: 1` in this environment, or use `outbox: postgres`",
             Self::UnsupportedPrincipal(_) => {

@@ -235,7 +235,7 @@ pub(crate) fn has_state(service: &Service) -> bool {
     service.processor().is_some_and(topology::ir::Processor::has_state)
 }
 
-/// Whether a service has an SQLite outbox. Unlike a state store, its file cannot be restored from Kafka.
+/// Whether a service has an `SQLite` outbox. Unlike a state store, its file cannot be restored from Kafka.
 pub(crate) fn has_sqlite(service: &Service) -> bool {
     matches!(&service.kind, ServiceKind::Producer(producer) if producer.outbox == Some(Database::Sqlite))
 }

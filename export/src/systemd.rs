@@ -6,8 +6,8 @@ use codegen::crates::service_crates;
 use topology::Topology;
 use topology::ir::{Cluster, Command, Environment, Service};
 
-use crate::File;
 use crate::service::{self, Value, Variable};
+use crate::{Error, File};
 
 /// The HTTP port of the first instance; the others use consecutive ports.
 const FIRST_PORT: u16 = 18_080;
@@ -23,7 +23,7 @@ struct System<'t> {
 }
 
 /// Renders a unit for each service instance, and a target that groups them.
-pub fn files(topology: &Topology, environment: &Environment) -> Vec<File> {
+pub fn files(topology: &Topology, environment: &Environment) -> Result<Vec<File>, Error> {
     let topology = &*topology.with_environment(Some(environment.name.as_str()));
     let name = &topology.name.value;
     let (programs, given) = (format!("/usr/local/lib/{name}"), format!("/etc/{name}"));
@@ -39,11 +39,15 @@ pub fn files(topology: &Topology, environment: &Environment) -> Vec<File> {
             (None, None) => continue,
         };
         for number in 1..=service.instances.get() {
-            files.push(system.unit(service, &start, (number, port)));
+            let unit = system.unit(service, &start, (number, port));
+            if files.iter().any(|known| known.name == unit.name) {
+                return Err(Error::NameCollision(unit.name));
+            }
+            files.push(unit);
             port = port.saturating_add(1);
         }
     }
-    files
+    Ok(files)
 }
 
 impl System<'_> {

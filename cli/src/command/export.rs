@@ -30,7 +30,8 @@ pub(crate) fn run(command: &ExportCommand, scope: &Scope) -> Result<ExitStatus, 
             let placement = kubernetes::Placement { namespace: namespace.as_ref(), allow_from };
             let exported = kubernetes::export(deployment, placement).map_err(unsupported)?;
             put(&exported.files, output, scope)?;
-            warn_of_external_topics(topology, environment, scope);
+            warn_of_omissions(topology, environment, scope);
+            warn_of_stale_files(&exported.files, output, scope);
             for what in exported.skipped {
                 scope.terminal.report(&format!("skipped: {what}"));
             }
@@ -50,10 +51,13 @@ pub(crate) fn run(command: &ExportCommand, scope: &Scope) -> Result<ExitStatus, 
             let resources = &resources::of(topology, environment);
             let (image, credentials) = (image.name.as_ref(), credentials.get());
             let deployment = Deployment { topology, environment, resources, image, credentials };
-            put(&[compose::file(deployment, &dockerfile::context(topology, &project.root))], output, scope)?;
-            warn_of_external_topics(topology, environment, scope);
+            let file = compose::file(deployment, &dockerfile::context(topology, &project.root));
+            put(&[file.map_err(unsupported)?], output, scope)?;
+            warn_of_omissions(topology, environment, scope);
         }
-        ExportCommand::Systemd { output } => put(&systemd::files(topology, environment()?), output, scope)?,
+        ExportCommand::Systemd { output } => {
+            put(&systemd::files(topology, environment()?).map_err(unsupported)?, output, scope)?;
+        }
         ExportCommand::Asyncapi { api_version, format, output } => {
             let format = match format {
                 AsyncapiFormat::Yaml => asyncapi::Format::Yaml,
@@ -65,14 +69,29 @@ pub(crate) fn run(command: &ExportCommand, scope: &Scope) -> Result<ExitStatus, 
     Ok(ExitStatus::Clean)
 }
 
-/// Names the external topics that a newly created cluster lacks.
-fn warn_of_external_topics(topology: &Topology, environment: &Environment, scope: &Scope) {
+/// Names the external topics that a newly created cluster lacks, and the subject modes that no export sets.
+fn warn_of_omissions(topology: &Topology, environment: &Environment, scope: &Scope) {
+    for schema in topology.schemas.iter().filter(|schema| schema.settings.mode.is_some()) {
+        scope
+            .terminal
+            .report(&format!("skipped: the `mode` of schema `{}`; set it with `topology apply`", schema.name));
+    }
     let is_new_cluster = !matches!(environment.cluster, Cluster::External(_));
     for topic in topology.topics.iter().filter(|topic| is_new_cluster && topic.external.is_some()) {
         scope.terminal.report(&format!(
             "skipped: external topic `{}`; create it and its schemas on the exported cluster, or its services will wait",
             topic.name
         ));
+    }
+}
+
+/// Names the files of an earlier export that this one has not replaced, which `kubectl apply` would still apply.
+fn warn_of_stale_files(written: &[File], output: &ExportOutput, scope: &Scope) {
+    let others = kubernetes::FILE_NAMES.iter().filter(|name| written.iter().all(|file| file.name != **name));
+    for path in others.filter_map(|name| Some(output.folder.as_ref()?.join(name))).filter(|path| path.exists()) {
+        scope
+            .terminal
+            .report(&format!("warning: {} is not part of this export; delete it if it is stale", path.display()));
     }
 }
 

@@ -2,7 +2,9 @@
 
 use topology::ir::{SaslMechanism, Side, SubjectNameStrategy};
 
-use super::{ClientSettings, Property, Role, consumer, librdkafka_producer, owned, transactional_id_prefix};
+use super::{
+    ClientSettings, Property, Role, consumer, largest_record, librdkafka_producer, owned, transactional_id_prefix,
+};
 use crate::service;
 
 const ENV_PROVIDER: &str = "org.apache.kafka.common.config.provider.EnvVarConfigProvider";
@@ -21,7 +23,7 @@ impl ClientSettings<'_> {
             properties.extend(consumer(self.service));
         }
         if self.has(Role::Producer) {
-            properties.extend(librdkafka_producer());
+            properties.extend(librdkafka_producer(self.topology, self.service));
         }
         // The format has no escapes: a value is the rest of its line.
         render(&notes, &properties, one_line)
@@ -39,6 +41,9 @@ impl ClientSettings<'_> {
             // The default partitioner hashes keys with murmur2.
             let producer = [("partitioner.ignore.keys", "false"), ("enable.idempotence", "true"), ("acks", "all")];
             properties.extend(owned(&producer));
+            properties.extend(
+                largest_record(self.topology, self.service).map(|bytes| ("max.request.size", bytes.to_string())),
+            );
         }
         if let Some(url) = self.registry_url {
             properties.extend(owned(&[("schema.registry.url", url), ("auto.register.schemas", "false")]));

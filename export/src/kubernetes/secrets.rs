@@ -99,6 +99,12 @@ impl System<'_> {
                 self.name("kafka-ca")
             );
         }
+        if let Some(namespace) = self.kafka.as_ref().and_then(|kafka| kafka.remote_secrets(self.placement.namespace)) {
+            head += &format!(
+                "\n\nStrimzi creates the Secrets of users and of its CA in namespace `{namespace}`. Copy those that the pods \
+                 below refer to."
+            );
+        }
         if !addresses.is_empty() {
             let literal = |(key, value)| format!(" {}", quoted(&format!("--from-literal={key}={value}")));
             head += &format!(

@@ -105,6 +105,11 @@ impl Kafka {
         (self.is_encrypted() && !has_other).then(|| format!("{}-cluster-ca-cert", self.name))
     }
 
+    /// The namespace of the Secrets that services need, unless it is known to be theirs.
+    pub(super) fn remote_secrets(&self, services: Option<&Namespace>) -> Option<&str> {
+        self.namespace.as_deref().filter(|own| self.security.is_some() && Some(*own) != services.map(Namespace::as_str))
+    }
+
     fn resource(&self, kind: &str, name: &str, spec: &Value) -> Value {
         let mut metadata = json!({ "name": name });
         if let Some(namespace) = &self.namespace {

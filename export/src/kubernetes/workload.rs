@@ -1,7 +1,7 @@
 //! Renders the workload of a service: a Deployment, or a `StatefulSet` if it is stateful.
 //!
 //! State is backed by changelog topics. The volume only saves a new pod from restoring all of it. The volume of an
-//! SQLite outbox has the only copy of its data, and is never deleted.
+//! `SQLite` outbox has the only copy of its data, and is never deleted.
 
 use serde_json::{Value as Json, json};
 use topology::ir::{Medium, Service};

@@ -87,3 +87,31 @@ fn alerts_fire_for_a_dead_service_in_promtool() {
     fs::copy(repository().join("tests/fixtures/alerts.test.yaml"), folder.path().join("test.yaml")).expect("it exists");
     printed(Command::new("promtool").args(["test", "rules", "test.yaml"]).current_dir(folder.path()));
 }
+
+#[test]
+fn names_that_collide_are_refused() {
+    let folder = manifest(
+        "topology: shop\nversion: 1\ntopics: { a: { value: string, partitions: 2 } }\nconsumers:\n  \
+         w: { topics: [a], instances: 2, settings: { api_key: { type: secret } } }\n  \
+         w-api: { topics: [a], settings: { key: { type: secret } } }\n  w-1: { topics: [a] }\n",
+    );
+    for (format, name) in [("compose", "`W_API_KEY`"), ("systemd", "`shop-w-1.service`")] {
+        assert!(run(folder.path(), &["export", format]).expect_code(1).stderr.contains(name));
+    }
+}
+
+#[test]
+fn a_file_of_an_earlier_export_is_reported() {
+    let folder = manifest(SECURED);
+    exported(folder.path(), &["kubernetes", "--namespace", "shop", "-o", "deploy"]);
+    let again = run(folder.path(), &["export", "kubernetes", "-o", "deploy"]).expect_code(0);
+    assert!(again.stderr.contains("scaling.yaml is not part of this export"));
+}
+
+#[test]
+fn client_settings_allow_the_largest_record_of_a_topic() {
+    let folder = manifest(&SECURED.replace("retention: 7d", "config: { max.message.bytes: 5000000 }"));
+    for (format, property) in [("librdkafka", "message.max.bytes=5000000"), ("java", "max.request.size=5000000")] {
+        assert!(run(folder.path(), &["env", "checkout", "--format", format]).expect_code(0).stdout.contains(property));
+    }
+}
