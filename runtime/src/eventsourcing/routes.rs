@@ -70,14 +70,18 @@ impl CommandServer {
         let kind = headers.get(header::CONTENT_TYPE).and_then(|kind| kind.to_str().ok()).unwrap_or_default();
         let request = request(gateway, &parameters, kind, body)?;
         let (is_forwarded, began) = (parameters.get(HERE).is_some(), Instant::now());
+        let mut in_doubt: Option<HttpError> = None;
         loop {
             match self.dispatch(gateway, &request, is_forwarded).await {
                 // Partitions move during a rebalance. The command has an id, so retrying is idempotent.
                 Err(refusal)
                     if refusal.status.is_server_error() && !is_forwarded && began.elapsed() < RETRY_TIMEOUT =>
                 {
+                    in_doubt = Some(refusal).filter(|error| error.status == StatusCode::GATEWAY_TIMEOUT).or(in_doubt);
                     tokio::time::sleep(RETRY_BACKOFF).await;
                 }
+                // An earlier attempt may have been processed.
+                Err(refusal) => return Err(in_doubt.unwrap_or(refusal)),
                 outcome => return outcome,
             }
         }
