@@ -98,6 +98,8 @@ pub(crate) struct Service {
     watch: Handle,
     /// Where the HTTP port is bound.
     http: SocketAddr,
+    /// Whether the tasks share their runtime with an application.
+    pub(crate) is_embedded: bool,
 }
 
 impl Service {
@@ -112,7 +114,7 @@ impl Service {
         let context = Context::new(info, settings.instance().to_owned(), ending.stop_signal.clone());
         let metrics = Metrics::new();
         metrics.service.get_or_init(|| (info, Arc::clone(&readiness)));
-        Ok(Self { settings, context, ending, readiness, metrics, registry, watch, http })
+        Ok(Self { settings, context, ending, readiness, metrics, registry, watch, http, is_embedded: false })
     }
 
     pub(crate) fn settings(&self) -> &Settings {
@@ -162,7 +164,13 @@ impl Service {
 
     /// Sleeps until the pause elapses or shutdown starts.
     pub(crate) async fn pause(&self, pause: Duration) {
-        tokio::time::timeout(pause, self.ending.wait()).await.ok();
+        tokio::select! { () = self.sleep(pause) => {}, _ = self.ending.wait() => {} }
+    }
+
+    /// A timer of the watch thread. One of an application's runtime would panic when that shuts down.
+    pub(crate) fn sleep(&self, duration: Duration) -> tokio::time::Sleep {
+        let _entered = self.watch.enter();
+        tokio::time::sleep(duration)
     }
 }
 

@@ -138,6 +138,27 @@ pub(crate) fn a_queued_record_is_delivered_or_reported() {
     assert!(lost.as_ref().is_err_and(|error| error.to_string().contains("orders")), "{lost:?}");
 }
 
+pub(crate) fn a_backlog_does_not_starve_the_application() {
+    const BACKLOG: usize = 3000;
+    let cluster = admin::cluster();
+    admin::create(&cluster, "orders", 1, &[]);
+    admin::write(&cluster, "orders", 0, &vec!["order"; BACKLOG]);
+    let (handled, mut received) = tokio::sync::mpsc::unbounded_channel();
+    let board = Consumer::new(info("board"), "board").topic(ORDERS, move |_, _| {
+        handled.send(()).expect("the application listens");
+        async { Ok(()) }
+    });
+    tokio(Builder::new_current_thread()).block_on(async {
+        let board = board.spawn(Config::new(&cluster.servers())).expect("it starts");
+        let mut records = Vec::new();
+        while records.len() < BACKLOG {
+            let at_once = received.recv_many(&mut records, BACKLOG).await;
+            assert!((1..1000).contains(&at_once), "the application waited for {at_once} records");
+        }
+        board.shutdown().await.expect("it stops");
+    });
+}
+
 pub(crate) fn failures_reach_the_application() {
     let (cluster, runtime) = (admin::cluster(), tokio(Builder::new_multi_thread()));
     let config = Config::new(&cluster.servers()).connect_timeout(Duration::from_secs(4));

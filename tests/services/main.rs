@@ -54,6 +54,7 @@ const CLAIMS: &[Claim] = &[
         embedding::several_services_share_a_process_and_leave_nothing_behind,
     ),
     ("embedding::a_queued_record_is_delivered_or_reported", embedding::a_queued_record_is_delivered_or_reported),
+    ("embedding::a_backlog_does_not_starve_the_application", embedding::a_backlog_does_not_starve_the_application),
     ("embedding::failures_reach_the_application", embedding::failures_reach_the_application),
     ("embedding::an_outbox_relays_inside_an_application", embedding::an_outbox_relays_inside_an_application),
     ("tokens::state_and_commands_need_the_token", tokens::state_and_commands_need_the_token),

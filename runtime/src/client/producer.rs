@@ -330,7 +330,7 @@ impl Producer {
         self.shared.is_closed.store(true, Ordering::SeqCst);
     }
 
-    fn check_open(&self, topic: usize) -> Result<(), SendError> {
+    pub(crate) fn check_open(&self, topic: usize) -> Result<(), SendError> {
         if self.shared.is_closed.load(Ordering::SeqCst) { Err(self.closed(topic)) } else { Ok(()) }
     }
 
@@ -348,7 +348,8 @@ impl Producer {
 
     /// Waits until all sent records are acknowledged or have failed, for at most `deadline`. Blocks.
     pub(crate) fn finish(&self, deadline: Duration) -> Result<(), ServiceError> {
-        self.shared.client.flush(deadline)?;
+        // An application may hold the client for longer, and must not see records arrive that were reported as lost.
+        self.shared.client.flush(deadline).inspect_err(|_| self.shared.client.purge())?;
         self.report_lost().map_err(ServiceError::Lost)
     }
 

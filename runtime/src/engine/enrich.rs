@@ -151,7 +151,11 @@ impl Enrichment {
                 .remove(&(number, raw.offset))
                 .or_else(|| self.enrich_config.call(enricher, raw, schemas));
             let Some(mut call) = call else { continue };
-            let answer = (&mut call.0).await.map_err(|ended| Failure::Panicked(ended.to_string()))?;
+            let answer = match (&mut call.0).await {
+                // The runtime is shutting down and cancels this task next. `on_error` must not skip the record.
+                Err(ended) if ended.is_cancelled() => std::future::pending().await,
+                answer => answer.map_err(|ended| Failure::Panicked(ended.to_string()))?,
+            };
             self.results[number] = Some(answer?);
         }
         Ok(())

@@ -86,6 +86,8 @@ pub(crate) struct TaskContext {
     pub(crate) transactions: Option<Arc<Transactions>>,
     /// How long the input has been idle when a task starts. Only tests set it.
     pub(crate) quiet: Option<Duration>,
+    /// Whether the task yields after each fetch, so that a backlog does not starve the tasks of an application.
+    pub(crate) yields: bool,
     pub(crate) context: Context,
     pub(crate) ending: Shutdown,
     pub(crate) registry: Registry,
@@ -104,6 +106,7 @@ impl TaskContext {
             permits: None,
             transactions: None,
             quiet: None,
+            yields: false,
             context,
             ending: Shutdown::new(),
             registry: Registry::new(None),
@@ -224,7 +227,11 @@ impl<H: EngineTask> Worker<H> {
             if let Some(quiet) = self.task_context.quiet {
                 self.punctuate_idle(quiet, Vec::new()).await.ok();
             }
-            while self.step().await.is_ok() {}
+            while self.step().await.is_ok() {
+                if self.task_context.yields {
+                    tokio::task::yield_now().await;
+                }
+            }
             if let Some(batch) = self.open.take() {
                 self.close(batch).await.ok();
             }

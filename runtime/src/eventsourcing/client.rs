@@ -268,9 +268,10 @@ impl Producer {
         command: &V::Borrowed,
     ) -> CommandRequest<'_> {
         let mut bytes = Vec::new();
-        let request = self.encode(topic, id, command, &mut bytes).map(|(_, key, value)| {
+        let request = self.encode(topic, id, command, &mut bytes).and_then(|(topic, key, value)| {
+            self.check_open(topic)?;
             let owned = |span: crate::client::producer::Span| span.of(&bytes).unwrap_or_default().to_vec();
-            Command::new(owned(key), owned(value))
+            Ok(Command::new(owned(key), owned(value)))
         });
         CommandRequest { producer: self, topic: topic.name(), request }
     }

@@ -164,6 +164,13 @@ impl<C: WriterContext> Writer<C> {
         if outcome == bindings::rd_kafka_resp_err_t::RD_KAFKA_RESP_ERR_NO_ERROR { 0 } else { self.in_flight() }
     }
 
+    /// Fails all unacknowledged records, so that every waiting sender gets a result.
+    pub(crate) fn purge(&self) {
+        let all = bindings::RD_KAFKA_PURGE_F_QUEUE | bindings::RD_KAFKA_PURGE_F_INFLIGHT;
+        // SAFETY: the client is alive until after this method.
+        unsafe { bindings::rd_kafka_purge(self.client.native_ptr(), all) };
+    }
+
     /// An upper bound of the records in flight: librdkafka also counts queued events, such as statistics and log lines.
     pub(crate) fn in_flight(&self) -> usize {
         // SAFETY: the client is alive.
@@ -179,13 +186,8 @@ impl<C: WriterContext> fmt::Debug for Writer<C> {
 }
 
 impl<C: WriterContext> Drop for Writer<C> {
-    /// Purges unsent records, so that every waiting sender gets a result.
     fn drop(&mut self) {
-        // SAFETY: the client is alive until after this method.
-        unsafe {
-            let all = bindings::RD_KAFKA_PURGE_F_QUEUE | bindings::RD_KAFKA_PURGE_F_INFLIGHT;
-            bindings::rd_kafka_purge(self.client.native_ptr(), all);
-        }
+        self.purge();
         let deadline = Instant::now() + PURGE_TIMEOUT;
         while self.in_flight() > 0 && Instant::now() < deadline {
             self.poll(Duration::from_millis(10));

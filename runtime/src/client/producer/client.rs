@@ -148,6 +148,12 @@ impl ProducerClient {
         let records = flush(&self.writer.writer) + self.writer.writer.context().resender().map_or(0, flush);
         if records == 0 { Ok(()) } else { Err(ServiceError::Unflushed { records, waited: limit }) }
     }
+
+    /// Fails all unacknowledged records.
+    pub(crate) fn purge(&self) {
+        self.writer.writer.purge();
+        self.writer.writer.context().resender().into_iter().for_each(Writer::purge);
+    }
 }
 
 /// Wakes senders that wait for space in the client's queue.

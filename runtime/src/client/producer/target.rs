@@ -84,6 +84,12 @@ impl Target {
         }
     }
 
+    pub(crate) fn purge(&self) {
+        if let Self::Cluster(client) = self {
+            client.purge();
+        }
+    }
+
     pub(crate) fn ack_registry(&self) -> &Arc<AckRegistry> {
         match self {
             Self::Cluster(client) => &client.state().ack_registry,

@@ -180,7 +180,7 @@ fn poll_until_shutdown(
     while !ending.is_set() {
         // Polling returns no records, because each partition has its own queue.
         if let Some(Err(error)) = client.poll(POLL_TIMEOUT) {
-            member.handle_poll_error(client, &error)?;
+            member.handle_poll_error(client, &error).inspect_err(|_| member.abandon_all())?;
         }
         if stored.elapsed() >= STORE_INTERVAL {
             stored = Instant::now();
@@ -269,6 +269,7 @@ impl Member {
         let routes = routes.into_iter().map(|route| {
             let topic = route.schemas().topic;
             let task_context = TaskContext {
+                yields: service.is_embedded,
                 on_error: membership.on_error,
                 failure_router: membership.failure_router.clone(),
                 delay: route.delay(),
@@ -366,6 +367,13 @@ impl Member {
     fn revoke_all(&self, client: &Client) {
         let removed = self.assignment().remove_all();
         self.release(client, removed);
+    }
+
+    /// Stops all tasks without committing, after a fatal error. They would otherwise outlive an embedded service.
+    fn abandon_all(&self) {
+        let mut removed = self.assignment().remove_all();
+        removed.iter().for_each(|(_, _, owned)| owned.partition_state.lose());
+        assignment::finish(&mut removed, ShutdownDeadline::WORK, &self.clock);
     }
 
     /// Finishes the records in flight and commits them, unless the assignment was lost.

@@ -59,7 +59,7 @@ impl Processor {
         let Self { mut application, streams } = self;
         let outputs = with_commands(application.outputs(), streams.commands.as_ref());
         let connecting = application.connect(&outputs, service);
-        let producer = CheckpointGuard::unless_changelog_deleted(recovery.as_ref(), connecting).await?;
+        let producer = CheckpointGuard::unless_changelog_deleted(recovery.as_ref(), service, connecting).await?;
         let guard = CheckpointGuard::start(recovery.as_ref(), service).await?;
         service.look_up_optional(&application.inputs).await?;
         let calls = match streams.commands {

@@ -76,7 +76,8 @@ impl Config {
     pub(super) fn into_service(self, info: ServiceInfo) -> Result<Service, ServiceError> {
         let config = if self.served_at.is_some() { self } else { self.set("TOPOLOGY_HTTP_STATE", "off") };
         let address = config.served_at.unwrap_or((Ipv4Addr::UNSPECIFIED, 0).into());
-        Service::new(info, Settings::of(config.variables, config.explicit)?, address)
+        let service = Service::new(info, Settings::of(config.variables, config.explicit)?, address)?;
+        Ok(Service { is_embedded: true, ..service })
     }
 }
 

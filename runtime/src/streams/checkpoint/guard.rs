@@ -59,12 +59,13 @@ impl CheckpointGuard {
     /// state.
     pub(crate) async fn unless_changelog_deleted<T>(
         recovery: Option<&Arc<Recovery>>,
+        service: &Service,
         connecting: impl Future<Output = Result<T, ServiceError>>,
     ) -> Result<T, ServiceError> {
         let Some(recovery) = recovery else { return connecting.await };
         let deleted = async {
             loop {
-                tokio::time::sleep(CHECK_INTERVAL).await;
+                service.sleep(CHECK_INTERVAL).await;
                 let asked = Arc::clone(recovery);
                 if let Ok(Some(changelog)) = ended(spawn_blocking(move || find_deleted(&asked))).await {
                     return recovery.layout.repair.lost_state(changelog, Loss::Deleted);
