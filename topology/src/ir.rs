@@ -6,6 +6,7 @@
 
 mod access;
 mod environment;
+mod authentication;
 mod layers;
 mod policy;
 mod user;
@@ -38,6 +39,9 @@ use crate::source::{FileId, Location, Spanned};
 
 pub use access::{Access, Grant, Granted};
 pub use aggregate::{Aggregate, Emit, Function, Lateness, Outcome, Results, Window, WindowShape};
+pub use authentication::{
+    AuthVariable, AuthVariableKind, Authentication, ClientCertificate, ClientCredentials, OidcClient, TokenSource,
+};
 pub use changelog::{ChangelogMode, Deletion, RowKey, Updates};
 pub use contract::{
     Choice, DataRule, Metadata, Mode, Reference, RuleKind, RuleMode, RuleSet, Schema, SchemaFile, SchemaKind, Settings,

@@ -114,7 +114,7 @@ pub(crate) static FACTS: &[Fact] = &[
     ),
     fact(
         Platform::MskServerless,
-        Lack::Logins(&[], "clients can authenticate only with IAM, which this version does not support"),
+        Lack::Logins(&[], "clients can authenticate only with `mechanism: aws-msk-iam`"),
         "https://docs.aws.amazon.com/msk/latest/developerguide/serverless.html",
         "2026-12-24",
     ),

@@ -86,7 +86,8 @@ pub(crate) fn resolve(
     let scope = flow::Scope { topology: &name.value, contracts: &contracts, topics: &topics, declared: &declared };
     let services = Services::resolve(&roots, &scope, project, findings);
     let targets = overrides::Targets { topics: &topics, topic_names: &declared, services: &services };
-    let (environments, environment_names) = environment::resolve(&roots, &targets, name.location, findings);
+    let (environments, environment_names) =
+        environment::resolve(&roots, &targets, name.location, project.sources, findings);
     let names = policy::Names {
         environments: &environment_names,
         schemas: &contracts.declared,

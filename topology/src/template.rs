@@ -35,6 +35,11 @@ impl Template {
         self.location
     }
 
+    /// The string as it is written, which may be a secret.
+    pub(crate) fn written(&self) -> &str {
+        &self.text
+    }
+
     /// The names of its variables, in order.
     pub fn variables(&self) -> impl Iterator<Item = &str> {
         self.text.split("${").skip(1).filter_map(|rest| rest.split_once('}').map(|(name, _)| name))

@@ -31,10 +31,18 @@ pub(super) const RULES: &[Rule] = &[
     Rule {
         code: "cluster::unused-credentials",
         severity: Severity::Error,
-        summary: "Credentials with a security protocol that does not use SASL.",
+        summary: "Credentials that the security protocol, the SASL mechanism or the token source does not use.",
         why: "The credentials are never sent, so clients do not authenticate with them.",
         example: "environments: { prod: { cluster: { provider: external, bootstrap_servers: [\"b1:9092\"], security: { protocol: ssl, username: \"${USER}\" } } } }\n",
         fix: "environments: { prod: { cluster: { provider: external, bootstrap_servers: [\"b1:9092\"], security: { protocol: ssl } } } }\n",
+    },
+    Rule {
+        code: "cluster::token",
+        severity: Severity::Error,
+        summary: "A `token` without exactly one source, or a SASL extension or HTTP header that cannot be sent.",
+        why: "Clients could not authenticate, or would have to guess which identity is meant.",
+        example: "environments: { prod: { cluster: { provider: external, bootstrap_servers: [\"b1:9092\"], security: { protocol: sasl_ssl, mechanism: oauthbearer, token: { file: token.jwt, command: [print-token] } } } } }\n",
+        fix: "environments: { prod: { cluster: { provider: external, bootstrap_servers: [\"b1:9092\"], security: { protocol: sasl_ssl, mechanism: oauthbearer, token: { file: token.jwt } } } } }\n",
     },
     Rule {
         code: "access::written-password",

@@ -3,9 +3,9 @@
 use super::service::{IMAGE, INSTANCES, PRINCIPAL};
 use super::topic::{self, CLEANUP, CONFIG, PARTITIONS, PROTECTED, REPLICATION_FACTOR, RETENTION, TRAFFIC_KEY};
 use super::{ALLOW, Key, MapKey, Shape, Symbol, TEXT_MAP, TEXTS, Type, key, word};
-use crate::ir::{Coordination, SaslMechanism, SecurityProtocol};
+use crate::ir::{Coordination, SecurityProtocol};
 use crate::platform::Platform;
-use crate::resolve::word::Provider;
+use crate::resolve::word::{Mechanism, Provider};
 
 pub(crate) const ENVIRONMENT: Shape = Shape {
     noun: "environment",
@@ -94,21 +94,61 @@ pub(crate) const PROVIDERS: [(&str, &Shape); 3] = [("embedded", &EMBEDDED), ("ka
 
 const USERNAME: Key = key("username", Type::Text, "The user name. It may contain `${VARIABLE}`.");
 const PASSWORD: Key = key("password", Type::Text, "The password, as `${VARIABLE}`.");
+const CA_FILE: Key =
+    key("ca_file", Type::Path, "A PEM file with CA certificates, relative to this file. Default: the system's.");
+const CERT_FILE: Key = key("cert_file", Type::Path, "A PEM file with the client certificate, relative to this file.");
+const KEY_FILE: Key = key("key_file", Type::Path, "A PEM file with the client's private key, relative to this file.");
+const KEY_PASSWORD: Key = key("key_password", Type::Text, "The password of an encrypted key, as `${VARIABLE}`.");
+const TOKEN_KEY: Key = key(
+    "token",
+    Type::Either(&[Type::Text, Type::Mapping(&TOKEN)]),
+    "The source of bearer tokens, or a fixed token as `${VARIABLE}`.",
+);
 
 pub(crate) const SECURITY: Shape = Shape {
     noun: "the security of environment",
     keys: &[
         key("protocol", word::<SecurityProtocol>(), "Kafka's `security.protocol`. Default: `plaintext`."),
-        key("mechanism", word::<SaslMechanism>(), "Kafka's `sasl.mechanism`."),
+        key("mechanism", word::<Mechanism>(), "Kafka's `sasl.mechanism`."),
         USERNAME,
         PASSWORD,
-        key("ca_file", Type::Text, "The absolute path of a PEM file with CA certificates. Default: the system's."),
+        TOKEN_KEY,
+        key("extensions", TEXT_MAP, "SASL extensions for `oauthbearer`, such as `logicalCluster`."),
+        key("region", Type::Text, "The AWS region of the cluster, for `aws-msk-iam`."),
+        CA_FILE,
+        CERT_FILE,
+        KEY_FILE,
+        KEY_PASSWORD,
     ],
-    later: &["certificate_file", "key_file"],
+    later: &[],
+};
+
+pub(crate) const TOKEN: Shape = Shape {
+    noun: "the token of environment",
+    keys: &[
+        key("endpoint", Type::Text, "The URL of an OIDC token endpoint, for the client credentials grant."),
+        key("client_id", Type::Text, "The client id at the `endpoint`."),
+        key("client_secret", Type::Text, "The client secret, as `${VARIABLE}`."),
+        key("scope", Type::Text, "The scopes to request from the `endpoint`, separated by spaces."),
+        key("audience", Type::Text, "The audience to request from the `endpoint`."),
+        key("file", Type::Path, "A file that contains the current token, relative to this file."),
+        key("command", Type::List(&Type::Text), "A program, with its arguments, that prints a token."),
+    ],
+    later: &[],
 };
 
 pub(crate) const REGISTRY: Shape = Shape {
     noun: "the registry of environment",
-    keys: &[key("url", Type::Text, "The base URL. It may contain `${VARIABLE}`."), USERNAME, PASSWORD],
-    later: &["ca_file"],
+    keys: &[
+        key("url", Type::Text, "The base URL. It may contain `${VARIABLE}`."),
+        USERNAME,
+        PASSWORD,
+        TOKEN_KEY,
+        key("headers", TEXT_MAP, "HTTP headers to send with the token, such as `target-sr-cluster`. Not for secrets."),
+        CA_FILE,
+        CERT_FILE,
+        KEY_FILE,
+        KEY_PASSWORD,
+    ],
+    later: &[],
 };

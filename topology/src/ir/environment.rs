@@ -3,7 +3,7 @@
 use std::num::NonZeroU32;
 use std::sync::Arc;
 
-use super::Overrides;
+use super::{Authentication, Overrides};
 use crate::name::EnvironmentName;
 use crate::platform::Platform;
 use crate::source::{Location, Spanned};
@@ -22,6 +22,8 @@ pub struct Environment {
     pub cluster: Cluster,
     /// The schema registry.
     pub registry: Registry,
+    /// The client certificates and tokens for both.
+    pub authentication: Authentication,
     /// The values that it gives to the settings of services.
     pub settings: Vec<EnvironmentSetting>,
     /// The values of topics and services that differ in it.
@@ -97,9 +99,9 @@ pub struct ExternalCluster {
 pub struct Security {
     /// `security.protocol`. Default: plaintext.
     pub protocol: SecurityProtocol,
-    /// The SASL mechanism and credentials; present exactly if the protocol is a SASL one.
+    /// The SASL mechanism and credentials, if the mechanism uses a password. Tokens are in [`Environment::authentication`].
     pub sasl: Option<Sasl>,
-    /// A PEM file of certificate authorities; the system's if absent.
+    /// A PEM file of certificate authorities; the system's if absent. The path may contain `${VARIABLE}`s.
     pub ca_file: Option<String>,
 }
 

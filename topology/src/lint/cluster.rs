@@ -3,9 +3,10 @@
 use crate::diagnostic::{Diagnostic, Severity};
 use crate::explain::Rule;
 use crate::ir::{
-    Cluster, Coordination, Environment, KafkaCluster, Payload, Registry, SaslMechanism, SecurityProtocol, Topic,
-    Topology,
+    AuthVariableKind, Cluster, Coordination, Environment, KafkaCluster, Payload, Registry, SaslMechanism,
+    SecurityProtocol, TokenSource, Topic, Topology,
 };
+use crate::source::Location;
 use crate::template::Template;
 
 const OLD_KAFKA: Rule = Rule {
@@ -132,6 +133,10 @@ pub(super) fn check(topology: &Topology, findings: &mut Vec<Diagnostic>) {
         }
         findings.extend(unencrypted_registry(environment));
         findings.extend(passwords(environment).filter_map(written_password));
+        let secrets =
+            environment.authentication.variables().into_iter().filter(|it| it.kind == AuthVariableKind::Secret);
+        findings.extend(secrets.filter_map(|secret| written_password(&secret.value)));
+        findings.extend(unencrypted_endpoints(environment));
     }
 }
 
@@ -198,29 +203,50 @@ fn no_registry(environment: &Environment, topic: &Topic) -> Diagnostic {
 
 fn unencrypted_cluster(environment: &Environment) -> Option<Diagnostic> {
     let Cluster::External(cluster) = &environment.cluster else { return None };
-    let sasl = cluster.security.sasl.as_ref()?;
     if cluster.security.protocol != SecurityProtocol::SaslPlaintext {
         return None;
     }
-    let what = if sasl.mechanism == SaslMechanism::Plain { "the password and all records" } else { "all records" };
+    let (what, location) = match &cluster.security.sasl {
+        Some(sasl) if sasl.mechanism == SaslMechanism::Plain => {
+            ("the password and all records", sasl.password.location())
+        }
+        Some(sasl) => ("all records", sasl.password.location()),
+        None => ("the token and all records", environment.authentication.cluster.token.as_ref()?.location),
+    };
     Some(
         PLAINTEXT_SECRET
             .finding(format!("environment `{}` sends {what} without encryption", environment.name))
-            .label(sasl.password.location(), "credentials over `sasl_plaintext`")
+            .label(location, "credentials over `sasl_plaintext`")
             .note("Anyone on the network path can read the traffic.")
             .help("write `protocol: sasl_ssl`"),
     )
 }
 
 fn unencrypted_registry(environment: &Environment) -> Option<Diagnostic> {
-    let Registry::External { url, credentials: Some((_, password)) } = &environment.registry else { return None };
-    let host = url.value.strip_prefix("http://")?;
+    let Registry::External { url, credentials } = &environment.registry else { return None };
+    let (what, secret) = match credentials {
+        Some((_, password)) => ("the registry's password", password.location()),
+        None => ("the registry's token", environment.authentication.registry.token.as_ref()?.location),
+    };
+    unencrypted_http(environment, what, &Template::new(&url.value, url.location), secret)
+}
+
+fn unencrypted_endpoints(environment: &Environment) -> impl Iterator<Item = Diagnostic> {
+    let tokens = [&environment.authentication.cluster.token, &environment.authentication.registry.token];
+    tokens.into_iter().flatten().filter_map(|token| {
+        let TokenSource::Oidc(client) = &token.value else { return None };
+        unencrypted_http(environment, "a client secret", &client.endpoint, client.client_secret.location())
+    })
+}
+
+fn unencrypted_http(environment: &Environment, what: &str, url: &Template, secret: Location) -> Option<Diagnostic> {
+    let host = url.written().strip_prefix("http://")?;
     let is_here = ["localhost", "127.", "[::1]"].iter().any(|here| host.starts_with(here));
     (!is_here).then(|| {
         PLAINTEXT_SECRET
-            .finding(format!("environment `{}` sends the registry's password without encryption", environment.name))
-            .label(url.location, "`http` is not encrypted")
-            .label(password.location(), "the secret")
+            .finding(format!("environment `{}` sends {what} without encryption", environment.name))
+            .label(url.location(), "`http` is not encrypted")
+            .label(secret, "the secret")
             .help("write `https://`")
     })
 }

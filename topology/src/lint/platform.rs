@@ -275,17 +275,19 @@ fn login(
     why: &str,
 ) -> Vec<Diagnostic> {
     let Cluster::External(cluster) = &environment.cluster else { return Vec::new() };
-    let sasl = cluster.security.sasl.as_ref().filter(|sasl| !is_known(sasl.mechanism));
-    let finding = |sasl: &crate::ir::Sasl| {
-        LOGIN
-            .finding(format!(
-                "{} does not support the SASL mechanism of environment `{}`",
-                platform.name(),
-                environment.name
-            ))
-            .label(sasl.username.location(), why.to_owned())
+    let token = environment.authentication.cluster.token.as_ref();
+    let is_iam = token.is_some_and(|token| matches!(token.value, crate::ir::TokenSource::AwsMskIam { .. }));
+    let is_msk = matches!(platform, Platform::Msk | Platform::MskServerless);
+    let (location, why) = match (&cluster.security.sasl, token) {
+        (Some(sasl), _) if !is_known(sasl.mechanism) => (sasl.username.location(), why),
+        (None, Some(token)) if is_iam && !is_msk => (token.location, "only Amazon MSK accepts IAM"),
+        // A token from a file or a command may be an IAM token.
+        (None, None) if platform == Platform::MskServerless => (cluster.bootstrap_servers.location, why),
+        _ => return Vec::new(),
     };
-    sasl.map(finding).into_iter().collect()
+    let what = if cluster.security.sasl.is_some() || token.is_some() { "SASL mechanism" } else { "security protocol" };
+    let message = format!("{} does not support the {what} of environment `{}`", platform.name(), environment.name);
+    vec![LOGIN.finding(message).label(location, why.to_owned())]
 }
 
 fn rights(topology: &Topology, platform: Platform, instead: &str) -> Vec<Diagnostic> {

@@ -4,12 +4,15 @@
 //! with `cluster` defines the environment, and the others only add overrides.
 
 mod cluster;
+mod security;
 mod registry;
+mod credentials;
 
 use std::sync::Arc;
 
 use indexmap::IndexMap;
 
+use self::credentials::CredentialsReader;
 use super::declared::Declared;
 use super::fields::{Field, Fields, name};
 use super::overrides::{self, Targets};
@@ -17,8 +20,8 @@ use super::section::{Roots, declared_twice};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::environment::ENVIRONMENT;
-use crate::ir::{Cluster, EmbeddedCluster, Environment, Registry};
-use crate::source::{Location, Spanned};
+use crate::ir::{Authentication, Cluster, EmbeddedCluster, Environment, Registry};
+use crate::source::{Location, Sources, Spanned};
 use crate::template::Template;
 
 /// The keys that belong in the entry that has `cluster`.
@@ -29,6 +32,7 @@ pub(super) fn resolve<'t>(
     roots: &Roots<'t>,
     targets: &Targets<'_, 't>,
     place: Location,
+    sources: &Sources,
     findings: &mut Findings,
 ) -> (Vec<Environment>, Declared<'t, usize>) {
     let mut entries: IndexMap<&str, Vec<(Field<'t>, Fields<'t>)>> = IndexMap::new();
@@ -58,7 +62,7 @@ pub(super) fn resolve<'t>(
         }
         let Some((entry, fields)) = defining(parts, &defined, findings) else { continue };
         let (overrides, settings) = overrides::resolve(&all, fields.get("defaults"), targets, findings);
-        if let Some(environment) = environment(entry, fields, findings) {
+        if let Some(environment) = environment(entry, fields, sources, findings) {
             declared.declare(entry.key, Some(environments.len()));
             environments.push(Environment { settings, overrides: Arc::new(overrides), ..environment });
         }
@@ -115,17 +119,24 @@ fn default(place: Location) -> Environment {
         profile: None,
         cluster: Cluster::Embedded(EmbeddedCluster { brokers, ephemeral: false }),
         registry: Registry::Local,
+        authentication: Authentication::default(),
         settings: Vec::new(),
         overrides: Arc::default(),
     }
 }
 
 /// An environment without its overrides.
-fn environment(entry: &Field<'_>, fields: &Fields<'_>, findings: &mut Findings) -> Option<Environment> {
+fn environment(
+    entry: &Field<'_>,
+    fields: &Fields<'_>,
+    sources: &Sources,
+    findings: &mut Findings,
+) -> Option<Environment> {
     let declared = entry.key.location();
     let name = name("environment", entry.key.text(), declared, findings);
-    let cluster = fields.get("cluster").and_then(|field| cluster::resolve(&field, findings));
-    let registry = fields.get("registry").map(|field| registry::resolve(&field, findings));
+    let [mut of_cluster, mut of_registry] = [sources.get(declared.file).directory(); 2].map(CredentialsReader::new);
+    let cluster = fields.get("cluster").and_then(|field| cluster::resolve(&field, &mut of_cluster, findings));
+    let registry = fields.get("registry").map(|field| registry::resolve(&field, &mut of_registry, findings));
     let (name, cluster) = (name?, cluster?);
     if let (Cluster::External(cluster), Some(Registry::Local), Some(field)) =
         (&cluster, &registry, fields.get("registry"))
@@ -137,7 +148,8 @@ fn environment(entry: &Field<'_>, fields: &Fields<'_>, findings: &mut Findings) 
         Cluster::External(_) => Registry::Absent,
     });
     let profile = fields.get("profile").and_then(|field| field.word(findings));
-    Some(Environment { name, profile, cluster, registry, ..default(declared) })
+    let authentication = Authentication { cluster: of_cluster.credentials, registry: of_registry.credentials };
+    Some(Environment { name, profile, cluster, registry, authentication, ..default(declared) })
 }
 
 /// Reads a string that may contain `${VARIABLE}`s.

@@ -116,7 +116,9 @@ fn a_variable_where_none_is_filled_in_is_one_finding() {
     let topic = |rest: &str| format!("topics: {{ a: {{ value: string, {rest} }} }}\n");
     for section in [
         cluster("bootstrap_servers: [b:1], brokers: \"${N}\""),
-        cluster("bootstrap_servers: [b:1], security: { protocol: ssl, ca_file: \"${CA}\" }"),
+        cluster(
+            "bootstrap_servers: [b:1], security: { protocol: sasl_ssl, mechanism: oauthbearer, token: { command: [\"${C}\"] } }",
+        ),
         cluster("bootstrap_servers: [b:1], security: { protocol: \"${P}\" }"),
         "environments: { e: { cluster: { provider: kafka, version: \"${V}\" } } }\n".to_owned(),
         "runtime: { path: \"${HOME}/topology\" }\n".to_owned(),

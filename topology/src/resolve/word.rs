@@ -28,6 +28,14 @@ pub(crate) enum Provider {
     External,
 }
 
+/// The `mechanism` of a cluster's `security`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Mechanism {
+    Password(SaslMechanism),
+    OAuthBearer,
+    AwsMskIam,
+}
+
 /// Kafka's `cleanup.policy`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Cleanup {
@@ -151,11 +159,16 @@ impl Word for SecurityProtocol {
     ];
 }
 
-impl Word for SaslMechanism {
+impl Word for Mechanism {
     const NOUN: &'static str = "a SASL mechanism";
-    const WORDS: &'static [(&'static str, Self)] =
-        &[("plain", Self::Plain), ("scram-sha-256", Self::ScramSha256), ("scram-sha-512", Self::ScramSha512)];
-    const LATER: &'static [&'static str] = &["oauthbearer", "gssapi", "aws-msk-iam"];
+    const WORDS: &'static [(&'static str, Self)] = &[
+        ("plain", Self::Password(SaslMechanism::Plain)),
+        ("scram-sha-256", Self::Password(SaslMechanism::ScramSha256)),
+        ("scram-sha-512", Self::Password(SaslMechanism::ScramSha512)),
+        ("oauthbearer", Self::OAuthBearer),
+        ("aws-msk-iam", Self::AwsMskIam),
+    ];
+    const LATER: &'static [&'static str] = &["gssapi"];
 }
 
 impl Word for ScramMechanism {

@@ -4,13 +4,12 @@ use std::num::NonZeroU32;
 
 use super::super::fields::{Field, Fields, Subject};
 use super::super::word::Provider;
-use super::template;
+use super::credentials::CredentialsReader;
+use super::{security, template};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
-use crate::grammar::environment::{CLUSTER, EMBEDDED, EXTERNAL, KAFKA, SECURITY};
-use crate::ir::{
-    Cluster, Coordination, EmbeddedCluster, ExternalCluster, KafkaCluster, Sasl, Security, SecurityProtocol,
-};
+use crate::grammar::environment::{CLUSTER, EMBEDDED, EXTERNAL, KAFKA};
+use crate::ir::{Cluster, Coordination, EmbeddedCluster, ExternalCluster, KafkaCluster};
 use crate::source::Spanned;
 use crate::syntax::{Kind, Value};
 
@@ -31,7 +30,11 @@ pub(super) fn default_brokers() -> NonZeroU32 {
     NonZeroU32::MIN.saturating_add(2)
 }
 
-pub(super) fn resolve(field: &Field<'_>, findings: &mut Findings) -> Option<Cluster> {
+pub(super) fn resolve(
+    field: &Field<'_>,
+    reader: &mut CredentialsReader<'_>,
+    findings: &mut Findings,
+) -> Option<Cluster> {
     let subject = Subject { noun: CLUSTER.noun, ..field.subject };
     let provider = provider_field(field.value).map(|(key, value)| Field { subject, key, value });
     let Some(provider) = provider else {
@@ -52,7 +55,7 @@ pub(super) fn resolve(field: &Field<'_>, findings: &mut Findings) -> Option<Clus
         }
         Provider::External => {
             let fields = Fields::read(&EXTERNAL, subject.name, field.key, field.value, findings)?;
-            external(&fields, findings).map(Cluster::External)
+            external(&fields, reader, findings).map(Cluster::External)
         }
     }
 }
@@ -129,13 +132,17 @@ fn check_coordination(cluster: &KafkaCluster, findings: &mut Findings) {
     }
 }
 
-fn external(fields: &Fields<'_>, findings: &mut Findings) -> Option<ExternalCluster> {
+fn external(
+    fields: &Fields<'_>,
+    reader: &mut CredentialsReader<'_>,
+    findings: &mut Findings,
+) -> Option<ExternalCluster> {
     let servers = fields.require("bootstrap_servers", "[broker.example.com:9092]", findings);
     let servers = servers.and_then(|field| bootstrap_servers(&field, findings));
     let brokers = fields.get("brokers").and_then(|field| field.count(MOST_BROKERS, findings));
     let security = match fields.get("security") {
-        Some(field) => security(&field, findings),
-        None => Some(plaintext()),
+        Some(field) => security::resolve(&field, reader, findings),
+        None => Some(security::plaintext()),
     };
     Some(ExternalCluster { bootstrap_servers: servers?, security: security?, brokers })
 }
@@ -177,50 +184,4 @@ fn report_server(server: &str, item: &Field<'_>, findings: &mut Findings) {
             .note("Clients need the address of at least one broker; the port is often 9092.")
             .help("write it as `host:port`"),
     );
-}
-
-fn plaintext() -> Security {
-    Security { protocol: SecurityProtocol::Plaintext, sasl: None, ca_file: None }
-}
-
-fn security(field: &Field<'_>, findings: &mut Findings) -> Option<Security> {
-    let fields = Fields::read(&SECURITY, field.subject.name, field.key, field.value, findings)?;
-    let protocol = match fields.get("protocol") {
-        Some(field) => field.word::<SecurityProtocol>(findings)?.value,
-        None => SecurityProtocol::Plaintext,
-    };
-    let ca_file = match fields.get("ca_file") {
-        Some(field) => Some(field.text("the path of a file", findings)?.value.to_owned()),
-        None => None,
-    };
-    let sasl = match protocol {
-        SecurityProtocol::SaslPlaintext | SecurityProtocol::SaslSsl => Some(sasl(&fields, findings)?),
-        SecurityProtocol::Plaintext | SecurityProtocol::Ssl => {
-            refuse_sasl(&fields, findings);
-            None
-        }
-    };
-    Some(Security { protocol, sasl, ca_file })
-}
-
-fn sasl(fields: &Fields<'_>, findings: &mut Findings) -> Option<Sasl> {
-    let mechanism = fields.require("mechanism", "scram-sha-512", findings);
-    let mechanism = mechanism.and_then(|field| field.word(findings));
-    let username = fields.require("username", "\"${KAFKA_USERNAME}\"", findings);
-    let username = username.and_then(|field| template(&field, findings));
-    let password = fields.require("password", "\"${KAFKA_PASSWORD}\"", findings);
-    let password = password.and_then(|field| template(&field, findings));
-    Some(Sasl { mechanism: mechanism?.value, username: username?, password: password? })
-}
-
-fn refuse_sasl(fields: &Fields<'_>, findings: &mut Findings) {
-    for field in ["mechanism", "username", "password"].iter().filter_map(|key| fields.get(key)) {
-        let message = format!("`{}` of {} needs a SASL protocol", field.key_name(), field.subject);
-        findings.push(
-            Diagnostic::error("cluster::unused-credentials", message)
-                .label(field.key.location(), "never sent")
-                .note("Credentials are sent only with the protocols `sasl_plaintext` and `sasl_ssl`.")
-                .help("write `protocol: sasl_ssl`, or remove this key"),
-        );
-    }
 }

@@ -1,6 +1,7 @@
 //! Resolves the `registry` of an environment.
 
 use super::super::fields::{Field, Fields};
+use super::credentials::{CERTIFICATE, CredentialsReader, conceal_secrets, refuse};
 use super::template;
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
@@ -10,7 +11,7 @@ use crate::source::Spanned;
 use crate::syntax::Kind;
 
 /// The registry; ours in place of one that is broken, so that no check asks why there is none.
-pub(super) fn resolve(field: &Field<'_>, findings: &mut Findings) -> Registry {
+pub(super) fn resolve(field: &Field<'_>, reader: &mut CredentialsReader<'_>, findings: &mut Findings) -> Registry {
     match field.value.kind() {
         Kind::Scalar(scalar) if scalar.text == "none" => return Registry::Absent,
         Kind::Scalar(scalar) if scalar.text == "local" => return Registry::Local,
@@ -21,7 +22,7 @@ pub(super) fn resolve(field: &Field<'_>, findings: &mut Findings) -> Registry {
         }
     }
     let fields = Fields::read(&REGISTRY, field.subject.name, field.key, field.value, findings);
-    fields.and_then(|fields| external_registry(&fields, findings)).unwrap_or(Registry::Local)
+    fields.and_then(|fields| external_registry(&fields, reader, findings)).unwrap_or(Registry::Local)
 }
 
 /// Our registry keeps its schemas in the cluster and cannot authenticate itself there. What stands for a registry that
@@ -41,11 +42,28 @@ pub(super) fn check_local(field: &Field<'_>, cluster: &ExternalCluster, findings
     );
 }
 
-fn external_registry(fields: &Fields<'_>, findings: &mut Findings) -> Option<Registry> {
+fn external_registry(
+    fields: &Fields<'_>,
+    reader: &mut CredentialsReader<'_>,
+    findings: &mut Findings,
+) -> Option<Registry> {
     let url = fields.require("url", "https://registry.example.com", findings);
     let url = url.and_then(|field| url_of(&field, findings));
+    conceal_secrets(fields, findings);
+    if url.as_ref().is_some_and(|url| url.value.starts_with("http://")) {
+        refuse(fields, &[&["ca_file"][..], &CERTIFICATE].concat(), "an `https://` URL", findings);
+    } else {
+        reader.read_ca_file(fields, findings);
+        reader.read_certificate(fields, findings);
+    }
+    if let Some(headers) = fields.get("headers") {
+        reader.read_extensions(&headers, findings);
+    }
     let mut credentials = None;
-    if fields.get("username").or_else(|| fields.get("password")).is_some() {
+    if let Some(token) = fields.get("token") {
+        reader.read_token(&token, findings);
+        refuse(fields, &["username", "password"], "a registry without `token`", findings);
+    } else if fields.get("username").or_else(|| fields.get("password")).is_some() {
         let username = fields.require("username", "\"${REGISTRY_USERNAME}\"", findings);
         let password = fields.require("password", "\"${REGISTRY_PASSWORD}\"", findings);
         let username = username.and_then(|field| template(&field, findings));

@@ -1,0 +1,173 @@
+//! Client certificates and bearer tokens of an environment, and the variables that pass them to a client.
+//!
+//! The CLI, `up` and the exports all configure clients from [`Authentication::variables`], so they cannot disagree. Passwords
+//! are in [`Sasl`](super::Sasl) and [`Registry`](super::Registry).
+
+use crate::source::{Location, Spanned};
+use crate::template::Template;
+
+/// The certificates and tokens with which clients authenticate in an environment.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Authentication {
+    /// For the brokers. If it has a token, the SASL mechanism is `OAUTHBEARER`.
+    pub cluster: ClientCredentials,
+    /// For the schema registry.
+    pub registry: ClientCredentials,
+}
+
+/// The certificates and the token for one kind of server. Paths are absolute, or relative to the manifest.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct ClientCredentials {
+    /// A PEM file of CA certificates.
+    pub ca_file: Option<Template>,
+    /// The client certificate for mutual TLS.
+    pub certificate: Option<ClientCertificate>,
+    /// Where bearer tokens come from.
+    pub token: Option<Spanned<TokenSource>>,
+    /// SASL extensions for brokers, or HTTP headers for a registry.
+    pub extensions: Vec<(String, Template)>,
+}
+
+/// A client certificate and its private key.
+#[derive(Clone, Debug)]
+pub struct ClientCertificate {
+    /// A PEM file with the certificate, followed by any intermediate certificates.
+    pub cert_file: Template,
+    /// A PEM file with the private key.
+    pub key_file: Template,
+    /// The password of an encrypted key.
+    pub key_password: Option<Template>,
+}
+
+/// Where bearer tokens come from.
+#[derive(Clone, Debug)]
+pub enum TokenSource {
+    /// A token that does not change.
+    Static(Template),
+    /// A file that another program keeps current.
+    File(Template),
+    /// A program, with its arguments, that prints a token.
+    Command(Vec<String>),
+    /// The client credentials grant of OAuth 2.0.
+    Oidc(Box<OidcClient>),
+    /// Tokens that are signed with AWS credentials, for Amazon MSK.
+    AwsMskIam {
+        /// The cluster's region.
+        region: Template,
+    },
+}
+
+/// A client of an identity provider.
+#[derive(Clone, Debug)]
+pub struct OidcClient {
+    /// The URL of the token endpoint.
+    pub endpoint: Template,
+    /// The client id.
+    pub client_id: Template,
+    /// The client secret.
+    pub client_secret: Template,
+    /// The scopes to request, separated by spaces.
+    pub scope: Option<Template>,
+    /// The audience to request.
+    pub audience: Option<Template>,
+}
+
+/// An environment variable that configures a client.
+#[derive(Clone, Debug)]
+pub struct AuthVariable {
+    /// Its name, such as `TOPOLOGY_SSL_KEY_FILE`.
+    pub name: String,
+    /// Its value.
+    pub value: Template,
+    /// How the value must be treated.
+    pub kind: AuthVariableKind,
+}
+
+/// How the value of an [`AuthVariable`] must be treated.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum AuthVariableKind {
+    /// It may be shown.
+    Plain,
+    /// It must never be shown.
+    Secret,
+    /// It is the path of a file that the client must be able to read.
+    File,
+}
+
+impl Authentication {
+    /// The variables for the brokers, followed by those for the registry.
+    pub fn variables(&self) -> Vec<AuthVariable> {
+        [self.cluster_variables(), self.registry_variables()].concat()
+    }
+
+    /// The variables for the brokers. They include the SASL mechanism if it uses tokens, but not the security protocol.
+    pub fn cluster_variables(&self) -> Vec<AuthVariable> {
+        let mut variables = Variables { prefix: "TOPOLOGY_", list: Vec::new() };
+        if let Some(token) = &self.cluster.token {
+            let is_iam = matches!(token.value, TokenSource::AwsMskIam { .. });
+            variables.text("SASL_MECHANISM", if is_iam { "AWS_MSK_IAM" } else { "OAUTHBEARER" }, token.location);
+        }
+        variables.credentials(&self.cluster, "SASL_EXTENSIONS");
+        variables.list
+    }
+
+    /// The variables for the registry.
+    pub fn registry_variables(&self) -> Vec<AuthVariable> {
+        let mut variables = Variables { prefix: "TOPOLOGY_SCHEMA_REGISTRY_", list: Vec::new() };
+        variables.credentials(&self.registry, "HEADERS");
+        variables.list
+    }
+}
+
+struct Variables {
+    prefix: &'static str,
+    list: Vec<AuthVariable>,
+}
+
+impl Variables {
+    fn credentials(&mut self, credentials: &ClientCredentials, extensions: &str) {
+        self.add("SSL_CA_FILE", &credentials.ca_file, AuthVariableKind::File);
+        if let Some(certificate) = &credentials.certificate {
+            self.add("SSL_CERT_FILE", &certificate.cert_file, AuthVariableKind::File);
+            self.add("SSL_KEY_FILE", &certificate.key_file, AuthVariableKind::File);
+            self.add("SSL_KEY_PASSWORD", &certificate.key_password, AuthVariableKind::Secret);
+        }
+        if let Some(token) = &credentials.token {
+            self.token(token);
+        }
+        if let Some((_, first)) = credentials.extensions.first() {
+            let pairs = credentials.extensions.iter().map(|(name, value)| format!("{name}={}", value.written()));
+            self.text(extensions, &pairs.collect::<Vec<_>>().join(","), first.location());
+        }
+    }
+
+    fn token(&mut self, token: &Spanned<TokenSource>) {
+        use AuthVariableKind::{File, Plain, Secret};
+        match &token.value {
+            TokenSource::Static(value) => self.add("OAUTH_TOKEN", value, Secret),
+            TokenSource::File(path) => self.add("OAUTH_TOKEN_FILE", path, File),
+            TokenSource::Command(words) => {
+                self.text("OAUTH_TOKEN_COMMAND", &serde_json::Value::from(words.clone()).to_string(), token.location);
+            }
+            TokenSource::Oidc(client) => {
+                self.add("OAUTH_TOKEN_ENDPOINT", &client.endpoint, Plain);
+                self.add("OAUTH_CLIENT_ID", &client.client_id, Plain);
+                self.add("OAUTH_CLIENT_SECRET", &client.client_secret, Secret);
+                self.add("OAUTH_SCOPE", &client.scope, Plain);
+                self.add("OAUTH_AUDIENCE", &client.audience, Plain);
+            }
+            TokenSource::AwsMskIam { region } => self.add("AWS_REGION", region, Plain),
+        }
+    }
+
+    fn text(&mut self, name: &str, value: &str, location: Location) {
+        self.add(name, &Template::new(value, location), AuthVariableKind::Plain);
+    }
+
+    fn add<'a>(&mut self, name: &str, value: impl Into<Option<&'a Template>>, kind: AuthVariableKind) {
+        let name = format!("{}{name}", self.prefix);
+        self.list.extend(value.into().cloned().map(|value| AuthVariable { name, value, kind }));
+    }
+}
