@@ -222,6 +222,12 @@ impl Builder<'_> {
         if let Some(image) = &service.image {
             values.push(self.setting("image", image.value.as_str(), origin(&|own| location(own.image.as_ref()))));
         }
+        for (key, text) in service.workload.entries() {
+            let declared = |own: &ServiceSettings| {
+                own.workload.entries().iter().any(|(other, _)| *other == key).then_some(text.location)
+            };
+            values.push(self.setting(&key, scalar(&text.value), origin(&declared)));
+        }
         for setting in &service.settings {
             let mut given = self.environment.settings.iter();
             let given =

@@ -13,6 +13,7 @@ pub(crate) mod service;
 pub(crate) mod stage;
 pub(crate) mod test;
 pub(crate) mod topic;
+pub(crate) mod workload;
 
 use crate::alias;
 use crate::resolve::word::{self, Word};

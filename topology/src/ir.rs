@@ -15,6 +15,7 @@ mod contract;
 mod failure;
 mod service;
 mod setting;
+mod workload;
 mod traffic;
 mod flow;
 mod aggregate;
@@ -77,6 +78,7 @@ pub use test::{
 };
 pub use traffic::{Budget, Traffic};
 pub use user::{Credentials, PasswordSource, ScramMechanism, User};
+pub use workload::{Allocation, MemorySize, Millicores, Port, Workload};
 
 /// A whole event-driven system.
 #[derive(Clone, Debug)]

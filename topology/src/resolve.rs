@@ -11,7 +11,7 @@
 //! * [`mod@include`]: finds and parses included files; [`section`]: merges the sections of all files.
 //! * [`declared`]: names and references to them.
 //! * [`allowance`]: `allow` entries.
-//! * [`setting`]: settings of services.
+//! * [`setting`]: settings of services; [`workload`]: their ports and resources.
 //! * [`environment`], [`contract`] (schemas), [`topic`], [`service`] (producers, consumers), [`flow`] (processors,
 //!   aggregates): the sections.
 //! * [`implementation`]: services that are not generated; [`overrides`]: values that differ by environment.
@@ -32,6 +32,7 @@ mod environment;
 mod contract;
 mod topic;
 mod setting;
+mod workload;
 mod service;
 mod flow;
 mod implementation;

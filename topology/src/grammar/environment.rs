@@ -2,6 +2,7 @@
 
 use super::service::{IMAGE, INSTANCES, PRINCIPAL};
 use super::topic::{self, CLEANUP, CONFIG, PARTITIONS, PROTECTED, REPLICATION_FACTOR, RETENTION, TRAFFIC_KEY};
+use super::workload::{PORTS, RESOURCES_KEY};
 use super::{ALLOW, Key, MapKey, Shape, Symbol, TEXT_MAP, TEXTS, Type, key, word};
 use crate::ir::{Coordination, SecurityProtocol};
 use crate::platform::Platform;
@@ -54,6 +55,8 @@ pub(crate) const SERVICE_OVERRIDE: Shape = Shape {
         INSTANCES,
         PRINCIPAL,
         IMAGE,
+        PORTS,
+        RESOURCES_KEY,
         key("settings", TEXT_MAP, "Values for the service's settings. They may contain `${VARIABLE}`."),
     ],
     later: &[],

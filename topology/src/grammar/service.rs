@@ -3,6 +3,7 @@
 use super::stage::STAGE;
 use super::test::TEST;
 use super::topic::PAYLOAD;
+use super::workload::{PORTS, RESOURCES_KEY};
 use super::{ALLOW, DOC, Key, MapKey, Shape, Symbol, Type, key, word};
 use crate::ir::{Database, Guarantee, Medium, SettingKind, Start, Then};
 
@@ -54,13 +55,15 @@ pub(crate) const PRODUCER: Shape = Shape {
         key("outbox", word::<Database>(), "The database of a transactional outbox."),
         INSTANCES,
         SETTINGS,
+        PORTS,
+        RESOURCES_KEY,
         COMMAND,
         IMAGE,
         READY,
         EXTERNAL,
         ALLOW,
     ],
-    later: &["guarantee", "config", "port"],
+    later: &["guarantee", "config"],
 };
 
 pub(crate) const CONSUMER: Shape = Shape {
@@ -81,6 +84,8 @@ pub(crate) const CONSUMER: Shape = Shape {
         key("deadline", Type::Duration, "The handler timeout for one record."),
         GUARANTEE,
         SETTINGS,
+        PORTS,
+        RESOURCES_KEY,
         ON_ERROR_KEY,
         COMMAND,
         IMAGE,
@@ -88,7 +93,7 @@ pub(crate) const CONSUMER: Shape = Shape {
         EXTERNAL,
         ALLOW,
     ],
-    later: &["config", "port"],
+    later: &["config"],
 };
 
 pub(crate) const PROCESSOR: Shape = Shape {
@@ -104,6 +109,8 @@ pub(crate) const PROCESSOR: Shape = Shape {
         INSTANCES,
         GUARANTEE,
         SETTINGS,
+        PORTS,
+        RESOURCES_KEY,
         ON_ERROR_KEY,
         FUNCTIONS,
         key("store", word::<Medium>(), "Where state is held. Default: `memory`."),
@@ -117,7 +124,7 @@ pub(crate) const PROCESSOR: Shape = Shape {
         TESTS,
         ALLOW,
     ],
-    later: &["config", "port"],
+    later: &["config"],
 };
 
 pub(crate) const AGGREGATE: Shape = Shape {
@@ -140,11 +147,13 @@ pub(crate) const AGGREGATE: Shape = Shape {
         GROUP,
         INSTANCES,
         SETTINGS,
+        PORTS,
+        RESOURCES_KEY,
         ON_ERROR_KEY,
         TESTS,
         ALLOW,
     ],
-    later: &["port"],
+    later: &[],
 };
 
 pub(crate) const ON_ERROR: Shape = Shape {

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use indexmap::IndexMap;
 use serde::Serialize;
 
-use super::{Environment, Service, ServiceId, Topic, TopicId, Topology, Traffic};
+use super::{Environment, Service, ServiceId, Topic, TopicId, Topology, Traffic, Workload};
 use crate::name::PrincipalName;
 use crate::source::Spanned;
 
@@ -55,6 +55,8 @@ pub struct ServiceSettings {
     pub principal: Option<Spanned<PrincipalName>>,
     /// The container image.
     pub image: Option<Spanned<String>>,
+    /// The ports and compute resources.
+    pub workload: Workload,
 }
 
 /// The values that an environment overrides. Each override has the location of its whole entry.
@@ -194,6 +196,7 @@ fn is_compacting(policy: &str) -> bool {
 impl Service {
     /// Sets the effective values from layers in order of precedence.
     pub(crate) fn configure(&mut self, layers: &[&ServiceSettings]) {
+        self.workload = layers.iter().fold(Workload::default(), |all, own| all.overridden_by(&own.workload));
         let layers = || layers.iter().rev();
         let instances = layers().find_map(|own| own.instances.as_ref());
         self.instances = instances.map_or(NonZeroU32::MIN, |count| count.value);

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::num::NonZeroU32;
 use std::time::Duration;
 
-use super::{Operation, Payload, Setting, Stage, StageId, Test, TopicId, Upcast};
+use super::{Operation, Payload, Setting, Stage, StageId, Test, TopicId, Upcast, Workload};
 use crate::name::{GroupId, PrincipalName, ServiceName};
 use crate::source::{Location, Spanned};
 
@@ -36,6 +36,8 @@ pub struct Service {
     pub implementation: Implementation,
     /// The container image of a service with a command, if declared.
     pub image: Option<Spanned<String>>,
+    /// Its ports and compute resources.
+    pub workload: Workload,
     /// Its kind.
     pub kind: ServiceKind,
 }

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use super::declared::Declared;
 use super::environment::template;
 use super::fields::{Field, Fields};
-use super::implementation::needs_command;
+use super::implementation::{needs_command, not_exported};
 use super::section::{Section, declared_twice};
 use super::service::{self, Services};
-use super::topic;
+use super::{topic, workload};
 use crate::findings::Findings;
 use crate::grammar::environment::{SERVICE_OVERRIDE, TOPIC_OVERRIDE};
 use crate::ir::{EnvironmentSetting, Overrides, Topic, TopicId};
@@ -52,7 +52,12 @@ pub(super) fn resolve<'t>(
             findings.push(needs_command(&image, service.declared));
         }
         values.extend(fields.get("settings").map(|field| (entry.key_name(), field)));
-        overrides.services.insert(id.value, Spanned::new(service::own_settings(&fields, findings), whole(&entry)));
+        for field in ["ports", "resources"].iter().filter_map(|key| fields.get(key)).filter(|_| service.is_external()) {
+            findings.push(not_exported(&field, service.declared));
+        }
+        let own = service::own_settings(&fields, findings);
+        workload::check(&service.workload.clone().overridden_by(&own.workload), findings);
+        overrides.services.insert(id.value, Spanned::new(own, whole(&entry)));
     }
     (overrides, settings(&values, findings))
 }

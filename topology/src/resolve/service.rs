@@ -12,14 +12,14 @@ use super::flow::{self, Scope};
 use super::section::Roots;
 use super::setting::settings;
 use super::topic::{no_duration, owner};
-use super::{implementation, time, unit};
+use super::{implementation, time, unit, workload};
 use crate::diagnostic::Diagnostic;
 use crate::findings::Findings;
 use crate::grammar::Shape;
 use crate::grammar::service::{AGGREGATE, CONSUMER, ON_ERROR, PROCESSOR, PRODUCER};
 use crate::ir::{
     Consumer, Guarantee, Implementation, OnError, Producer, Reading, Service, ServiceId, ServiceKind, ServiceSettings,
-    Start, Then, TopicId,
+    Start, Then, TopicId, Workload,
 };
 use crate::name::{ServiceName, TopologyName};
 use crate::source::{Location, Spanned};
@@ -148,6 +148,7 @@ fn service<'t>(
         None => Some(Implementation::Generated),
     };
     let own = own_settings(&fields, findings);
+    workload::check(&own.workload, findings);
     let doc = fields.get("doc").and_then(|field| field.prose(findings));
     let owner = fields.get("owner").and_then(|field| owner(&field, findings));
     let settings = settings(&fields, findings);
@@ -163,6 +164,7 @@ fn service<'t>(
         settings,
         implementation: implementation?,
         image: None,
+        workload: Workload::default(),
         kind: kind?,
     };
     service.configure(&[&own]);
@@ -175,6 +177,7 @@ pub(super) fn own_settings(fields: &Fields<'_>, findings: &mut Findings) -> Serv
         instances: fields.get("instances").and_then(|field| field.count(MOST_INSTANCES, findings)),
         principal: fields.get("principal").and_then(|field| field.name("principal", findings)),
         image: fields.get("image").and_then(|field| implementation::image(&field, findings)),
+        workload: workload::resolve(fields, findings),
     }
 }
 
